@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EventType, OpCode } from '../wire/opcodes.ts'
 import { Chroot } from './chroot.ts'
-import { Script, SESSION, TIMEOUT_MS } from './test-script.ts'
+import { Script, SESSION, TIMEOUT_MS } from './testing/script.ts'
 
 void test('a move waits for answers, and holds back what is asked meanwhile', () => {
   const script = Script.connected()

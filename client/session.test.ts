@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
-import { isCollected } from '../base/io/test-garbage.ts'
-import { TestRandom } from '../base/test-random.ts'
+import { isCollected } from '../base/io/testing/garbage.ts'
+import { TestRandom } from '../base/testing/random.ts'
 import { CLIENT_SERVICE, DigestMd5Server, makeNonce } from '../wire/digest-md5.ts'
 import { ErrorCode } from '../wire/errors.ts'
 import { OpCode, Xid } from '../wire/opcodes.ts'
 import { authRequest, saslToken } from '../wire/records/proto.ts'
 import { utf8Bytes } from '../wire/utf8.ts'
-import { type Outcome, Script, SESSION, TIMEOUT_MS } from './test-script.ts'
+import { type Outcome, Script, SESSION, TIMEOUT_MS } from './testing/script.ts'
 
 void test('a first connection asks for a session, the next one for the same again', () => {
   const script = new Script()

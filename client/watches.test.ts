@@ -5,7 +5,7 @@ import { EventType, OpCode } from '../wire/opcodes.ts'
 import type { Stat } from '../wire/records/data.ts'
 import { setWatches2Request, setWatchesRequest } from '../wire/records/proto.ts'
 import { Chroot } from './chroot.ts'
-import { Script } from './test-script.ts'
+import { Script } from './testing/script.ts'
 import { type WatchEvent, Watches, type WatchKind } from './watches.ts'
 
 const ALL = new Chroot('')

@@ -2,7 +2,7 @@
  * Malformed input for the client port: modified valid frames, wrong lengths and counts, truncated
  * records, unknown operations, and random bytes.
  */
-import type { TestRandom } from '../base/test-random.ts'
+import type { TestRandom } from '../base/testing/random.ts'
 import { RequestFrames } from '../wire/client-frames.ts'
 import { OpCode } from '../wire/opcodes.ts'
 import type { RawAcl } from '../wire/records/data.ts'

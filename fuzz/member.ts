@@ -1,5 +1,5 @@
 import { invariant } from '../base/invariant.ts'
-import { TestRandom } from '../base/test-random.ts'
+import { TestRandom } from '../base/testing/random.ts'
 import { Phase } from '../node/pipeline/connection.ts'
 import type { TestClient } from '../node/pipeline/testing/client.ts'
 import { TestEnsemble } from '../node/pipeline/testing/ensemble.ts'

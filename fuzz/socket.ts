@@ -1,7 +1,7 @@
 /** Sends the same input to a running server over sockets. */
 import { deepEqual } from 'node:assert/strict'
 import { connect as connectTcp, type Socket } from 'node:net'
-import { TestRandom } from '../base/test-random.ts'
+import { TestRandom } from '../base/testing/random.ts'
 import type { ZkClient } from '../client/client.ts'
 import { connect } from '../client/io/connect.ts'
 import { printHostPort } from '../wire/config-string.ts'

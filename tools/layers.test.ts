@@ -148,7 +148,7 @@ function layerOf(path: string): string | undefined {
 const files = globSync(
   '{base,wire,client,cli,dashboard,node,operator,sim,interop,bench,fuzz,e2e,tools}/**/*.{ts,tsx}',
 )
-  .filter(file => !/\.(test|config)\.ts$|\/testing\/|(^|\/)(test-|fake-)[^/]*\.ts$/.test(file))
+  .filter(file => !/\.(test|config)\.ts$|\/testing\//.test(file))
   .sort()
 
 function importsOf(file: string): readonly string[] {

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import type { Hash } from '../base/ports.ts'
-import { TestRandom } from '../base/test-random.ts'
+import { TestRandom } from '../base/testing/random.ts'
 import {
   CLIENT_SERVICE,
   DigestMd5Client,

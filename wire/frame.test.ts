@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { TestRandom } from '../base/test-random.ts'
+import { TestRandom } from '../base/testing/random.ts'
 import { FrameCutter, type FrameHandler } from './frame.ts'
 import { Writer } from './writer.ts'
 

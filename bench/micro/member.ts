@@ -2,7 +2,7 @@
 import { makeMetrics } from '../../base/metrics.ts'
 import { ServerStats } from '../../base/server-stats.ts'
 import { Slices } from '../../base/slices.ts'
-import { TestRandom } from '../../base/test-random.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { Schemes } from '../../node/auth/schemes.ts'
 import { Pipeline } from '../../node/pipeline/pipeline.ts'
 import { STAGES } from '../../node/pipeline/stages.ts'

@@ -17,7 +17,7 @@ import { freePorts } from '../../tools/free-ports.ts'
 import { parseWords } from './arguments.ts'
 import { namedMembers } from './members.ts'
 import { START_OPTIONS, settingsOf } from './settings.ts'
-import { type Printed, typed } from './test-run.ts'
+import { type Printed, typed } from './testing/run.ts'
 
 const [securePort = 0] = await freePorts(1)
 const FOLDER = mkdtempSync(join(tmpdir(), 'zkcluster-cli-'))

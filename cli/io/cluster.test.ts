@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { typed } from './test-run.ts'
+import { typed } from './testing/run.ts'
 
 const FOLDER = mkdtempSync(join(tmpdir(), 'zkcluster-kube-'))
 const CLUSTERS = '/apis/zkcluster.dev/v1alpha1/namespaces/db/zkclusters'

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, test } from 'node:test'
 import { Terminal } from './terminal.ts'
-import { type Printed, typed } from './test-run.ts'
+import { type Printed, typed } from './testing/run.ts'
 import { runTxnLogToolkit } from './txn-log-toolkit.ts'
 
 const FILES = join(import.meta.dirname, '..', '..', 'node', 'storage', 'testdata')

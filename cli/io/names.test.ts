@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { COMMAND_NAMES } from './session.ts'
-import { typed } from './test-run.ts'
+import { typed } from './testing/run.ts'
 
 test('the documentation lists every command', () => {
   const page = join(import.meta.dirname, '..', '..', 'docs', 'user', 'zk.md')

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { TestRandom } from '../../base/test-random.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { startServer, type TestServer } from '../../node/io/testing.ts'
 import { Cache, connect, type ZkClient, ZkError } from './index.ts'
-import { changed } from './test-double.ts'
+import { changed } from './testing/double.ts'
 
 const SEED = Date.now() % 1_000_000
 

@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test'
 import { guardedServer, testLogins } from '../../interop/clients/logins.ts'
 import { type Server, startServer } from '../../interop/harness/server.ts'
 import { freePorts } from '../../tools/free-ports.ts'
-import { playScenes } from './test-scenes.ts'
+import { playScenes } from './testing/scenes.ts'
 
 const [securePort = 0] = await freePorts(1)
 

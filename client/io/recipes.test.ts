@@ -1,7 +1,7 @@
 /** Recipes with one server in this process: order, cancellation, lost answers and expiry. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { TestRandom } from '../../base/test-random.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { startServer, type TestServer } from '../../node/io/testing.ts'
 import { Membership } from '../recipes/group.ts'
 import {
@@ -20,7 +20,7 @@ import {
   type ZkClient,
   ZkError,
 } from './index.ts'
-import { changed } from './test-double.ts'
+import { changed } from './testing/double.ts'
 
 const SEED = Date.now() % 1_000_000
 

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Member } from '../../wire/live.ts'
-import { member } from '../test/members.ts'
+import { member } from '../testing/members.ts'
 import { adviceOf, fallbackMembers, lagOf, quorumOf } from './ensemble.ts'
 import { type Live, lost, NOTHING, received, sampled } from './live.ts'
 import { columnsOf, METRICS, reportedMetrics, shownDuration, shownFigure } from './load.ts'

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { connect, type WatchEvent, type ZkClient, ZkError } from '../../client/io/index.ts'
-import { playScenes } from '../../client/io/test-scenes.ts'
+import { playScenes } from '../../client/io/testing/scenes.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { type Ensemble, type Member, withEnsemble } from '../ensemble/ensemble.ts'
 import { type Server, serverKinds, startServer } from '../harness/server.ts'

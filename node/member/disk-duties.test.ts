@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Alarm, Timers } from '../../base/ports.ts'
-import { TestRandom } from '../../base/test-random.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { parseMembership } from '../../wire/config-string.ts'
 import { hex, makeZxid, type Zxid, zxid } from '../../wire/ids.ts'
 import { writeTxn } from '../../wire/records/txn.ts'

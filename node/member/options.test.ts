@@ -1,6 +1,6 @@
 import { equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestRandom } from '../../base/test-random.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { Feature } from '../../wire/records/quorum.ts'
 import { parseZooCfg } from '../config/zoo-cfg.ts'
 import { zabOptions } from './options.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { isCollected } from '../../base/io/test-garbage.ts'
+import { isCollected } from '../../base/io/testing/garbage.ts'
 import { makeZxid, zxid } from '../../wire/ids.ts'
 import { zlibCompression } from '../io/gzip.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { TestRandom } from '../../base/test-random.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { JuteError, Reader } from '../../wire/reader.ts'
 import { type Acl, OPEN_ACL, READ_ONLY_ACL } from '../../wire/records/data.ts'
 import { Writer } from '../../wire/writer.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { TestRandom } from '../../base/test-random.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { sessionId, zxid } from '../../wire/ids.ts'
 import { OpCode } from '../../wire/opcodes.ts'
 import { parseQuota, printQuota, type QuotaNumbers } from '../../wire/quota-text.ts'

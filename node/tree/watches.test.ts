@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { TestRandom } from '../../base/test-random.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { EventType } from '../../wire/opcodes.ts'
 import { Reader } from '../../wire/reader.ts'
 import { type Acl, OPEN_ACL } from '../../wire/records/data.ts'

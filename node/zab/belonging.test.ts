@@ -6,8 +6,8 @@ import { Belonging } from './belonging.ts'
 import { Core, DEFAULT_ZAB_OPTIONS, packet } from './core.ts'
 import type { Step } from './effects.ts'
 import type { DurableState } from './inputs.ts'
-import { emptyState } from './test-state.ts'
 import { membership } from './testing/configs.ts'
+import { emptyState } from './testing/state.ts'
 
 const ID = 0xabn
 const COMMITTED = makeZxid(1, 9)

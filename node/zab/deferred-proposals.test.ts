@@ -6,8 +6,8 @@ import { Core, DEFAULT_ZAB_OPTIONS } from './core.ts'
 import { AlarmName } from './inputs.ts'
 import { LearnerHandle } from './learner-handle.ts'
 import { SyncRequests } from './sync-requests.ts'
-import { sentDuring } from './test-sent.ts'
 import { membership, reconfigTxn } from './testing/configs.ts'
+import { sentDuring } from './testing/sent.ts'
 
 /** Member 1 leads members 2 and 3. Link numbers equal member ids, and all disks are fast. */
 class Stage {

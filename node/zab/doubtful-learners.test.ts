@@ -6,8 +6,8 @@ import { Feature, packetName } from '../../wire/records/quorum.ts'
 import { Core, DEFAULT_ZAB_OPTIONS } from './core.ts'
 import { LearnerSync } from './leader-sync.ts'
 import { LearnerHandle } from './learner-handle.ts'
-import { emptyState } from './test-state.ts'
 import { membership } from './testing/configs.ts'
+import { emptyState } from './testing/state.ts'
 
 const ID = 2
 const LAST = makeZxid(1, 20)

@@ -4,8 +4,8 @@ import { makeZxid, NO_ZXID, type PeerId } from '../../wire/ids.ts'
 import { Core, DEFAULT_ZAB_OPTIONS } from './core.ts'
 import { handOver } from './hand-over.ts'
 import { LearnerHandle } from './learner-handle.ts'
-import { emptyState } from './test-state.ts'
 import { membership } from './testing/configs.ts'
+import { emptyState } from './testing/state.ts'
 
 interface Given {
   /** Members whose disks have no space. */

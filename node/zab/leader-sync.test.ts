@@ -7,8 +7,8 @@ import type { Effect } from './effects.ts'
 import type { Entry } from './inputs.ts'
 import { LearnerSync } from './leader-sync.ts'
 import { LearnerHandle } from './learner-handle.ts'
-import { emptyState } from './test-state.ts'
 import { membership } from './testing/configs.ts'
+import { emptyState } from './testing/state.ts'
 
 const BASE = zxid(0n)
 const EPOCH = 2

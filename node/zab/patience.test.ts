@@ -7,8 +7,8 @@ import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from './core.ts'
 import { AlarmName, type Input } from './inputs.ts'
 import { Patience } from './patience.ts'
 import { Peer } from './peer.ts'
-import { emptyState } from './test-state.ts'
 import { membership } from './testing/configs.ts'
+import { emptyState } from './testing/state.ts'
 
 const BASE = zxid(0n)
 const STATE = emptyState(0)

@@ -4,8 +4,8 @@ import { makeZxid } from '../../wire/ids.ts'
 import { SenderState } from '../../wire/notification.ts'
 import { Core, DEFAULT_ZAB_OPTIONS } from './core.ts'
 import { Election } from './election.ts'
-import { emptyState } from './test-state.ts'
 import { membership } from './testing/configs.ts'
+import { emptyState } from './testing/state.ts'
 import type { Decision } from './vote.ts'
 
 const VOTE = { leader: 1n, zxid: makeZxid(3, 4), round: 2n, peerEpoch: 3n, ensembleId: 0n }

@@ -5,9 +5,9 @@ import { Broadcast } from './broadcast.ts'
 import { Core, DEFAULT_ZAB_OPTIONS } from './core.ts'
 import { LearnerHandle } from './learner-handle.ts'
 import { SyncRequests } from './sync-requests.ts'
-import { sentDuring } from './test-sent.ts'
-import { emptyState } from './test-state.ts'
 import { membership } from './testing/configs.ts'
+import { sentDuring } from './testing/sent.ts'
+import { emptyState } from './testing/state.ts'
 
 const APACHE = 7
 const OURS = 8

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
-import { TestRandom } from '../../base/test-random.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { TestKube } from '../controller/testing/kube.ts'
 import { testCluster } from '../desired/testing/input.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'

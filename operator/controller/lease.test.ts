@@ -1,6 +1,6 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestRandom } from '../../base/test-random.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { textAt } from '../observe/read.ts'
 import { KubeError } from '../ports/kube-api.ts'
 import { Lease } from './lease.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { TestRandom } from '../../../base/test-random.ts'
+import { TestRandom } from '../../../base/testing/random.ts'
 import { ErrorCode } from '../../../wire/errors.ts'
 import { OpCode } from '../../../wire/opcodes.ts'
 import type { TestClient } from '../testing/client.ts'

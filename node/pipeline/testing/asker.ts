@@ -1,6 +1,6 @@
 /** Clients that send random requests, and simple checks of the replies. */
 import { invariant } from '../../../base/invariant.ts'
-import type { TestRandom } from '../../../base/test-random.ts'
+import type { TestRandom } from '../../../base/testing/random.ts'
 import { ErrorCode } from '../../../wire/errors.ts'
 import { OpCode } from '../../../wire/opcodes.ts'
 import { Reader } from '../../../wire/reader.ts'

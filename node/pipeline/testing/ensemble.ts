@@ -3,7 +3,7 @@
  * here: the leader's proposals are committed oldest first.
  */
 import { invariant } from '../../../base/invariant.ts'
-import type { TestRandom } from '../../../base/test-random.ts'
+import type { TestRandom } from '../../../base/testing/random.ts'
 import { makeZxid, NO_ZXID, type Zxid } from '../../../wire/ids.ts'
 import { PacketType, type QuorumPacket, UNUSED_ZXID } from '../../../wire/records/quorum.ts'
 import { adoptSessions } from '../expiry.ts'

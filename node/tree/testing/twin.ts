@@ -2,7 +2,7 @@
  * A simple model of the database: znodes are objects in a Map, nothing is shared, nothing is
  * optimised. Also a source of transactions as a leader with this tree would make them.
  */
-import type { TestRandom } from '../../../base/test-random.ts'
+import type { TestRandom } from '../../../base/testing/random.ts'
 import { type SessionId, sessionId, type Zxid, zxid } from '../../../wire/ids.ts'
 import { OpCode } from '../../../wire/opcodes.ts'
 import { type Acl, OPEN_ACL, READ_ONLY_ACL, type Stat } from '../../../wire/records/data.ts'

@@ -1,5 +1,5 @@
-import { zxid } from '../../wire/ids.ts'
-import type { DurableState } from './inputs.ts'
+import { zxid } from '../../../wire/ids.ts'
+import type { DurableState } from '../inputs.ts'
 
 /** The disk state of a member that has logged nothing and has accepted `epoch`. */
 export function emptyState(epoch: number): DurableState {

@@ -13,7 +13,7 @@ import {
   type ZkClient,
   ZkError,
   type ZkErrorCode,
-} from './index.ts'
+} from '../index.ts'
 
 /** Opens a session that is closed at the end of the scene. */
 export type Connect = (options?: ConnectOptions, chroot?: string) => Promise<ZkClient>

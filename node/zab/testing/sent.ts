@@ -1,7 +1,7 @@
-import { counterOf } from '../../wire/ids.ts'
-import { packetName } from '../../wire/records/quorum.ts'
-import type { Core } from './core.ts'
-import type { LinkId } from './inputs.ts'
+import { counterOf } from '../../../wire/ids.ts'
+import { packetName } from '../../../wire/records/quorum.ts'
+import type { Core } from '../core.ts'
+import type { LinkId } from '../inputs.ts'
 
 /** What `act` makes a member send to `link`, as `COMMIT 3`. */
 export function sentDuring(core: Core, link: LinkId, act: () => void): string[] {

@@ -1,14 +1,14 @@
 /** A session for tests, with scripted time, connections and servers. */
-import type { Hash } from '../base/ports.ts'
-import { TestRandom } from '../base/test-random.ts'
-import { OpCode, Xid } from '../wire/opcodes.ts'
-import { intAt, Reader } from '../wire/reader.ts'
-import { type ConnectRequest, connectRequest, connectResponse } from '../wire/records/proto.ts'
-import { Writer } from '../wire/writer.ts'
-import type { Call } from './calls.ts'
-import type { ZkError } from './errors.ts'
-import { type Credentials, Session, type SessionOptions, type SessionOutputs } from './session.ts'
-import { Watches } from './watches.ts'
+import type { Hash } from '../../base/ports.ts'
+import { TestRandom } from '../../base/testing/random.ts'
+import { OpCode, Xid } from '../../wire/opcodes.ts'
+import { intAt, Reader } from '../../wire/reader.ts'
+import { type ConnectRequest, connectRequest, connectResponse } from '../../wire/records/proto.ts'
+import { Writer } from '../../wire/writer.ts'
+import type { Call } from '../calls.ts'
+import type { ZkError } from '../errors.ts'
+import { type Credentials, Session, type SessionOptions, type SessionOutputs } from '../session.ts'
+import { Watches } from '../watches.ts'
 
 export const TIMEOUT_MS = 9000
 export const SESSION: Credentials = { id: 0x100000000000001n, password: Uint8Array.of(1, 2, 3) }

@@ -1,8 +1,8 @@
 /** Runs typed commands and returns what they print. */
 import { Readable, Writable } from 'node:stream'
-import { Session } from './session.ts'
-import { runShell } from './shell.ts'
-import { Terminal } from './terminal.ts'
+import { Session } from '../session.ts'
+import { runShell } from '../shell.ts'
+import { Terminal } from '../terminal.ts'
 
 export interface Printed {
   readonly out: string

@@ -1,4 +1,4 @@
-import type { ZkClient } from './index.ts'
+import type { ZkClient } from '../index.ts'
 
 /** The client with other methods. */
 export function changed(zk: ZkClient, methods: Partial<ZkClient>): ZkClient {

@@ -1,5 +1,5 @@
 /** Random numbers for tests: the same seed gives the same run on every machine. */
-import type { Random } from './ports.ts'
+import type { Random } from '../ports.ts'
 
 export class TestRandom implements Random {
   #state: number
