@@ -175,17 +175,3 @@ export const METRIC_KINDS = {
   learner_handler_qp_time_ms: 'advancedSet',
   ack_latency: 'advancedSet',
 } as const
-
-/** Meaning of the key of each set. */
-export const KEYED_KINDS: Readonly<Partial<Record<keyof typeof METRIC_KINDS, string>>> = {
-  quota_count_limit_per_namespace: 'namespace',
-  quota_bytes_limit_per_namespace: 'namespace',
-  quota_count_usage_per_namespace: 'namespace',
-  quota_bytes_usage_per_namespace: 'namespace',
-  quota_exceeded_error_per_namespace: 'namespace',
-  write_per_namespace: 'namespace',
-  read_per_namespace: 'namespace',
-  learner_handler_qp_size: 'sid',
-  learner_handler_qp_time_ms: 'sid',
-  ack_latency: 'sid',
-}

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { KEYED_KINDS, METRIC_KINDS } from './metric-names.ts'
+import { METRIC_KINDS } from './metric-names.ts'
 import {
   Counter,
   Gauge,
@@ -26,11 +26,6 @@ test('every declared metric is a field with its name and kind', () => {
   assert.equal(metrics.readlatency.advanced, true)
   assert.equal(metrics.fsynctime.advanced, false)
   assert.ok(metrics.ack_latency instanceof SummarySet)
-})
-
-test('every set documents its key', () => {
-  const sets = Object.entries(METRIC_KINDS).filter(([, kind]) => kind.endsWith('Set'))
-  assert.deepEqual(Object.keys(KEYED_KINDS).sort(), sets.map(([name]) => name).sort())
 })
 
 test('two members share no metrics', () => {

@@ -112,7 +112,7 @@ void test('without a server, requests fail in time and did not happen', () => {
 })
 
 /** Asks without a connection until the request has failed. */
-function askInVain(script: Script): WeakRef<object> {
+function askUnanswered(script: Script): WeakRef<object> {
   const asked = new WeakRef(script.ask(true))
   for (let i = 0; i < 100; i++) {
     script.pass(100)
@@ -124,7 +124,7 @@ function askInVain(script: Script): WeakRef<object> {
 void test('without a server, requests that have failed need no memory', async () => {
   const script = Script.connected()
   script.lose()
-  const asked = askInVain(script)
+  const asked = askUnanswered(script)
   assert.ok(await isCollected(asked))
   // The session itself still exists.
   assert.equal(script.session.state, 'connecting')

@@ -419,22 +419,22 @@ export class Server {
 
   /**
    * A stopping leader first hands over its leadership, which saves an election and nearly all of
-   * the outage. Requests that arrive meanwhile are handled once this member follows its heir.
+   * the outage. Requests that arrive meanwhile are handled once this member follows.
    */
   async #handOver(): Promise<void> {
     const { ensemble } = this
-    // An heir without a quorum would accept clients and writes that it can never commit.
+    // A successor without a quorum would accept clients and writes that it can never commit.
     if (ensemble?.isQuorumWithoutThis !== true) return
     if (!ensemble.handOver(undefined)) return
     const { clock, log } = this.#ports
     const endMs = clock.monotonicMs() + HAND_OVER_MAX_MS
-    let hadHeir = false
+    let hadSuccessor = false
     await this.#until(() => {
       const { role } = ensemble.describe()
       if (role !== 'leading' && this.pipeline.isServing) return true
-      if (role === 'following') hadHeir = true
-      // If all members stop at once, the heir has stopped too, and no other leader will follow.
-      if (hadHeir && role === 'looking') return true
+      if (role === 'following') hadSuccessor = true
+      // If all members stop at once, the successor has stopped too, and no leader will come.
+      if (hadSuccessor && role === 'looking') return true
       if (clock.monotonicMs() < endMs) return false
       log.warn('no other voter has taken the leadership over', { waitedMs: HAND_OVER_MAX_MS })
       return true

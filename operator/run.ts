@@ -27,7 +27,7 @@ const ending = new AbortController()
 const Client = environment.guardsPods ? GuardedClient : KubeClient
 const client = new Client(account, { ...TIMEOUTS, ending: ending.signal })
 /** A client of its own, so that renewals do not queue behind the calls of reconciliations. */
-const leaseClient = new KubeClient(account, { callMs: LEASE.callMs, patienceMs: LEASE.callMs })
+const leaseClient = new KubeClient(account, { callMs: LEASE.callMs, retryForMs: LEASE.callMs })
 
 const controller: Controller = {
   ports: { kube: client, ensemble: new MemberClient(), random: systemRandom, hash: systemHash },

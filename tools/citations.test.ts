@@ -8,8 +8,8 @@ import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 
 const FOLDERS =
-  '{base,wire,client,cli,node,operator,sim,interop,bench,fuzz,tools,e2e,docs,charts,manifests}'
-const FILES = [`${FOLDERS}/**/*.{ts,md,yaml,sh,py,go,java,c}`, '*.md', 'Dockerfile']
+  '{base,wire,client,cli,dashboard,node,operator,sim,interop,bench,fuzz,tools,e2e,docs,charts,manifests}'
+const FILES = [`${FOLDERS}/**/*.{ts,tsx,md,yaml,sh,py,go,java,c}`, '*.md', 'Dockerfile']
 
 /** A line break within a comment, with the comment marker of the next line. */
 const GAP = String.raw`(?:\s+(?:(?:\*|//|#)\s+)?)`
@@ -22,10 +22,10 @@ const CITATION = new RegExp(
 )
 
 /** The broken citations in `files`, whose keys are paths. */
-function strayCitations(files: ReadonlyMap<string, string>): readonly string[] {
+function wrongCitations(files: ReadonlyMap<string, string>): readonly string[] {
   const pages = [...files.keys()].filter(file => file.endsWith('.md'))
   const headings = new Map(pages.map(page => [page, headingsOf(files.get(page) ?? '')]))
-  const stray: string[] = []
+  const wrong: string[] = []
   for (const [file, text] of files) {
     for (const { 0: citation, index, groups = {} } of text.matchAll(CITATION)) {
       const path = groups['path'] ?? ''
@@ -37,10 +37,10 @@ function strayCitations(files: ReadonlyMap<string, string>): readonly string[] {
       )
       if (cited.some(page => hasSection(headings.get(page) ?? [], groups))) continue
       const line = text.slice(0, index).split('\n').length
-      stray.push(`${file}:${line}: ${citation}`)
+      wrong.push(`${file}:${line}: ${citation}`)
     }
   }
-  return stray
+  return wrong
 }
 
 function headingsOf(page: string): readonly string[] {
@@ -74,17 +74,17 @@ test('every cited page and section exists', () => {
   )
   ok(names.length > 500, 'the check found nothing to check')
   const files = new Map(names.map(name => [name, readFileSync(name, 'utf8')]))
-  deepEqual(strayCitations(files), [])
+  deepEqual(wrongCitations(files), [])
 })
 
 test('a broken citation is detected', () => {
   const page = '# Quorum\n\n## Two phases\n\n```\n# a comment\n```\n\n## 5.1 `ack`\n'
-  const strayIn = (text: string, file = 'node/a.ts'): readonly string[] => {
+  const wrongIn = (text: string, file = 'node/a.ts'): readonly string[] => {
     const files = new Map([
       ['docs/protocol/quorum.md', page],
       [file, text],
     ])
-    return strayCitations(files)
+    return wrongCitations(files)
   }
   const good = [
     '/** See quorum.md. */',
@@ -92,7 +92,7 @@ test('a broken citation is detected', () => {
     '/**\n * protocol/quorum.md "Two\n * phases", quorum.md\n * "5.1 ack"\n */',
     '// quorum.md 5.1, quorum.md#two-phases, https://example.org/other.md',
   ]
-  for (const text of good) deepEqual(strayIn(text), [], text)
+  for (const text of good) deepEqual(wrongIn(text), [], text)
   const bad = [
     'faults.md',
     'docs/quorum.md',
@@ -101,7 +101,7 @@ test('a broken citation is detected', () => {
     'quorum.md 5',
     'quorum.md#phases',
   ]
-  for (const text of bad) deepEqual(strayIn(`\n// ${text}`), [`node/a.ts:2: ${text}`])
-  deepEqual(strayIn('[it](protocol/quorum.md#two-phases)', 'docs/a.md'), [])
-  deepEqual(strayIn('[it](quorum.md)', 'docs/a.md'), ['docs/a.md:1: ](quorum.md'])
+  for (const text of bad) deepEqual(wrongIn(`\n// ${text}`), [`node/a.ts:2: ${text}`])
+  deepEqual(wrongIn('[it](protocol/quorum.md#two-phases)', 'docs/a.md'), [])
+  deepEqual(wrongIn('[it](quorum.md)', 'docs/a.md'), ['docs/a.md:1: ](quorum.md'])
 })

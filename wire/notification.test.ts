@@ -5,7 +5,6 @@ import * as fc from 'fast-check'
 import { zxid } from './ids.ts'
 import {
   encodeNotification,
-  frameNotification,
   NO_VOTE,
   type Notification,
   readNotification,
@@ -40,7 +39,7 @@ test('captured notifications are read, and written with the same bytes', () => {
       assert.ok(notification !== undefined, name)
       assert.equal(notification.version, 2)
       assert.match(notification.config!, /^server\.1=127\.0\.0\.1:.*\nversion=\d+$/s)
-      assert.deepEqual(frameNotification(notification), frame, name)
+      assert.deepEqual(encodeNotification(notification), frame.subarray(4), name)
       seen++
     }
   }

@@ -111,9 +111,3 @@ export function encodeNotification(notification: Notification): Uint8Array {
   }
   return writer.copy()
 }
-
-/** A complete frame: length, then content. */
-export function frameNotification(notification: Notification): Uint8Array {
-  const content = encodeNotification(notification)
-  return new Writer(4 + content.length).buffer(content).copy()
-}

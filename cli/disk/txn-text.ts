@@ -46,7 +46,7 @@ export interface ChangeJson extends DataJson {
   readonly changes?: readonly ChangeJson[]
 }
 
-export function changeJson(body: TxnBody): ChangeJson {
+function changeJson(body: TxnBody): ChangeJson {
   const type = txnName(body.type)
   switch (body.type) {
     case OpCode.create:

@@ -15,7 +15,7 @@ import { CommandError } from '../errors.ts'
 import { shownName } from '../shown.ts'
 
 /** A user waits, so calls are not repeated for as long as the operator does. */
-const TIMEOUTS = { callMs: 5000, patienceMs: 5000 }
+const TIMEOUTS = { callMs: 5000, retryForMs: 5000 }
 const KIND = { apiVersion: API_VERSION, kind: 'ZkCluster' } as const
 /** The library that reads a kubeconfig fails on older releases. */
 const LIBRARY_NODE = 22

@@ -1,5 +1,5 @@
 /** `zk health` and `zk hand-over`: what `main.js --health` and `--hand-over` do, and more. */
-import { ANYBODY, handOver } from '../../node/io/hand-over-command.ts'
+import { DEFAULT_AUTH, handOver } from '../../node/io/hand-over-command.ts'
 import { memberArguments, whyUnhealthy } from '../../node/io/health-check.ts'
 import { environmentOf } from '../../node/io/member-config.ts'
 import { printHostPort } from '../../wire/config-string.ts'
@@ -39,7 +39,7 @@ export async function passLead(
   const exitCode = await handOver({
     admins: admins?.split(',') ?? (await adminsOf(settings, adminPorts)),
     to,
-    auth: process.env['ZK_ADMIN_AUTH'] ?? authOf(settings) ?? ANYBODY,
+    auth: process.env['ZK_ADMIN_AUTH'] ?? authOf(settings) ?? DEFAULT_AUTH,
     say: line => void said.push(line),
   })
   const isGuessed = admins === undefined && adminPorts === undefined

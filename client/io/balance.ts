@@ -14,14 +14,14 @@ import type { SocketTransport } from './transport.ts'
 /** Interval of the search for a server with a quorum while the session is read-only. */
 const READ_ONLY_MS = 1000
 /** A server that seems to serve but refuses the client is tried less and less often. */
-const PATIENCE_MAX = 32
+const BACK_OFF_MAX = 32
 
 export class Balance {
   readonly #driver: Driver
   readonly #transport: SocketTransport
   readonly #choice: Choice
   readonly #everyMs: number
-  #patience = 1
+  #backOff = 1
   #alarm: NodeJS.Timeout | undefined = undefined
 
   /** `everyMs`: the interval between checks, plus or minus half. 0: never. */
@@ -42,11 +42,11 @@ export class Balance {
    * of other clients.
    */
   serversChanged(): void {
-    this.#patience = 1
+    this.#backOff = 1
     this.#plan(this.#everyMs / 4)
   }
 
-  #plan(ms: number = this.#everyMs * this.#patience): void {
+  #plan(ms: number = this.#everyMs * this.#backOff): void {
     clearTimeout(this.#alarm)
     const isReadOnly = this.#driver.session.state === 'read-only'
     if (this.#driver.session.isOver || (ms === 0 && !isReadOnly)) return
@@ -78,12 +78,12 @@ export class Balance {
     if (this.#choice.strategy.isStaying === true) return undefined
     const [first] = await this.#choice.inOrder()
     if (first === undefined || this.#transport.isAt(first)) {
-      this.#patience = 1
+      this.#backOff = 1
       return undefined
     }
     const { isServing, mode } = await probe(first, this.#choice.tls())
     if (!isServing || mode === 'read-only') return undefined
-    this.#patience = Math.min(PATIENCE_MAX, this.#patience * 2)
+    this.#backOff = Math.min(BACK_OFF_MAX, this.#backOff * 2)
     return first
   }
 

@@ -9,7 +9,7 @@ import { probe, type TlsOptions } from './sockets.ts'
  * After the first answer, the other servers have this long, or four times as long as the first one
  * took, whichever is longer.
  */
-const PATIENCE_MIN_MS = 250
+const WAIT_MIN_MS = 250
 
 export class Choice {
   readonly strategy: Strategy
@@ -70,7 +70,7 @@ export class Choice {
     const all = Promise.allSettled(asked)
     // Rejects when no server serves.
     await Promise.any(asked).catch(() => {})
-    await atMost(Math.max(PATIENCE_MIN_MS, 4 * (performance.now() - startedMs)), all)
+    await atMost(Math.max(WAIT_MIN_MS, 4 * (performance.now() - startedMs)), all)
     return servers.map(server => answers.get(server) ?? server)
   }
 }

@@ -85,7 +85,7 @@ export async function connect(addresses: string, options: ConnectOptions = {}): 
   if (options.signal?.aborted === true) throw options.signal.reason
   const { servers, chroot } = parseAddresses(addresses)
   const timeoutMs = numberOf('sessionTimeoutMs', options.sessionTimeoutMs ?? TIMEOUT_MS, 1)
-  const patienceMs = numberOf('connectTimeoutMs', options.connectTimeoutMs ?? timeoutMs, 1)
+  const connectTimeoutMs = numberOf('connectTimeoutMs', options.connectTimeoutMs ?? timeoutMs, 1)
   const rebalanceMs = numberOf('rebalanceMs', options.rebalanceMs ?? REBALANCE_MS, 0)
   const { requestMaxBytes: givenBytes = REQUEST_MAX_BYTES } = options
   const requestMaxBytes = numberOf('requestMaxBytes', givenBytes, 1)
@@ -107,7 +107,7 @@ export async function connect(addresses: string, options: ConnectOptions = {}): 
   )
   const client = new ZkClient(driver, chroot)
   driver.start()
-  const alarm = setTimeout(() => void client.close(), patienceMs)
+  const alarm = setTimeout(() => void client.close(), connectTimeoutMs)
   try {
     await firstAnswer(client, options.signal)
   } catch (error) {

@@ -6,7 +6,7 @@ import type { Server } from '../strategy.ts'
 import { atMost } from './ports.ts'
 
 /** How long a connection waits for DNS. Slower answers are used by the next connection. */
-const PATIENCE_MS = 1000
+const LOOKUP_WAIT_MS = 1000
 
 export type LookUp = (host: string) => Promise<readonly { readonly address: string }[]>
 
@@ -24,7 +24,7 @@ export class Names {
   /** All addresses of all hosts, in the order of the hosts. */
   async find(servers: readonly HostPort[]): Promise<readonly Server[]> {
     const hosts = [...new Set(servers.map(({ host }) => host))].filter(host => isIP(host) === 0)
-    await atMost(PATIENCE_MS, Promise.all(hosts.map(async host => this.#ask(host))))
+    await atMost(LOOKUP_WAIT_MS, Promise.all(hosts.map(async host => this.#ask(host))))
     return servers.flatMap(({ host, port }) => {
       const addresses = isIP(host) === 0 ? (this.#known.get(host) ?? []) : [host]
       return addresses.map(address => {

@@ -110,11 +110,7 @@ export async function untilEvent(
 }
 
 /** Creates the missing znodes above and at this path. Servers remove them when they are empty. */
-export async function makeParents(
-  zk: ZkClient,
-  path: string,
-  { acl }: RecipeOptions,
-): Promise<void> {
+async function makeParents(zk: ZkClient, path: string, { acl }: RecipeOptions): Promise<void> {
   const ends = [...path.matchAll(/(?<!^)\/|$/g)].map(({ index }) => index)
   for (const end of ends) {
     const parent = path.slice(0, end)

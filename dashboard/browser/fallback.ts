@@ -7,7 +7,7 @@ import { hashOf, routeOf } from '../state/route.ts'
 import type { Store } from './store.ts'
 
 /** A restart takes less time than this. */
-const PATIENCE_MS = 3000
+const MOVE_AFTER_MS = 3000
 const PROBE_MS = 1500
 
 /** Unsaved input would be lost if the page moved. */
@@ -29,13 +29,13 @@ export function moveWhenLost(live: Store<Live>): void {
     if (link !== 'lost') {
       clearTimeout(alarm)
       alarm = undefined
-    } else alarm ??= setTimeout(() => void tryToMove(), PATIENCE_MS)
+    } else alarm ??= setTimeout(() => void tryToMove(), MOVE_AFTER_MS)
   })
   const tryToMove = async (): Promise<void> => {
     const fallback = held > 0 ? undefined : await firstThatAnswers(fallbackMembers(live.value))
     if (live.value.link !== 'lost') return
     if (fallback === undefined || held > 0) {
-      alarm = setTimeout(() => void tryToMove(), PATIENCE_MS)
+      alarm = setTimeout(() => void tryToMove(), MOVE_AFTER_MS)
       return
     }
     const { view, path } = routeOf(location.hash)

@@ -87,7 +87,7 @@ suite('SASL DIGEST-MD5 with super users, and with failed log-ins allowed', {
   ...OPTIONS,
 }, item => {
   item('184: super users, and an ACL id for every SASL user', async ({ connect, root }) => {
-    const [bob, ann, sup, nobody] = [
+    const [bob, ann, sup, anonymous] = [
       await connect(),
       await connect(),
       await connect(),
@@ -96,13 +96,13 @@ suite('SASL DIGEST-MD5 with super users, and with failed log-ins allowed', {
     await logIn(bob, 'bob', 'secret')
     await logIn(ann, 'ann', 'annpw')
     await logIn(sup, 'super', 'better')
-    ok(await nobody.create(root, { acl: [acl(31, 'sasl', 'eve')] }))
-    ok(await nobody.create(`${root}-any`, { acl: [acl(31, 'sasl', 'anybody')] }))
+    ok(await anonymous.create(root, { acl: [acl(31, 'sasl', 'eve')] }))
+    ok(await anonymous.create(`${root}-any`, { acl: [acl(31, 'sasl', 'anybody')] }))
     fails(await bob.getData(root), ErrorCode.noAuth)
     ok(await ann.getData(root))
     ok(await sup.getData(root))
     ok(await bob.getData(`${root}-any`))
-    fails(await nobody.getData(`${root}-any`), ErrorCode.noAuth)
+    fails(await anonymous.getData(`${root}-any`), ErrorCode.noAuth)
   })
 
   item('185: after a failed log-in a client has no SASL identity', async ({ connect }) => {

@@ -41,7 +41,7 @@ suite('TLS on its own port', {
   })
 
   item('213: clients without a trusted certificate are refused', async () => {
-    const stranger = new Authority('somebody else').issue({ name: 'alice' })
+    const stranger = new Authority('another authority').issue({ name: 'alice' })
     await assert.rejects(come(securePort, showing()))
     await assert.rejects(come(securePort, showing(stranger)))
   })

@@ -20,11 +20,11 @@ own = client(USER, PASSWORD)
 own.create("/kazoo-sasl", b"mine", acl=[make_acl("sasl", USER, all=True)])
 assert own.get("/kazoo-sasl")[0] == b"mine"
 
-nobody = KazooClient(hosts=HOSTS, timeout=10)
-nobody.start(timeout=10)
+anonymous = KazooClient(hosts=HOSTS, timeout=10)
+anonymous.start(timeout=10)
 try:
-    nobody.get("/kazoo-sasl")
-    raise AssertionError("nobody may read it")
+    anonymous.get("/kazoo-sasl")
+    raise AssertionError("an anonymous client could read it")
 except NoAuthError:
     pass
 

@@ -13,7 +13,7 @@ import { connect, op, type ZkClient } from '../../client/io/index.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { type Server, startServer } from '../harness/server.ts'
 import { openBrowser } from '../peers/chromium.ts'
-import { buildDashboard, PATIENCE_MS } from './scene.ts'
+import { buildDashboard, TIMEOUT_MS } from './scene.ts'
 
 const CHILDREN = 100_000
 const SESSIONS = 1000
@@ -81,7 +81,7 @@ void describe('the dashboard with many znodes and clients', () => {
       )),
     )
     page = await browser.newPage({ httpCredentials })
-    page.setDefaultTimeout(PATIENCE_MS)
+    page.setDefaultTimeout(TIMEOUT_MS)
     await page.addInitScript(`
       globalThis.busyMs = []
       new PerformanceObserver(list => {

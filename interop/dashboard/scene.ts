@@ -8,7 +8,7 @@ import { jaasFile } from '../harness/jaas.ts'
 import { openBrowser } from '../peers/chromium.ts'
 
 /** How long a page may take to show what is so: only a test that fails waits for it. */
-export const PATIENCE_MS = 30_000
+export const TIMEOUT_MS = 30_000
 
 const USERS = jaasFile({ Server: { user_bob: 'secret' } })
 
@@ -73,7 +73,7 @@ export class Scene {
   /** A window of its own, at a view such as `znodes/a`. */
   async page(member: Member, view: string = ''): Promise<Page> {
     const page = await this.browser.newPage()
-    page.setDefaultTimeout(PATIENCE_MS)
+    page.setDefaultTimeout(TIMEOUT_MS)
     page.on('pageerror', error => this.complaints.push(String(error)))
     page.on('console', message => {
       if (message.type() === 'error') this.complaints.push(message.text())

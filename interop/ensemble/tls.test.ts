@@ -110,7 +110,7 @@ function javaStores(type: StoreType): Settings {
 }
 
 test('a key store with a key does not make the issuer of that key trusted', async () => {
-  const other = new Authority('somebody else')
+  const other = new Authority('another authority')
   const { key, certificate } = other.issue({ name: 'member' })
   for (const type of ['JKS', 'PKCS12'] as const) {
     const path = keyStore(type, `both-${type}`, key, certificate, other.certificate)
@@ -166,7 +166,7 @@ async function keepsOut(stranger: Settings, cfg: Settings, why: RegExp): Promise
 }
 
 test('a member with a certificate of another authority is refused', async () => {
-  const other = new Authority('somebody else')
+  const other = new Authority('another authority')
   const stranger = pemStores(
     'ssl.quorum.',
     'stranger',

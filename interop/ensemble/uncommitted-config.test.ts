@@ -27,7 +27,7 @@ void test('an uncommitted reconfig that a member learned from Apache is dropped'
     const [frozen, ...others] = ensemble.running.filter(member => member !== leader)
     for (const { dataDir } of others) cpSync(dataDir, `${dataDir}.before`, { recursive: true })
 
-    await proposeInVain(leader, frozen!)
+    await proposeWithoutQuorum(leader, frozen!)
     await apache.server.launch()
     await ensemble.awaitServing([leader, ...others, apache])
     for (const { server } of [leader, frozen!, ...others]) await server.kill()
@@ -47,7 +47,7 @@ void test('an uncommitted reconfig that a member learned from Apache is dropped'
 })
 
 /** Proposes a configuration of two members, one of which is frozen and cannot acknowledge it. */
-async function proposeInVain(leader: Member, frozen: Member): Promise<void> {
+async function proposeWithoutQuorum(leader: Member, frozen: Member): Promise<void> {
   const client = await superClient(leader)
   await frozen.server.suspend()
   client.reconfig({ newMembers: `${leader.line},${frozen.line}` }).catch(() => undefined)

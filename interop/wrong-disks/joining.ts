@@ -21,7 +21,7 @@ function withNewcomer(kind: ServerKind): StageOptions {
 async function join(stage: Stage, member: Member, service: Service): Promise<void> {
   await stage.start([member])
   const client = await superClient(await stage.ensemble.leader())
-  // The leader may refuse the reconfig, or wait in vain for the member's ack. Only the final state
+  // The leader may refuse the reconfig, or never get the member's ack. Only the final state
   // is checked.
   client.reconfig({ joiningServers: member.line }).catch(() => undefined)
   await stage.judge('it joins', service)

@@ -5,7 +5,7 @@ import type { LearnerDescription } from '../zab/peer.ts'
 import { whyNoHandOver } from './hand-over.ts'
 
 const LINES = ['server.1=a:1:2', 'server.2=b:1:2', 'server.3=c:1:2', 'server.4=d:1:2:observer']
-const NO_HEIR = 'no other voter is synchronised, so none can become the leader'
+const NO_SUCCESSOR = 'no other voter is synchronised, so none can become the leader'
 
 /** Member 1 is the leader. The others are synchronised, except those in `late`. */
 function leader(count: number, late: readonly number[] = []): Parameters<typeof whyNoHandOver>[0] {
@@ -23,7 +23,7 @@ test('leadership can be handed over to a synchronised voter only', () => {
   equal(whyNoHandOver(leader(4, [3]), 3), '3 is not a synced voter')
   equal(whyNoHandOver(leader(4), 4), '4 is not a synced voter')
   equal(whyNoHandOver(leader(4), 9), '9 is not a synced voter')
-  equal(whyNoHandOver(leader(4, [2, 3]), undefined), NO_HEIR)
-  equal(whyNoHandOver(leader(1), undefined), NO_HEIR, 'a single voter, with observers')
+  equal(whyNoHandOver(leader(4, [2, 3]), undefined), NO_SUCCESSOR)
+  equal(whyNoHandOver(leader(1), undefined), NO_SUCCESSOR, 'a single voter, with observers')
   equal(whyNoHandOver({ ...leader(4), role: 'following' }, 2), 'this member does not lead')
 })

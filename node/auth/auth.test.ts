@@ -138,8 +138,8 @@ test('each scheme gives the expected ids', () => {
   const ip = all.get('ip')!
   assert.deepEqual(ip.authenticate(null, PEER), { outcome: 'ok', ids: [IP] })
   assert.equal(schemes({ digestEnabled: false }).get('digest'), undefined)
-  const nobody = schemes({ superDigest: undefined }).get('digest')!
-  const plain = nobody.authenticate(utf8Bytes('super:secret'), PEER)
+  const withoutSuper = schemes({ superDigest: undefined }).get('digest')!
+  const plain = withoutSuper.authenticate(utf8Bytes('super:secret'), PEER)
   assert.deepEqual(plain, { outcome: 'ok', ids: [{ scheme: 'digest', id: SUPER }] })
 })
 

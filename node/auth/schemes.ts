@@ -117,15 +117,15 @@ const SASL_SUPER = 'super'
 
 /**
  * ACLs of scheme sasl. Clients authenticate for it with sasl requests, not with auth requests. An
- * ACL for `anybody` applies to every SASL user.
+ * ACL for `wildcard` applies to every SASL user.
  */
-export function saslScheme(anybody: string | undefined): Scheme {
+export function saslScheme(wildcard: string | undefined): Scheme {
   return {
     name: 'sasl',
     isAuthenticated: true,
     // As Kerberos writes principals: name[/host]@REALM, or any text without an @.
     isValid: id => !id.includes('@') || /^[^/@]*(\/[^/@]*)?@[^/@]*$/.test(id),
-    matches: (id, aclId) => id === SASL_SUPER || id === aclId || aclId === anybody,
+    matches: (id, aclId) => id === SASL_SUPER || id === aclId || aclId === wildcard,
     userName: id => id,
     authenticate: () => FAILED,
   }

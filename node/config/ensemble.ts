@@ -52,7 +52,7 @@ export function readEnsemble(sources: Sources, findings: Findings): Ensemble {
     dynamicConfigPath === undefined
       ? readLines(membershipEntries(sources.entries), sources.multiAddress, 'zoo.cfg', findings)
       : readDynamic(sources, dynamicConfigPath, findings)
-  const alone = { membership: filed ?? NOBODY, lastSeen: undefined, isKept: false, ...own }
+  const alone = { membership: filed ?? NO_MEMBERS, lastSeen: undefined, isKept: false, ...own }
   if (configPath === undefined) return alone
   // With reconfig disabled only zoo.cfg and its files count, as with Apache.
   const paths = sources.reconfigEnabled ? keptPaths(configPath, sources.dataDir) : undefined
@@ -60,7 +60,7 @@ export function readEnsemble(sources: Sources, findings: Findings): Ensemble {
   const next = [nextConfigPath(configPath), ...(paths === undefined ? [] : [paths.next])]
     .map(path => readWhole(sources, path, findings))
     .reduce(newerOf, undefined)
-  const newest = newerOf(filed, kept) ?? NOBODY
+  const newest = newerOf(filed, kept) ?? NO_MEMBERS
   const lastSeen = (next?.version ?? 0n) > newest.version ? next : undefined
   // If the list of zoo.cfg is invalid, that has been reported.
   if (filed === undefined || newest !== kept) return { ...alone, lastSeen }
@@ -73,7 +73,7 @@ function newerOf(a: Membership | undefined, b: Membership | undefined): Membersh
   return a === undefined || (b !== undefined && b.version > a.version) ? b : a
 }
 
-const NOBODY: Membership = completeMembership(emptyDraft())
+const NO_MEMBERS: Membership = completeMembership(emptyDraft())
 
 function isMembershipKey(key: string): boolean {
   return /^(server|group|weight)\./.test(key)

@@ -17,7 +17,7 @@ const OPTIONS = {
 }
 /** The header of a proxy that forwards a request from another machine. */
 const AFAR = { 'X-Forwarded-For': '10.0.0.7' }
-const ANYBODY = { Authorization: 'digest a:b' }
+const ANY_USER = { Authorization: 'digest a:b' }
 const SUPER = { Authorization: 'digest super:x' }
 
 interface Answer {
@@ -69,7 +69,7 @@ test('changes from another machine need proven credentials', async t => {
   const { ask } = await start(t, fakeView())
   for (const [method, command] of CHANGES) {
     equal((await ask(method, command, AFAR)).status, 401, command)
-    const refused = await ask(method, command, { ...AFAR, ...ANYBODY })
+    const refused = await ask(method, command, { ...AFAR, ...ANY_USER })
     equal(refused.status, 403, command)
     match(String(refused.error), /from another machine this needs the super user/, command)
   }
@@ -86,7 +86,7 @@ test('a page of another site does not count as a local user, under any host name
   const ask = (headers: Readonly<Record<string, string>>): Promise<number | undefined> =>
     new Promise((resolve, reject) => {
       const to = { host: '127.0.0.1', port, path: '/commands/log_level?level=info', agent: false }
-      const request = httpRequest({ ...to, method: 'POST', headers: { ...ANYBODY, ...headers } })
+      const request = httpRequest({ ...to, method: 'POST', headers: { ...ANY_USER, ...headers } })
       request.on('response', response => {
         response.resume()
         resolve(response.statusCode)
@@ -138,7 +138,7 @@ test('from another machine, the super user may make one change per second', asyn
 test('local changes need no credentials, as in Apache, and all machines may read', async t => {
   const { ask } = await start(t, fakeView())
   for (let times = 0; times < 3; times++) {
-    equal((await ask('POST', 'hand_over', ANYBODY)).status, 200)
+    equal((await ask('POST', 'hand_over', ANY_USER)).status, 200)
     equal((await ask('GET', 'stat_reset', {})).status, 200)
     equal((await ask('GET', 'monitor', AFAR)).status, 200)
   }

@@ -64,7 +64,7 @@ const METHOD_ANSWERS: ReadonlyMap<string, number> = new Map([
 const ALLOWED_METHODS = 'GET, HEAD, POST, OPTIONS'
 
 /** Handles requests, for plain and TLS servers. */
-export class AdminHttp {
+class AdminHttp {
   readonly #options: AdminServerOptions
   readonly #guard: AdminGuard
   readonly #limiters: Readonly<Record<Duty, RateLimiter>>

@@ -45,11 +45,11 @@ function reach(addresses: readonly HostPort[], timeoutMs: number = LONG_MS): Pro
 }
 
 test('the first address that answers is used, whatever the others do', async () => {
-  const [port = 0, nobody = 0] = await freePorts(2)
+  const [port = 0, closed = 0] = await freePorts(2)
   await listen(port)
   const socket = await reach([
     silent,
-    { host: '127.0.0.1', port: nobody },
+    { host: '127.0.0.1', port: closed },
     { host: '127.0.0.1', port },
   ])
   equal(socket.remotePort, port)

@@ -317,7 +317,7 @@ test(
   'a member that cannot be reached is named in a warning, with the reason',
   IN_TIME,
   async () => {
-    const [own = 0, nobody = 0] = await freePorts(2)
+    const [own = 0, closed = 0] = await freePorts(2)
     const told = Promise.withResolvers<Readonly<Record<string, LogValue>> | undefined>()
     const log: Log = {
       ...QUIET,
@@ -325,11 +325,11 @@ test(
         if (event === 'a member cannot be reached') told.resolve(facts)
       },
     }
-    const mine = links(2, members({ 1: nobody, 2: own }), false, NO_AUTH, 5000, log)
+    const mine = links(2, members({ 1: closed, 2: own }), false, NO_AUTH, 5000, log)
     const events = { onPeerDown: NOTHING }
     await mine.start(events as unknown as NetworkEvents, noneSeen)
     mine.notify(1, new Uint8Array([1]))
-    const at = `127.0.0.1:${nobody}`
+    const at = `127.0.0.1:${closed}`
     deepEqual(await told.promise, { peer: 1, at, error: `connect ECONNREFUSED ${at}` })
   },
 )

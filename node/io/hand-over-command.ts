@@ -5,7 +5,7 @@
 import { NOT_LEADING } from '../admin/own-commands.ts'
 
 /** Sufficient if the ACL of the root znode lets every user change it. */
-export const ANYBODY = 'digest anybody:anybody'
+export const DEFAULT_AUTH = 'digest anybody:anybody'
 
 export interface HandOverRequest {
   /**

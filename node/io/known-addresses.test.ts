@@ -35,7 +35,7 @@ async function listen(): Promise<Addresses> {
   return [{ host: '127.0.0.1', port }]
 }
 
-async function nobody(): Promise<Addresses> {
+async function closedPort(): Promise<Addresses> {
   const [port = 0] = await freePorts(1)
   return [{ host: '127.0.0.1', port }]
 }
@@ -60,7 +60,7 @@ test('the first addresses that answer are used, without waiting for the others',
   for (const candidates of [
     [there, await listen()],
     [[mute.at], there],
-    [await nobody(), [mute.at], await nobody(), there],
+    [await closedPort(), [mute.at], await closedPort(), there],
   ]) {
     const socket = await reach(candidates)
     equal(socket.remotePort, there[0]?.port)
@@ -69,8 +69,8 @@ test('the first addresses that answer are used, without waiting for the others',
 })
 
 test('connecting fails once all addresses have failed', async () => {
-  await rejects(reach([await nobody(), await nobody()]), /ECONNREFUSED/)
-  await rejects(reach([[mute.at], await nobody()], 200), /timed out/)
+  await rejects(reach([await closedPort(), await closedPort()]), /ECONNREFUSED/)
+  await rejects(reach([[mute.at], await closedPort()], 200), /timed out/)
 })
 
 test('a cancelled attempt calls nothing', async () => {

@@ -109,7 +109,7 @@ test('a peer without authentication is accepted only where none is required', IN
 
 test('a silent peer is accepted or refused after a timeout', IN_TIME, async () => {
   const silent = member({ learnerRequired: false })
-  const patience = { timeoutMs: 20 }
+  const quick = { timeoutMs: 20 }
   const seen: string[] = []
   const answer = (socket: Socket): void => {
     socket.once('data', (chunk: Buffer) => {
@@ -117,8 +117,8 @@ test('a silent peer is accepted or refused after a timeout', IN_TIME, async () =
       socket.write('after you')
     })
   }
-  equal(await heardBy(member({}, patience), opening(silent, answer)), undefined)
-  const lenient = member({ serverRequired: false }, patience)
+  equal(await heardBy(member({}, quick), opening(silent, answer)), undefined)
+  const lenient = member({ serverRequired: false }, quick)
   equal(await heardBy(lenient, opening(silent, answer)), 'after you')
   deepEqual(seen, ['welcome'])
 })

@@ -9,7 +9,7 @@ import type { LookupFunction } from 'node:net'
  * If an earlier answer is known, DNS gets only this long. With several addresses, the whole
  * connection attempt has one second, and the name server may be on the failed network.
  */
-const PATIENCE_MS = 300
+const LOOKUP_WAIT_MS = 300
 
 const known = new Map<string, readonly LookupAddress[]>()
 /**
@@ -30,7 +30,7 @@ export const lookupMember: LookupFunction = (name, { all }, callback) => {
     else callback(null, first?.address ?? '', first?.family)
   }
   const before = known.get(name)
-  const limit = before && setTimeout(answer, PATIENCE_MS, before)
+  const limit = before && setTimeout(answer, LOOKUP_WAIT_MS, before)
   ask(name).then(answer, (error: NodeJS.ErrnoException) => {
     if (before === undefined) callback(error, [])
     else answer(before)

@@ -16,12 +16,12 @@ const NO_TLS: MemberSecurity = {
 /** Rejects if a configured key or certificate cannot be used. */
 export async function memberSecurity(config: Config, log: Log): Promise<MemberSecurity> {
   const { client, quorum, admin } = config
-  const wishes = [
+  const usesTls = [
     client.secure !== undefined || client.portUnification,
     admin.hasTls,
     quorum?.tls.enabled === true || quorum?.tls.portUnification === true,
   ]
-  if (!wishes.includes(true)) return NO_TLS
+  if (!usesTls.includes(true)) return NO_TLS
   // Imported only if needed, because it takes long to load.
   const { loadMemberTls } = await import('./tls/member-tls.ts')
   return loadMemberTls(config, systemTimers, log)

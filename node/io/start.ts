@@ -40,11 +40,11 @@ if (values.health) {
     process.exitCode = 1
   }
 } else if (values['hand-over'] !== undefined) {
-  const { ANYBODY, handOver } = await import('./hand-over-command.ts')
+  const { DEFAULT_AUTH, handOver } = await import('./hand-over-command.ts')
   process.exitCode = await handOver({
     admins: values['hand-over'].split(','),
     to: values.to,
-    auth: process.env['ZK_ADMIN_AUTH'] ?? ANYBODY,
+    auth: process.env['ZK_ADMIN_AUTH'] ?? DEFAULT_AUTH,
     say: line => void process.stdout.write(`${line}\n`),
   })
 } else if (values.laptop && !(values.voters === '1' && Number(values.observers ?? 0) === 0)) {

@@ -20,7 +20,7 @@ class Scene {
   freeBytes: number = SIZE_BYTES
   handOvers = 0
   leadsSinceMs = 0
-  hasHeir = true
+  hasSuccessor = true
   #nowMs = 0
   readonly #every: { readonly ms: number; readonly callback: () => void }[] = []
 
@@ -45,7 +45,7 @@ class Scene {
       {
         sinceMs: () => this.leadsSinceMs,
         handOver: () => {
-          if (!this.hasHeir) return false
+          if (!this.hasSuccessor) return false
           this.handOvers++
           this.leadsSinceMs = 0
           return true
@@ -74,7 +74,7 @@ class Scene {
 
 test('a standalone member without disk space refuses writes until there is space', async () => {
   const scene = new Scene()
-  scene.hasHeir = false
+  scene.hasSuccessor = false
   await scene.pass(1000)
   assert.equal(scene.takesWrites, true)
   scene.freeBytes = 0
@@ -114,7 +114,7 @@ test('a leader without disk space hands over, and refuses writes if it is electe
 test('a leader without a successor refuses writes at once', async () => {
   const scene = new Scene({}, 1)
   scene.member.pipeline.role = 'leader'
-  scene.hasHeir = false
+  scene.hasSuccessor = false
   await scene.pass(LOOK_MS)
   scene.freeBytes = 0
   await scene.pass(LOOK_MS)

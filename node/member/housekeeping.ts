@@ -129,7 +129,7 @@ export class Housekeeping {
     const nowMs = ports.clock.monotonicMs()
     if (nowMs - this.#handOverAtMs >= this.#handOverWaitMs && this.#lead.handOver()) {
       this.#ports.log.warn('the leadership is handed over: another member has free disk space')
-      // If no disk had space, the leadership would move round for ever.
+      // If no disk had space, the leadership would move in a circle for ever.
       if (this.#handOverAtMs !== Number.NEGATIVE_INFINITY) this.#handOverWaitMs *= 2
       this.#handOverAtMs = nowMs
     }

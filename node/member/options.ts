@@ -108,7 +108,7 @@ export function zabOptions(
     isReconfigEnabled: config.features.reconfigEnabled,
     historyCount: config.storage.commitLogCount,
     isLogSynced: config.storage.snapshotSizeFactor >= 0,
-    ...(quorum.leader.sparesFollowers ? {} : { reserveEvery: 0 }),
+    ...(quorum.leader.sparesFollowers ? {} : { deferAfterCommits: 0 }),
     ackTimedEvery: quorum.leader.ackTimedEvery,
     features:
       DEFAULT_ZAB_OPTIONS.features & (quorum.compression === 'never' ? ~COMPRESSED_TRANSFERS : -1),

@@ -32,8 +32,8 @@ export class RecentEntries {
   }
 
   /**
-   * For `DurableState.recent`. Its base must be a transaction that existed, or the log would be
-   * searched for it in vain. It cannot always be calculated: the first transaction after the
+   * For `DurableState.recent`. Its base must be a transaction that existed, or a search of the
+   * log would not find it. It cannot always be calculated: the first transaction after the
    * snapshot may be the first of an epoch.
    */
   of({ lastZxid, snapshot }: Pick<Recovered, 'lastZxid' | 'snapshot'>): RecentHistory {

@@ -7,8 +7,8 @@ import {
   DRAIN_CROWD,
   DRAIN_IDLE_MS,
   DRAIN_MAX_MS,
-  DRAIN_PATIENCE_MS,
   DRAIN_PAUSE_MS,
+  DRAIN_PAUSE_WAIT_MS,
   DRAIN_READING_MS,
   DRAIN_SPREAD_MS,
   Drain,
@@ -115,7 +115,7 @@ test('at shutdown, a watch event does not count as a reply', () => {
   watcher.read(OpCode.exists, '/a', true)
   const { look } = drain(member)
   assert.ok(!look(0))
-  for (let ms = 0; ms <= DRAIN_PATIENCE_MS; ms += DRAIN_PAUSE_MS / 2) {
+  for (let ms = 0; ms <= DRAIN_PAUSE_WAIT_MS; ms += DRAIN_PAUSE_MS / 2) {
     watcher.read(OpCode.exists, '/a', true)
     writer.read(OpCode.exists, '/a')
     assert.equal(look(ms), false)

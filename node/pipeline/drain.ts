@@ -18,7 +18,7 @@ export const DRAIN_PAUSE_MS = 10
  * request at once is disconnected with a reply. Its library may notice the end of the connection
  * before it sends that request.
  */
-export const DRAIN_PATIENCE_MS = 1000
+export const DRAIN_PAUSE_WAIT_MS = 1000
 /**
  * A stopping member closes the first DRAIN_CROWD idle connections at once and the others over this
  * time, so that their clients do not all reconnect to the other members at the same moment.
@@ -103,7 +103,7 @@ export class Drain {
     const restsForMs = thoughtMs - (nowMs - heardAtMs)
     this.#answeredMs.set(connection, nowMs)
     if (!this.#isOwedNothing(connection) || connection.unreadBytes > 0) return
-    if (restsForMs >= DRAIN_PAUSE_MS || nowMs - this.#startedMs >= DRAIN_PATIENCE_MS) {
+    if (restsForMs >= DRAIN_PAUSE_MS || nowMs - this.#startedMs >= DRAIN_PAUSE_WAIT_MS) {
       connection.endAfterFlush(this.#reason)
     }
   }

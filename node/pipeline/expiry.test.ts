@@ -35,7 +35,7 @@ test('ephemerals without a session are deleted by the first transaction (3471, 5
   assert.deepEqual(left, [true, true, false, false])
   member.advance(20_000)
   member.settle()
-  assert.ok(!exists('/alive'), 'a session that nobody comes back to expires')
+  assert.ok(!exists('/alive'), 'a session expires if its client does not return')
 })
 
 test('TTL znodes are not deleted where extendedTypesEnabled is missing', () => {

@@ -72,7 +72,7 @@ export function admitLocalWrite(
     upgrade(pipeline, session)
     return true
   }
-  // Where writes are prepared, `prepareCreate` makes this check, in order with its other checks.
+  // Where writes are prepared, ops/create.ts makes this check, in order with its other checks.
   if (pipeline.role !== 'learner' || type === OpCode.multi) return true
   answerInTurn(pipeline, connection, xid, ErrorCode.ephemeralOnLocalSession)
   return false

@@ -32,7 +32,7 @@ test('without a leader, an idle client stays connected, and its requests are ans
   assert.ok(client.isOpen)
   const before = client.replies.length
   client.read(OpCode.getData, '/a')
-  assert.equal(client.replies.length, before, 'nobody is served without a role')
+  assert.equal(client.replies.length, before, 'no client is served without a role')
   member.pipeline.assume('leader', member.database)
   member.pipeline.serve()
   assert.equal(client.replies.length, before + 1)
@@ -151,7 +151,7 @@ function learner(config: Keys = {}): Learner {
       forwarded.push([cxid, opcode])
     },
     state: () => failInvariant('a learner does not decide'),
-    answer: () => failInvariant('a learner answers nobody'),
+    answer: () => failInvariant('a learner answers no other learner'),
     sync: () => failInvariant('a learner asks its leader'),
   }
   const member = leader({ config, ports: { ensemble } })
@@ -166,9 +166,9 @@ function next(member: TestMember, role: RoleName = 'learner', isHistoryWhole = t
 
 const LAST = new WeakMap<TestMember, EstablishedEpoch>()
 
-function serve(member: TestMember, role: RoleName, tenure: EstablishedEpoch): void {
-  LAST.set(member, tenure)
-  member.pipeline.assume(role, member.database, tenure)
+function serve(member: TestMember, role: RoleName, epoch: EstablishedEpoch): void {
+  LAST.set(member, epoch)
+  member.pipeline.assume(role, member.database, epoch)
   member.pipeline.serve()
 }
 
@@ -432,7 +432,7 @@ test('a paused connection stays paused while the member has no role', () => {
   const before = forwarded.length
   member.pipeline.loseRole('the leader is gone')
   member.pipeline.turn(() => {})
-  assert.equal(forwarded.length, before, 'nobody is asked')
+  assert.equal(forwarded.length, before, 'nothing is forwarded')
   next(member)
   assert.deepEqual(
     forwarded.slice(before).map(([xid]) => xid),

@@ -21,7 +21,7 @@ import { answerInTurn } from './replies.ts'
 import type { Waiting } from './request.ts'
 
 /** Share of the session time-out after which clients leave a silent member. */
-const PATIENCE_OF_CLIENTS: number = 2 / 3
+const CLIENT_READ_TIMEOUT_SHARE: number = 2 / 3
 
 /**
  * The role has ended, perhaps before it served. Closes connections that cannot wait for the next
@@ -79,7 +79,7 @@ function troubleOf(
   if (!isDecided(lastRole.askedIn, established)) return 'the outcome of its requests is unknown'
   if (sentToLeader.isMoved(connection)) return 'its session has moved to another member'
   const silentMs = nowMs - loss.atMs
-  return silentMs < session.timeoutMs * PATIENCE_OF_CLIENTS
+  return silentMs < session.timeoutMs * CLIENT_READ_TIMEOUT_SHARE
     ? undefined
     : 'its client has given this member up'
 }
@@ -125,7 +125,7 @@ function claim(
   nowMs: number,
 ): void {
   const silentMs = nowMs - connection.heardAtMs
-  if (pipeline.role !== 'learner' || silentMs >= timeoutMs * PATIENCE_OF_CLIENTS) return
+  if (pipeline.role !== 'learner' || silentMs >= timeoutMs * CLIENT_READ_TIMEOUT_SHARE) return
   claimSession(pipeline, connection, id, timeoutMs)
 }
 

@@ -59,7 +59,7 @@ function createFor(client: TestClient, path: string, user: string): number {
 
 test('the right password gives a user that matches ACLs', () => {
   const member = start()
-  const [bob, nobody] = [member.connect(), member.connect()]
+  const [bob, anonymous] = [member.connect(), member.connect()]
   const last = logIn(bob, 'bob', 'secret')
   ok(
     Buffer.from(last ?? [])
@@ -69,8 +69,8 @@ test('the right password gives a user that matches ACLs', () => {
   equal(createFor(bob, '/bob', 'bob'), ErrorCode.ok)
   bob.read(OpCode.getData, '/bob')
   equal(bob.last.err, ErrorCode.ok)
-  nobody.read(OpCode.getData, '/bob')
-  equal(nobody.last.err, ErrorCode.noAuth)
+  anonymous.read(OpCode.getData, '/bob')
+  equal(anonymous.last.err, ErrorCode.noAuth)
   deepEqual(bob.connection.ids.at(-1), { scheme: 'sasl', id: 'bob' })
 })
 

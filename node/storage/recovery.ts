@@ -337,10 +337,10 @@ async function checkPlaces(disk: Disk, dirs: DataDirs): Promise<void> {
     ...(await listLogs(disk, dirs.snapshots)),
     ...(await listSnapshots(disk, dirs.logs)),
   ]
-  const stray = misplaced[0]
-  if (stray === undefined) return
+  const first = misplaced[0]
+  if (first === undefined) return
   const what = `snapshots belong to ${dirs.snapshots}, logs to ${dirs.logs}`
-  throw new StorageError('misplaced', stray.path, undefined, what)
+  throw new StorageError('misplaced', first.path, undefined, what)
 }
 
 /** Removes snapshots that a crash interrupted. `currentEpoch.tmp` has a meaning and stays. */

@@ -29,7 +29,7 @@ export function commonPoint(history: History, peer: Zxid, max: Zxid): CommonPoin
 }
 
 /** Checksum of a transaction as it stands in the log; 0 if the history does not remember it. */
-export function checksumAt(history: History, zxid: Zxid): number {
+function checksumAt(history: History, zxid: Zxid): number {
   const index = history.indexAfter(zxid) - 1
   if (index < 0 || history.zxidAt(index) !== zxid) return 0
   const { bytes } = history.at(index)

@@ -13,7 +13,7 @@ import { confirmedId, NO_ID } from './ensemble-id.ts'
 import { History } from './history.ts'
 import type { DurableState, LinkId } from './inputs.ts'
 import { configOfTxn, Members } from './members.ts'
-import { Patience } from './patience.ts'
+import { QuorumWait } from './quorum-wait.ts'
 import { Refusals, WAYS_OUT } from './refusals.ts'
 import type { Vote } from './vote.ts'
 
@@ -27,7 +27,7 @@ export interface ZabOptions {
    * After this many commits the leader chooses followers that get proposals late
    * (deferred-proposals.ts); 0: never.
    */
-  readonly reserveEvery: number
+  readonly deferAfterCommits: number
   /** A commit that takes longer is late. */
   readonly lateCommitMs: number
   /** The ack of every n-th transaction is reported, with its sender; 0: none is. */
@@ -107,7 +107,7 @@ export const DEFAULT_ZAB_OPTIONS: Omit<ZabOptions, 'me'> = {
   tickTimeMs: 2000,
   initLimitTicks: 10,
   syncLimitTicks: 5,
-  reserveEvery: 32,
+  deferAfterCommits: 32,
   lateCommitMs: 10,
   ackTimedEvery: 1000,
   connectLimitTicks: 0,
@@ -204,11 +204,11 @@ export class Core {
   isResigned: boolean
   /** Another voter holds transactions, so the ensemble is not new. */
   hasSeenHistory: boolean
-  readonly patience: Patience
+  readonly quorumWait: QuorumWait
   /** Selects the next observer master: observers try one follower after the other. */
   masterAttempts: number
   /** Observer masters tried since this observer was last accepted. */
-  mastersInVain: number
+  failedMasters: number
   /**
    * Members whose data this member or its leader has synchronised, and that were not restarted
    * since: the election connection to them is still the same. So their disks are the same, too.
@@ -250,9 +250,13 @@ export class Core {
     this.departure = undefined
     this.isResigned = false
     this.hasSeenHistory = false
-    this.patience = new Patience(options.tickTimeMs, options.initLimitTicks, options.epochWaitMs)
+    this.quorumWait = new QuorumWait(
+      options.tickTimeMs,
+      options.initLimitTicks,
+      options.epochWaitMs,
+    )
     this.masterAttempts = options.me
-    this.mastersInVain = 0
+    this.failedMasters = 0
     this.sameDisks = new Set()
     this.#counter = 0
     this.#foreigners = new Set()

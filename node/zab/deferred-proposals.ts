@@ -1,5 +1,5 @@
 /**
- * Followers whose acks no commit needs are left in reserve: they get a proposal together with its
+ * The leader spares followers whose acks no commit needs: they get a proposal together with its
  * commit. They wake up once for a write instead of twice, and no commit waits for them to log it
  * (`LogWriter.flushLater`). When a commit is late, proposals go to all followers at once.
  */
@@ -14,10 +14,8 @@ import { isQuorumOfAll } from './quorum.ts'
 const LATE_COST = 200
 const CREDIT_MAX = 1000
 /** With this many writes in flight all followers are asked: each wake-up then has enough to do. */
-const CROWD = 8
-/**
- * A choice stands for this many times `reserveEvery` commits, then all followers are asked again.
- */
+const BUSY_IN_FLIGHT = 8
+/** After this many times `deferAfterCommits` commits, all followers are asked again. */
 const TERM_FACTOR = 32
 
 export class DeferredProposals {
@@ -26,11 +24,11 @@ export class DeferredProposals {
   /** Links that get a proposal at once, and links that get it with its commit. */
   #asked: readonly LinkId[]
   #spared: readonly LinkId[]
-  /** Followers in reserve were sent everything up to here. */
+  /** Spared followers were sent everything up to here. */
   #sentTo: Zxid
   /** Must be committed when the alarm fires; undefined: the alarm is not set. */
   #watched: Zxid | undefined
-  /** Below 0 no follower is left in reserve. */
+  /** Below 0 no follower is spared. */
   #credit: number
   /** Commits until a choice is due, or until the present one ends. */
   #left: number
@@ -43,7 +41,7 @@ export class DeferredProposals {
     this.#sentTo = lastProposed
     this.#watched = undefined
     this.#credit = 0
-    this.#left = core.options.reserveEvery
+    this.#left = core.options.deferAfterCommits
   }
 
   /** Sets the followers that get proposals from now on; they have all earlier ones. */
@@ -54,9 +52,7 @@ export class DeferredProposals {
     this.askAll()
   }
 
-  /**
-   * Followers in reserve are sent what they lack. From now on all followers get proposals at once.
-   */
+  /** Spared followers are sent what they lack. From now on all followers get proposals at once. */
   askAll(): void {
     const { history } = this.#core
     if (this.#spared.length > 0) {
@@ -66,14 +62,14 @@ export class DeferredProposals {
       this.#spared = []
     }
     this.#asked = this.#followers.map(({ link }) => link)
-    this.#left = this.#core.options.reserveEvery
+    this.#left = this.#core.options.deferAfterCommits
     for (const handle of this.#followers) handle.commitsInTime = 0
   }
 
   propose(entry: Entry): void {
     this.#send(this.#asked, entry)
     if (this.#spared.length === 0) return
-    if (this.#core.history.undelivered >= CROWD) this.askAll()
+    if (this.#core.history.undelivered >= BUSY_IN_FLIGHT) this.askAll()
     else this.#watch(entry.zxid)
   }
 
@@ -102,14 +98,14 @@ export class DeferredProposals {
 
   /** Called every half tick: where commits are rare, a choice must not stand for hours. */
   onTick(): void {
-    if (this.#spared.length > 0) this.#left -= this.#core.options.reserveEvery
+    if (this.#spared.length > 0) this.#left -= this.#core.options.deferAfterCommits
   }
 
   /** Asks the quickest followers from now on, as many as make a quorum with this member. */
   #choose(): void {
     const { history, me, members, options } = this.#core
     // An open reconfig needs the acks of two quorums.
-    if (options.reserveEvery === 0 || members.rules.length > 1) return
+    if (options.deferAfterCommits === 0 || members.rules.length > 1) return
     const asked = new Set<PeerId>([me])
     const isQuorum = (): boolean => isQuorumOfAll(members.rules, id => asked.has(id))
     for (const { id } of this.#followers.toSorted(byCommits)) if (!isQuorum()) asked.add(id)
@@ -118,7 +114,7 @@ export class DeferredProposals {
     this.#asked = linksOf(true)
     this.#spared = linksOf(false)
     this.#sentTo = history.last
-    this.#left = options.reserveEvery * TERM_FACTOR
+    this.#left = options.deferAfterCommits * TERM_FACTOR
   }
 
   #watch(zxid: Zxid): void {

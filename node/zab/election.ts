@@ -19,7 +19,7 @@ interface Ballot extends Vote {
 }
 
 /** Order of votes, without the weight: newer epoch, then newer zxid, then larger id. */
-export function compareVotes(a: Vote, b: Vote): number {
+function compareVotes(a: Vote, b: Vote): number {
   if (a.peerEpoch !== b.peerEpoch) return a.peerEpoch > b.peerEpoch ? 1 : -1
   if (a.zxid !== b.zxid) return a.zxid > b.zxid ? 1 : -1
   return a.leader === b.leader ? 0 : a.leader > b.leader ? 1 : -1
@@ -36,7 +36,7 @@ function agrees(a: Ballot, b: Ballot): boolean {
 }
 
 /** Turns of the `notify` alarm: five take some seconds, fifteen more half a minute. */
-const PATIENCE_TURNS = 5
+const FIRST_REMINDER_TURN = 5
 const REMINDER_TURNS = 15
 
 export class Election {
@@ -96,7 +96,7 @@ export class Election {
       return
     }
     this.#tellAll()
-    if (++this.#turns % REMINDER_TURNS === PATIENCE_TURNS) this.#explain()
+    if (++this.#turns % REMINDER_TURNS === FIRST_REMINDER_TURN) this.#explain()
     this.#intervalMs = Math.min(this.#intervalMs * 2, this.#core.options.maxNotificationMs)
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
     // Every voter that can be reached has been heard by now.

@@ -12,7 +12,7 @@ import { Silence } from './liveness.ts'
 /**
  * Half ticks of silence before another connection is tried, and half ticks that an answer may take.
  */
-const PATIENCE_HALF_TICKS = 2
+const SILENT_HALF_TICKS = 2
 const OUT_OF_REACH = 'is silent and out of reach'
 
 export class LeaderContact extends Silence {
@@ -40,7 +40,7 @@ export class LeaderContact extends Silence {
 
   /** Called when something was received. */
   override reset(): void {
-    if (this.halfTicks === PATIENCE_HALF_TICKS) this.#isInStep = true
+    if (this.halfTicks === SILENT_HALF_TICKS) this.#isInStep = true
     super.reset()
   }
 
@@ -65,9 +65,9 @@ export class LeaderContact extends Silence {
   trouble(isLinked: boolean): string | undefined {
     if (this.tick()) return 'was silent too long'
     const { halfTicks } = this
-    if (!isLinked || halfTicks % PATIENCE_HALF_TICKS !== 0) return undefined
+    if (!isLinked || halfTicks % SILENT_HALF_TICKS !== 0) return undefined
     // An attempt from an earlier silence says nothing about this one.
-    if (halfTicks > PATIENCE_HALF_TICKS && this.#attempt >= 0) return OUT_OF_REACH
+    if (halfTicks > SILENT_HALF_TICKS && this.#attempt >= 0) return OUT_OF_REACH
     this.#attempt = this.#call(true)
     return undefined
   }

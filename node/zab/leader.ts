@@ -453,7 +453,7 @@ export class Leader {
     const { history, members } = this.#core
     if (!isQuorumOfAll(members.rules, id => this.#isSynced(id))) return
     this.#enterPhase('established')
-    this.#core.patience.restored()
+    this.#core.quorumWait.reset()
     this.#core.refusals.clear()
     this.#core.confirmEnsemble()
     this.#core.vote = { ...this.#core.vote, peerEpoch: BigInt(this.#epoch) }

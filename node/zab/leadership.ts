@@ -119,11 +119,11 @@ export class Leadership {
   }
 
   #giveWay(): void {
-    const { me, members, patience } = this.#core
+    const { me, members, quorumWait } = this.#core
     if (this.#leader.isEstablished() || this.#searching.size === 0) return
-    if (!patience.isOver(this.#halfTicks)) return
+    if (!quorumWait.isOver(this.#halfTicks)) return
     if (isQuorumOfAll(members.rules, id => id === me || this.#handles.has(id))) return
-    patience.lost()
+    quorumWait.backOff()
     this.#core.emit({ do: 'count', what: 'voterLost', running: 0 })
     this.#core.leave('voters are missing, and others look for a leader')
   }

@@ -225,9 +225,9 @@ export class Learner {
    */
   #nextMaster(): PeerId | undefined {
     const masters = this.#masters()
-    const isInVain = this.#core.mastersInVain >= this.#core.options.connectRetryMs.length
-    if (masters.length === 0 || isInVain) return undefined
-    this.#core.mastersInVain++
+    const haveAllFailed = this.#core.failedMasters >= this.#core.options.connectRetryMs.length
+    if (masters.length === 0 || haveAllFailed) return undefined
+    this.#core.failedMasters++
     return masters[this.#core.masterAttempts++ % masters.length]
   }
 
@@ -362,7 +362,7 @@ export class Learner {
   }
 
   #onLeaderInfo(received: QuorumPacket): void {
-    this.#core.mastersInVain = 0
+    this.#core.failedMasters = 0
     const epoch = epochOf(received.zxid)
     const { acceptedEpoch, observedEpoch, statedEpoch } = this.#core
     const answer = answerEpoch(epoch, acceptedEpoch)
@@ -522,7 +522,7 @@ export class Learner {
 
   #beginDelivery(): void {
     this.#phase = 'delivering'
-    this.#core.patience.restored()
+    this.#core.quorumWait.reset()
     this.#core.vote = { ...this.#core.vote, peerEpoch: BigInt(this.#epoch) }
     this.#core.send([this.#link], ackPacket(epochZxid(this.#epoch)))
     this.#deliver()

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { test } from 'node:test'
 import { runTranscript } from '../../tools/transcript.ts'
-import { HandCranked } from './testing/hand-cranked.ts'
+import { ScriptedEnsemble } from './testing/scripted-ensemble.ts'
 
 const DATA = new URL('./testdata/', import.meta.url).pathname
 const files = globSync('*.txt', { cwd: DATA }).sort()
@@ -13,7 +13,7 @@ test('transcripts exist', () => {
 
 for (const file of files) {
   test(`transcript ${file}`, () => {
-    const stage = new HandCranked()
-    runTranscript(`${DATA}${file}`, command => stage.run(command))
+    const ensemble = new ScriptedEnsemble()
+    runTranscript(`${DATA}${file}`, command => ensemble.run(command))
   })
 }

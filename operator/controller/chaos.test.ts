@@ -192,8 +192,8 @@ function calm(world: TestWorld): void {
   world.ensemble.snapshotBytes = 2 ** 20
   for (const name of SECRETS) world.issue(name)
   const update = { strategy: 'RollingUpdate' }
-  const wish: JsonObject = { paused: false, image: 'node:good', update }
-  world.edit(wish)
+  const spec: JsonObject = { paused: false, image: 'node:good', update }
+  world.edit(spec)
 }
 
 function isVoterPod(labels: Readonly<Record<string, string>> | undefined): boolean {

@@ -117,8 +117,8 @@ test('a missing Secret of the spec does not prevent repairs', async () => {
   for (const pod of world.kube.all('Pod')) {
     equal(pod.metadata.annotations?.['zkcluster.dev/client-tls'], 'want')
   }
-  const wish = textAt(world.condition('Degraded'), 'message')
-  equal(wish, 'Secret cleints does not exist: members continue without it until it exists')
+  const message = textAt(world.condition('Degraded'), 'message')
+  equal(message, 'Secret cleints does not exist: members continue without it until it exists')
   world.issue('cleints')
   world.issue('no')
   ok(await world.settle(1000))

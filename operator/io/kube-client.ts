@@ -40,7 +40,7 @@ const PLURALS: Readonly<Record<string, string>> = {
 /** Takes over fields that other managers own. */
 const FORCED = `fieldManager=${FIELD_MANAGER}&force=true`
 
-export const TIMEOUTS: Timeouts = { callMs: 15_000, patienceMs: 60_000 }
+export const TIMEOUTS: Timeouts = { callMs: 15_000, retryForMs: 60_000 }
 /** Without any data for this long, a watch counts as dead. */
 const WATCH_SILENCE_MS = 330_000
 /** For calls only. Watches would occupy these connections for ever. */
@@ -50,7 +50,7 @@ interface Timeouts {
   /** Time limit for an answer. */
   readonly callMs: number
   /** No retry begins after this time. */
-  readonly patienceMs: number
+  readonly retryForMs: number
   /** Once aborted, no call is retried: the process is ending. */
   readonly ending?: AbortSignal
 }
@@ -270,7 +270,7 @@ export class KubeClient implements KubeApi {
     for (let retries = 0; ; retries++) {
       const isLast = (pauseMs: number): boolean =>
         retries >= RETRIES_MAX ||
-        performance.now() - beganMs + pauseMs > this.#timeouts.patienceMs ||
+        performance.now() - beganMs + pauseMs > this.#timeouts.retryForMs ||
         ends.some(signal => signal.aborted)
       const outcome = await this.#try(call)
       if (outcome.pauseMs === undefined || isLast(outcome.pauseMs)) {

@@ -33,7 +33,7 @@ async function serve(t: TestContext, answer: RequestListener): Promise<Server> {
     credentials: () => Promise.resolve({}),
   }
   const ending = new AbortController()
-  const timeouts = { callMs: 2000, patienceMs: 5000, ending: ending.signal }
+  const timeouts = { callMs: 2000, retryForMs: 5000, ending: ending.signal }
   return { client: new KubeClient(account, timeouts), sockets, ending }
 }
 

@@ -6,7 +6,7 @@ import type { Log } from '../../base/ports.ts'
 import { API_VERSION } from '../api/schema.ts'
 import { Label } from '../desired/labels.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
-import { Wishes } from '../ports/wishes.ts'
+import { UserEdits } from '../ports/user-edits.ts'
 import type { KubeClient } from './kube-client.ts'
 
 interface Source {
@@ -66,7 +66,7 @@ export async function watchAll(options: WatchOptions): Promise<void> {
 async function watchOne(options: WatchOptions, namespace: string, source: Source): Promise<void> {
   const { client, log, signal, onCluster } = options
   const { selector, kind } = source
-  const wishes = source.apiVersion === API_VERSION ? new Wishes() : undefined
+  const edits = source.apiVersion === API_VERSION ? new UserEdits() : undefined
   while (!signal.aborted) {
     try {
       await client.watch(
@@ -74,7 +74,7 @@ async function watchOne(options: WatchOptions, namespace: string, source: Source
         namespace,
         selector,
         (type, object) => {
-          if (wishes?.isNews(type, object) === false) return
+          if (edits?.isEdit(type, object) === false) return
           const cluster = source.clusterOf(object)
           // Deleted clusters too: a reconciliation may be in progress, and the next one
           // finds no cluster.

@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { answerOf } from '../io/member-client.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
-import { Wishes } from '../ports/wishes.ts'
+import { UserEdits } from '../ports/user-edits.ts'
 import { isClosing } from './closing.ts'
 import { crashedMs } from './crashes.ts'
 import { readPod } from './pods.ts'
@@ -149,10 +149,10 @@ test('a member that looks for a leader differs from an unreachable member', () =
 })
 
 test('a changed status triggers no reconciliation, a changed spec does', () => {
-  const wishes = new Wishes()
+  const edits = new UserEdits()
   const event = (type: string, more: object = {}): boolean => {
     const metadata = { name: 'zk', namespace: 'apps', uid: 'a', resourceVersion: '1', ...more }
-    return wishes.isNews(type, { apiVersion: '', kind: 'ZkCluster', metadata })
+    return edits.isEdit(type, { apiVersion: '', kind: 'ZkCluster', metadata })
   }
   ok(event('ADDED', { generation: 1 }))
   ok(!event('MODIFIED', { generation: 1, resourceVersion: '2' }))

@@ -51,8 +51,10 @@ export function secretTrouble(observed: Observed, { input }: Desired): string | 
     return `${lack}: members need it for TLS, and no member starts without it`
   }
   const { clients, members } = observed.cluster.spec.tls ?? {}
-  const wish = lackOf(observed, tlsSecrets({ clients, members }))
-  return wish === undefined ? undefined : `${wish}: members continue without it until it exists`
+  const missing = lackOf(observed, tlsSecrets({ clients, members }))
+  return missing === undefined
+    ? undefined
+    : `${missing}: members continue without it until it exists`
 }
 
 export const secretMissing: Rule = ({ observed, desired }) => {

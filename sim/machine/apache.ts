@@ -33,7 +33,7 @@ export function sentByApache(packet: QuorumPacket): QuorumPacket | undefined {
 
 /**
  * The packet as Apache understands it. Our leader would replace the history of a learner that reads
- * no ANCESTRY (`UnprovenLearners`). Apache's trusts it.
+ * no ANCESTRY (node/zab/leader-sync.ts). Apache's trusts it.
  */
 export function readByApache(packet: QuorumPacket): QuorumPacket {
   const { data, type } = packet

@@ -62,7 +62,7 @@ export async function addSnapshot(ensemble: Ensemble, machine: Machine): Promise
  * The member is off and alone. All that it has moves to one snapshot, even what was never
  * committed.
  */
-export async function moveToSnapshot(ensemble: Ensemble, machine: Machine): Promise<void> {
+async function moveToSnapshot(ensemble: Ensemble, machine: Machine): Promise<void> {
   const path = await addSnapshot(ensemble, machine)
   const { volume } = machine
   const files = [...volume.files.keys()].filter(name => /\/(log|snapshot)\./.test(name))

@@ -102,24 +102,24 @@ async function votesBehindItsDisk(ensemble: Ensemble): Promise<void> {
 async function nextLeaderHasNoHole(ensemble: Ensemble): Promise<void> {
   const { workload } = ensemble
   const old = leaderOf(ensemble)
-  const [heir, stale] = others(ensemble, old) as [Machine, Machine]
-  heir.keepOff(false)
+  const [successor, stale] = others(ensemble, old) as [Machine, Machine]
+  successor.keepOff(false)
   stale.keepOff(false)
   await write(ensemble, 6)
-  slowLog(heir, 40)
-  heir.start()
+  slowLog(successor, 40)
+  successor.start()
   workload.everyMs = 2
   workload.isOn = true
-  await serve(ensemble, heir)
+  await serve(ensemble, successor)
   workload.isOn = false
   await ensemble.run(200)
-  old.server?.ensemble?.handOver(heir.id)
-  await ensemble.until('it leads', () => heir.isLeading)
+  old.server?.ensemble?.handOver(successor.id)
+  await ensemble.until('it leads', () => successor.isLeading)
   const syncs = listen(stale, 'sync')
   stale.start()
   await serve(ensemble, stale)
   const isDiff = syncs.some(({ kind }) => kind === 'diff')
-  invariant(isDiff && heir.isLeading, 'it was fed from the memory of the new leader')
+  invariant(isDiff && successor.isLeading, 'it was fed from the memory of the new leader')
   await ensemble.rest()
 }
 

@@ -130,10 +130,10 @@ async function handOver(ensemble: Ensemble): Promise<void> {
   workload.everyMs = 5
   workload.isOn = true
   await ensemble.run(100)
-  const [heir] = others(ensemble, old)
-  old.server?.ensemble?.handOver(heir.id)
+  const [successor] = others(ensemble, old)
+  old.server?.ensemble?.handOver(successor.id)
   const startMs = world.nowMs
-  await within(ensemble, 1000, 'the heir leads', () => heir.isLeading)
+  await within(ensemble, 1000, 'the successor leads', () => successor.isLeading)
   const gapMs = world.nowMs - startMs
   invariant(gapMs <= 100, 'the gap stays below 100 ms', () => ({ gapMs }))
   await ensemble.rest()

@@ -28,7 +28,7 @@ import {
 } from './stage.ts'
 
 /** Longer than an empty member waits for voters that are silent. */
-const PATIENCE_MS = 15_000
+const LONG_WAIT_MS = 15_000
 /** Long enough for every member to record what is committed. */
 const RECORDED_MS = 3000
 
@@ -142,7 +142,7 @@ async function ofFormer(ensemble: Ensemble, formerEpochs: number, epochs: number
   }
   const before = three.volume.copy()
   const staysOut = async (): Promise<void> => {
-    await ensemble.run(PATIENCE_MS)
+    await ensemble.run(LONG_WAIT_MS)
     await ensemble.settle([one, two])
     invariant(three.serving === undefined, 'a member with a foreign disk does not serve')
     invariant(three.peer?.refusal !== undefined, 'it says why')
@@ -185,7 +185,7 @@ async function laterEpochFiles(ensemble: Ensemble, isReturning: boolean): Promis
   replaceDisk(one, old)
   setEpochs(one, later, later)
   if (isReturning) one.start()
-  await ensemble.run(isReturning ? PATIENCE_MS : RECORDED_MS)
+  await ensemble.run(isReturning ? LONG_WAIT_MS : RECORDED_MS)
   await startAgain(ensemble)
 }
 

@@ -21,11 +21,11 @@ import { TlsCredentials } from './credentials.ts'
 
 const SILENT: Log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
 
-const ANYBODY: PeerRules = { clientAuth: 'none', clientHostnameVerification: false }
+const NO_CLIENT_AUTH: PeerRules = { clientAuth: 'none', clientHostnameVerification: false }
 const server = AUTHORITY.issue({ name: 'before', ...LOCALHOST })
 const client = AUTHORITY.issue({ name: 'client', ...LOCALHOST })
 const elsewhere = AUTHORITY.issue({ name: 'client', hosts: ['elsewhere.example'] })
-const stranger = new Authority('somebody else').issue({ name: 'client', ...LOCALHOST })
+const stranger = new Authority('another authority').issue({ name: 'client', ...LOCALHOST })
 
 function load(config: Partial<TlsConfig> = {}): Promise<TlsCredentials> {
   return TlsCredentials.load({ ...TLS_CONFIG, ...config }, 'ssl.', systemTimers, SILENT)
@@ -133,7 +133,7 @@ test('connections after a renewal get the new certificates', async t => {
   const credentials = await load({ keyStore })
   const taken = (socket: Socket): void => void socket.end()
   const front = createServer(
-    tlsPort(credentials, SILENT, ANYBODY)({ onSecure: taken, onPlain: undefined }),
+    tlsPort(credentials, SILENT, NO_CLIENT_AUTH)({ onSecure: taken, onPlain: undefined }),
   )
   t.after(() => front.close())
   await once(front.listen(0, '127.0.0.1'), 'listening')
@@ -203,7 +203,7 @@ test('a connection cannot change its identity: it has one handshake', async t =>
 
 test('HTTPS: headers that never end have a limit, and no client delays the end', async () => {
   const http = createHttp({ headersTimeout: 20, requestTimeout: 0, connectionsCheckingInterval: 5 })
-  const tls = tlsPort(await load(), SILENT, ANYBODY)
+  const tls = tlsPort(await load(), SILENT, NO_CLIENT_AUTH)
   const running = await listenTls(http, '127.0.0.1', 0, tls, undefined)
   const { port } = running
   assert.match(await say(port, showing(), 'GET / HTTP/1.1\r\n'), /^HTTP\/1.1 408/)
@@ -217,7 +217,7 @@ test('HTTPS: headers that never end have a limit, and no client delays the end',
 
 test('HTTP and HTTPS on one port, or HTTPS alone', async () => {
   const credentials = await load()
-  const tls = tlsPort(credentials, SILENT, ANYBODY)
+  const tls = tlsPort(credentials, SILENT, NO_CLIENT_AUTH)
   const status = (get: typeof httpGet | typeof httpsGet, port: number): Promise<unknown> =>
     new Promise(resolve => {
       const options = { host: '127.0.0.1', port, agent: false, ca: AUTHORITY.certificate }

@@ -5,16 +5,16 @@ import type { LiveObject } from './kube-api.ts'
 /**
  * Without this, the operator's own status update would trigger another reconciliation each time.
  */
-export class Wishes {
+export class UserEdits {
   readonly #known = new Map<string, string>()
 
   /** Whether a watch event is about more than the status. */
-  isNews(type: string, { metadata }: LiveObject): boolean {
+  isEdit(type: string, { metadata }: LiveObject): boolean {
     const { uid, generation, deletionTimestamp, labels, annotations } = metadata
-    const wish = canonical({ generation, deletionTimestamp, labels, annotations })
+    const state = canonical({ generation, deletionTimestamp, labels, annotations })
     const before = this.#known.get(uid)
     if (type === 'DELETED') this.#known.delete(uid)
-    else this.#known.set(uid, wish)
-    return type !== 'MODIFIED' || wish !== before
+    else this.#known.set(uid, state)
+    return type !== 'MODIFIED' || state !== before
   }
 }

@@ -7,7 +7,7 @@ const FIRST_HALF_TICKS = 2
  * after each failure in a row, so that slow followers get enough time. A wait of `fixedMs`
  * (`leader.maxTimeToWaitForEpoch`) never changes.
  */
-export class Patience {
+export class QuorumWait {
   readonly #firstHalfTicks: number
   readonly #mostHalfTicks: number
   #halfTicks: number
@@ -25,12 +25,12 @@ export class Patience {
   }
 
   /** The wait ended once more without a quorum. */
-  lost(): void {
+  backOff(): void {
     this.#halfTicks = Math.min(this.#halfTicks * 2, this.#mostHalfTicks)
   }
 
   /** An ensemble is established. */
-  restored(): void {
+  reset(): void {
     this.#halfTicks = this.#firstHalfTicks
   }
 }

@@ -1,6 +1,6 @@
 /**
  * An ensemble in which nothing happens by itself: every message, write and alarm waits until a
- * command lets it go. The stage for transcripts. Commands:
+ * command lets it go. Transcripts run on it. Commands:
  *
  *   ensemble voters=3 observers=1 last=1=0x100000004,2=0x100000003 epochs=1=2,2=1,3=1   (all
  * stopped)
@@ -28,7 +28,7 @@ import type { AlarmName, Entry, Input, LinkId } from '../inputs.ts'
 import { Peer } from '../peer.ts'
 import { membership, reconfigTxn } from './configs.ts'
 import { type DiskJob, effectText, jobText, voteText } from './effect-text.ts'
-import { parseSetup, type Setup, stageOptions } from './stage-setup.ts'
+import { parseSetup, type Setup, scriptedOptions } from './scripted-setup.ts'
 
 type Message =
   | { readonly kind: 'vote'; readonly notification: Notification }
@@ -53,7 +53,7 @@ interface Member {
   currentEpoch: number
 }
 
-export class HandCranked {
+export class ScriptedEnsemble {
   readonly #members: Map<PeerId, Member>
   readonly #queues: Map<string, Message[]>
   #lines: string[]
@@ -174,7 +174,7 @@ export class HandCranked {
     }
     const state = { ...member, recent: { base: makeZxid(epoch, 0), entries } }
     if (member.lastLogged <= 0n) state.recent.base = member.lastLogged
-    const options = stageOptions(this.#setup, member.id)
+    const options = scriptedOptions(this.#setup, member.id)
     member.peer = new Peer(options, state, membership(this.#setup.voters, this.#setup.observers))
     this.#input(member, { on: 'start' })
   }
@@ -440,7 +440,7 @@ export class HandCranked {
         return
       case 'readLog':
       case 'sendHistory':
-        invariant(false, `this stage has neither logs nor compression: ${effect.do}`)
+        invariant(false, `a scripted ensemble has neither logs nor compression: ${effect.do}`)
         return
       case 'setAlarm':
         if (effect.name !== 'tick') this.#say(`${id} alarm ${effect.name} +${effect.afterMs}ms`)

@@ -1,4 +1,4 @@
-/** The `ensemble` command of a hand-cranked ensemble: its members and their data. */
+/** The `ensemble` command of a scripted ensemble: its members and their data. */
 
 import { type PeerId, type Zxid, zxid } from '../../../wire/ids.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from '../core.ts'
@@ -54,13 +54,13 @@ function pairs(text: string | undefined): Map<string, string> {
   return found
 }
 
-/** The consensus options of a member on the stage. */
-export function stageOptions(setup: Setup, me: PeerId): ZabOptions {
+/** The consensus options of a scripted member. */
+export function scriptedOptions(setup: Setup, me: PeerId): ZabOptions {
   return {
     ...DEFAULT_ZAB_OPTIONS,
     me,
     tickTimeMs: 1000,
-    // The stage has no log on disk to read.
+    // A scripted member has no log on disk to read.
     isLogSynced: false,
     isReconfigEnabled: setup.isReconfigEnabled,
     features: setup.features,

@@ -5,8 +5,8 @@ import { type Notification, SenderState } from '../../wire/notification.ts'
 import { encodeAckEpoch, encodeLearnerInfo, PacketType } from '../../wire/records/quorum.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from './core.ts'
 import { AlarmName, type Input } from './inputs.ts'
-import { Patience } from './patience.ts'
 import { Peer } from './peer.ts'
+import { QuorumWait } from './quorum-wait.ts'
 import { membership } from './testing/configs.ts'
 import { emptyState } from './testing/state.ts'
 
@@ -158,19 +158,19 @@ test('leader.maxTimeToWaitForEpoch sets the wait', () => {
 })
 
 test('the wait doubles up to initLimit, and is reset by an established ensemble', () => {
-  const patience = new Patience(1000, 3, undefined)
-  assert.deepEqual([patience.isOver(1), patience.isOver(2)], [false, true])
-  patience.lost()
-  assert.deepEqual([patience.isOver(3), patience.isOver(4)], [false, true])
-  patience.lost()
-  patience.lost()
-  assert.deepEqual([patience.isOver(5), patience.isOver(6)], [false, true])
-  patience.restored()
-  assert.ok(patience.isOver(2))
+  const quorumWait = new QuorumWait(1000, 3, undefined)
+  assert.deepEqual([quorumWait.isOver(1), quorumWait.isOver(2)], [false, true])
+  quorumWait.backOff()
+  assert.deepEqual([quorumWait.isOver(3), quorumWait.isOver(4)], [false, true])
+  quorumWait.backOff()
+  quorumWait.backOff()
+  assert.deepEqual([quorumWait.isOver(5), quorumWait.isOver(6)], [false, true])
+  quorumWait.reset()
+  assert.ok(quorumWait.isOver(2))
 })
 
 test('a configured wait does not grow', () => {
-  const patience = new Patience(1000, 3, 1200)
-  patience.lost()
-  assert.deepEqual([patience.isOver(2), patience.isOver(3)], [false, true])
+  const quorumWait = new QuorumWait(1000, 3, 1200)
+  quorumWait.backOff()
+  assert.deepEqual([quorumWait.isOver(2), quorumWait.isOver(3)], [false, true])
 })
