@@ -44,7 +44,10 @@ export interface ZabOptions {
   readonly maxNotificationMs: number
   /** How long a quorum waits for a better vote. */
   readonly finalizeWaitMs: number
-  /** Pauses before the second, third ... attempt to reach the elected leader. */
+  /**
+   * Pauses before the second, third ... attempt to reach the elected leader. The first pause is
+   * short: a learner often knows the result a moment before the leader does and opens its port.
+   */
   readonly connectRetryMs: readonly number[]
   readonly isReconfigEnabled: boolean
   /** Committed transactions kept for DIFF (`zookeeper.commitLogCount`) ... */
@@ -115,7 +118,7 @@ export const DEFAULT_ZAB_OPTIONS: Omit<ZabOptions, 'me'> = {
   minNotificationMs: 200,
   maxNotificationMs: 2000,
   finalizeWaitMs: 200,
-  connectRetryMs: [10, 20, 40, 80, 100, 100, 100, 100],
+  connectRetryMs: [2, 8, 20, 40, 80, 100, 100, 100, 100],
   isReconfigEnabled: false,
   historyCount: 500,
   historyMaxBytes: 16 * 1024 * 1024,
