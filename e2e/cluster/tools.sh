@@ -56,10 +56,11 @@ addons() {
   [ ! -e resolved ] || ! cmp -s "$E2E_DIR/csi-loop.go" driver/main.go || return 0
   cp "$E2E_DIR/csi-loop.go" driver/main.go
   printf 'module e2e.test/addons\n\ngo 1.26.0\n' > go.mod; rm -f go.sum
-  go get ./driver
   go get -tool "$METRICS/cmd/metrics-server@$METRICS_SERVER_VERSION" "$NETPOL/cmd@$NETPOL_VERSION" "$PROMETHEUS/cmd/prometheus@$PROMETHEUS_VERSION" \
     "$CSI/external-provisioner/v6/cmd/csi-provisioner@$CSI_PROVISIONER_VERSION" "$CSI/external-resizer/v2/cmd/csi-resizer@$CSI_RESIZER_VERSION" \
     "$CSI/external-snapshotter/v8/cmd/"{csi-snapshotter,snapshot-controller}"@$CSI_SNAPSHOTTER_VERSION"
+  # last, so that the driver takes the versions of the tools: the newest ones may lack its packages
+  go get "k8s.io/kubelet@$STAGING_VERSION" ./driver
   : > resolved
 }
 METRICS=sigs.k8s.io/metrics-server NETPOL=sigs.k8s.io/kube-network-policies CSI=github.com/kubernetes-csi PROMETHEUS=github.com/prometheus/prometheus
