@@ -288,7 +288,7 @@ test('a client without a certificate gets the matching alert', async t => {
   }
 })
 
-test('a client with TLS 1.3 gets an alert that names the problem with its certificate', async t => {
+test('a client gets an alert that names the problem with its certificate', async t => {
   const port = await listen(t, { clientHostnameVerification: true })
   const ended = AUTHORITY.issue({ name: 'alice', days: -0.5 })
   const weak = AUTHORITY.issue({ name: 'alice', bits: 1024 })
@@ -297,7 +297,7 @@ test('a client with TLS 1.3 gets an alert that names the problem with its certif
   const suites = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384']
   const alertFor = async (own: Certificate, more: ConnectionOptions): Promise<string> => {
     const options = { ...showing(own), ciphers: 'DEFAULT:@SECLEVEL=0', ...more }
-    const socket = connectTls({ ...options, host: '127.0.0.1', port })
+    const socket = connectTls({ host: '127.0.0.1', port, ...options })
     socket.write('a request that stays unread')
     socket.resume()
     return new Promise(resolve => {
@@ -308,11 +308,17 @@ test('a client with TLS 1.3 gets an alert that names the problem with its certif
   for (const ciphers of [...suites, 'TLS_CHACHA20_POLY1305_SHA256']) {
     assert.equal(await alertFor(stranger, { ciphers }), 'unknown ca', ciphers)
   }
-  assert.equal(await alertFor(ended, {}), 'certificate expired')
-  assert.equal(await alertFor(weak, {}), 'bad certificate')
-  assert.equal(await alertFor(others, {}), 'unsupported certificate')
-  assert.equal(await alertFor(elsewhere, {}), 'bad certificate')
-  assert.equal(await alertFor(stranger, { maxVersion: 'TLSv1.2' }), 'closed')
+  for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+    assert.equal(await alertFor(stranger, { maxVersion }), 'unknown ca', maxVersion)
+    assert.equal(await alertFor(ended, { maxVersion }), 'certificate expired', maxVersion)
+    assert.equal(await alertFor(weak, { maxVersion }), 'bad certificate', maxVersion)
+    assert.equal(await alertFor(others, { maxVersion }), 'unsupported certificate', maxVersion)
+    assert.equal(await alertFor(elsewhere, { maxVersion }), 'bad certificate', maxVersion)
+  }
+  // After a DNS lookup it is too late for the plaintext record of TLS 1.2.
+  const late = await listen(t, { clientHostnameVerification: true, allowReverseDnsLookup: true })
+  assert.equal(await alertFor(elsewhere, { port: late }), 'bad certificate')
+  assert.equal(await alertFor(elsewhere, { port: late, maxVersion: 'TLSv1.2' }), 'closed')
 })
 
 test('where SHA-1 is allowed, TLS 1.2 is used to request it', async t => {

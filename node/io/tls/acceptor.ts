@@ -191,7 +191,10 @@ class Acceptor {
     if (refusal !== undefined) {
       this.#warn(socket, refusal.reason)
       this.#alerts.close(socket, refusal.alert)
-    } else if (!socket.destroyed) this.#takers.onSecure(socket)
+      return
+    }
+    this.#alerts.forget(socket)
+    if (!socket.destroyed) this.#takers.onSecure(socket)
   }
 
   async #objection(socket: TLSSocket): Promise<Refusal | undefined> {

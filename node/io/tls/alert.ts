@@ -1,7 +1,7 @@
 /**
  * Tells a client what is wrong with its certificate. Node.js lets OpenSSL finish the handshake
  * with any certificate, and has no function to send an alert. Without one, the client only sees a
- * closed connection. So this module builds the record itself, for TLS 1.3 (RFC 8446, 5.2 and 7.3).
+ * closed connection. So this module builds the record itself.
  */
 import { createCipheriv, createHmac } from 'node:crypto'
 
@@ -38,9 +38,14 @@ export function serverSecretIn(line: Buffer): Buffer | undefined {
   return hex === undefined ? undefined : Buffer.from(hex, 'hex')
 }
 
+/** A fatal alert as a record of TLS 1.2, before encryption begins (RFC 5246, 6.2.1 and 7.2). */
+export function plainAlertRecord(alert: AlertNumber): Buffer {
+  return Buffer.from([ALERT, 3, 3, 0, 2, FATAL, alert])
+}
+
 /**
- * A fatal alert as a record. `sequence` is the number of server records before it, below 256.
- * Undefined for an unknown cipher suite.
+ * A fatal alert as a record of TLS 1.3 (RFC 8446, 5.2 and 7.3). `sequence` is the number of server
+ * records before it, below 256. Undefined for an unknown cipher suite.
  */
 export function alertRecord(
   alert: AlertNumber,
