@@ -4,8 +4,7 @@
  */
 import { type Zxid, zxid } from '../../wire/ids.ts'
 import type { Database } from '../tree/database.ts'
-import type { Disk } from './disk.ts'
-import { type DataDirs, listLogs, listSnapshots, type SnapshotFile } from './file-names.ts'
+import { listLogs, listSnapshots, type SnapshotFile } from './file-names.ts'
 import { type LogPosition, loadSnapshot, type RecoveryOptions, replay } from './recovery.ts'
 import { startSnapshot } from './snapshot.ts'
 import { cutLogs, removeSnapshotsAfter } from './truncate.ts'
@@ -57,17 +56,26 @@ export async function installDatabase(options: RecoveryOptions, database: Databa
     // The stream was fuzzy: transactions whose traces it may show arrive after it.
     exact: false,
   }).done
-  await removeAllBut(options.disk, options.dirs, file)
+  // As in a purge, no interruption may leave an older snapshot whose log is gone.
+  await removeSnapshots(options, file)
+  await removeLogs(options)
 }
 
-/** Leaves the files of an empty member. */
+/** Leaves the files of an empty member. Logs go first: without a snapshot they prevent a start. */
 export async function discardAll(options: RecoveryOptions): Promise<void> {
-  await removeAllBut(options.disk, options.dirs, null)
+  await removeLogs(options)
+  await removeSnapshots(options, undefined)
 }
 
-async function removeAllBut(disk: Disk, dirs: DataDirs, kept: SnapshotFile | null): Promise<void> {
+async function removeLogs({ disk, dirs }: RecoveryOptions): Promise<void> {
   for (const file of await listLogs(disk, dirs.logs)) await disk.remove(file.path)
   await disk.syncDir(dirs.logs)
+}
+
+async function removeSnapshots(
+  { disk, dirs }: RecoveryOptions,
+  kept: SnapshotFile | undefined,
+): Promise<void> {
   for (const file of await listSnapshots(disk, dirs.snapshots)) {
     if (file.path !== kept?.path) await disk.remove(file.path)
   }

@@ -134,6 +134,14 @@ test('a power loss during the installation of a SNAP leaves either the old or th
     assert.equal(database.tree.nodeCount, 4 + Number(lastZxid & 0xffffn))
     if (isNew) assert.equal(lastZxid, at(8))
     else assert.ok(lastZxid >= at(8), `${hex(lastZxid)} of the old history`)
+    // If the new snapshot is damaged later, an older one must still have its log.
+    const others = disk.paths.filter(path => !path.endsWith('snapshot.100000008'))
+    if (others.some(path => path.includes('/snapshot.'))) {
+      assert.ok(
+        others.some(path => path.endsWith('/log.100000001')),
+        others.join(),
+      )
+    }
   })
   assert.ok(crashes >= 10, `${crashes} places to crash`)
   assert.deepEqual([...seen], ['old', 'new'])
