@@ -223,9 +223,18 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     const synced = learners.filter(learner => learner.isSynced).map(learner => learner.id)
     return {
       committed: committedConfig,
-      lastSeen: lastSeenConfig,
+      lastSeen: this.#waitingConfig() ?? lastSeenConfig,
       synced: new Set([id, ...synced]),
     }
+  }
+
+  /** Effects can release requests. Consensus gets their proposals only after the present step. */
+  #waitingConfig(): Membership | undefined {
+    for (let at = 0; at < this.#inputs.length; at++) {
+      const input = this.#inputs.at(at)
+      if (input?.on === 'propose' && input.config !== undefined) return input.config
+    }
+    return undefined
   }
 
   sync(token: number, link: LinkId | undefined): void {

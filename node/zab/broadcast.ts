@@ -2,6 +2,7 @@
  * Leader side of broadcast (quorum.md "Proposals" and "Acknowledgements and commits"): proposals,
  * acks, commits, reconfigs.
  */
+import { invariant } from '../../base/invariant.ts'
 import { type Membership, memberOf, votersOf } from '../../wire/config-string.ts'
 import { counterOf, hex, type PeerId, type Zxid } from '../../wire/ids.ts'
 import { encodeDesignatedLeader, Feature, PacketType } from '../../wire/records/quorum.ts'
@@ -98,6 +99,8 @@ export class Broadcast {
       return
     }
     if (config !== undefined && this.#core.members.see(config)) {
+      // Quorums count in two configurations only, so a second one would replace the first.
+      invariant(this.#configs.size === 0, 'one reconfig is open at a time')
       this.#configs.set(zxid, config)
       this.#deferred.askAll()
       this.#core.persist([{ step: 'nextConfig', membership: config }], [])

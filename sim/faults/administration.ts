@@ -25,4 +25,16 @@ const reconfig: Fault = {
   },
 }
 
-export const ADMINISTRATION: readonly Fault[] = [handOver, reconfig]
+/** Requests wait during a change of leader, and are then prepared together. */
+const crossingReconfigs: Fault = {
+  name: 'reconfigs during a hand-over',
+  everyMs: 4000,
+  strike: (ensemble, random) => {
+    handOver.strike(ensemble, random)
+    for (let count = 0; count < 3; count++) {
+      ensemble.world.after(random.int(20), () => reconfig.strike(ensemble, random))
+    }
+  },
+}
+
+export const ADMINISTRATION: readonly Fault[] = [handOver, reconfig, crossingReconfigs]

@@ -119,4 +119,11 @@ export const CONSENSUS: readonly Mutant[] = [
     find: 'if (lastSeen.version > committed.version) rules.push(quorumRule(lastSeen))',
     replace: '',
   },
+  {
+    name: 'two reconfigs are open at the same time',
+    file: 'node/member/ensemble.ts',
+    find: 'this.#waitingConfig() ?? lastSeenConfig',
+    replace: 'lastSeenConfig',
+    scene: 'two reconfigs wait for a new leader',
+  },
 ]

@@ -166,11 +166,31 @@ async function voidReconfigIsTold(ensemble: Ensemble): Promise<void> {
   await ensemble.rest()
 }
 
+/**
+ * Two reconfigs wait at a member that becomes the leader, and are prepared in the step in which it
+ * begins to serve. The second must be refused: it is based on the same configuration as the first,
+ * and would replace it in the quorums that the commit of the first needs.
+ */
+async function twoWaitingReconfigs(ensemble: Ensemble): Promise<void> {
+  const former = leaderOf(ensemble)
+  const [successor] = others(ensemble, former)
+  const before = versionOf(successor)
+  former.server?.ensemble?.handOver(successor.id)
+  await ensemble.until('the role ends', () => successor.serving === undefined)
+  const client = ensemble.clients[successor.id - 1]
+  for (const { id } of [former, successor]) client?.reconfigure(serverLine(id, 'participant'), null)
+  await ensemble.until('a reconfig is committed', () => versionOf(successor) > before)
+  const first = versionOf(successor)
+  await ensemble.rest()
+  invariant(versionOf(successor) === first, 'only the first reconfig is committed')
+}
+
 const FIVE = { size: members(5, 0) }
 
 export const RECONFIGS: readonly Scene[] = [
   scene('1699: the quorum of a proposed configuration is lost', proposedQuorumLost, FIVE),
   scene('a reconfig that was never logged stays void', voidReconfig, FIVE),
+  scene('two reconfigs wait for a new leader', twoWaitingReconfigs),
   scene('an observer is promoted, and its vote is needed', promotedInNeed, {
     size: members(3, 1),
     settings: ['observerMasterPort=0'],
