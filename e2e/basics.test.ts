@@ -47,7 +47,9 @@ void describe('the basics', () => {
       type: 'kubernetes.io/basic-auth',
       stringData: { username: 'ann', password: PASSWORD },
     })
-    await createEnsemble({ voters: 3, dashboard: { secretName: 'page' } })
+    // The API server calls the members for zk status, from an address that depends on the cluster.
+    const networkPolicy = { adminFrom: [{ ipBlock: { cidr: '0.0.0.0/0' } }] }
+    await createEnsemble({ voters: 3, dashboard: { secretName: 'page' }, networkPolicy })
     await awaitSettled(NAME, 3, READY_MS)
     process.stdout.write(`# ready after ${Math.round(performance.now() - beginMs)} ms\n`)
     assert.equal((await members()).length, 3)

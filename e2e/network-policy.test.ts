@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { poll } from '../interop/harness/wait.ts'
-import { apply, awaitSettled, IMAGES, kubectl, pods } from './kube.ts'
+import { apply, awaitSettled, command, IMAGES, kubectl, pods } from './kube.ts'
 import {
   assertUnnoticed,
   createEnsemble,
@@ -112,6 +112,21 @@ void describe('a network policy', () => {
       assert.equal(await reach('labelled', 'default', MEMBER, port), 'dropped', `port ${port}`)
     }
     assert.equal(await reach('plain', UNLABELLED, MEMBER, 7000), 'open')
+  })
+
+  void test('zk status says how to admit the API server, and then asks the members', async () => {
+    const status = async (): Promise<string> =>
+      command(process.execPath, 'dist/cli/zk.js', 'status', '--cluster', CLUSTER)
+    assert.match(await status(), /saw last: .*spec\.networkPolicy\.adminFrom$/m)
+    const addresses = 'jsonpath={.endpoints[*].addresses[*]}'
+    const adminFrom = (await kubectl('get', 'endpointslice', 'kubernetes', '-o', addresses))
+      .split(' ')
+      .map(address => ({ ipBlock: { cidr: `${address}/32` } }))
+    const change = JSON.stringify({ spec: { networkPolicy: { adminFrom } } })
+    await kubectl('patch', 'zk', CLUSTER, '--type=merge', '-p', change)
+    const isAsked = async (): Promise<true | undefined> =>
+      (await status()).includes('saw last') ? undefined : true
+    await poll('the members answer', isAsked, PODS_MS)
   })
 
   void test('members and the operator are admitted: clients do not notice a restart', async () => {

@@ -20,6 +20,7 @@ const KIND = { apiVersion: API_VERSION, kind: 'ZkCluster' } as const
 /** The library that reads a kubeconfig fails on older releases. */
 const LIBRARY_NODE = 22
 const NAME = /^[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?$/
+const POLICY_ADVICE = 'if the pod runs, add the API server to spec.networkPolicy.adminFrom'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -82,7 +83,9 @@ export class Cluster {
       return { monitor, zabState }
     } catch (error) {
       // Accounts that may read the ZkCluster often may not reach pods.
-      return (error as Error).message
+      const { message } = error as Error
+      const isUnreachable = error instanceof KubeError && error.reason === 'Unavailable'
+      return isUnreachable ? `${message}; ${POLICY_ADVICE}` : message
     }
   }
 
