@@ -60,12 +60,13 @@ void describe('faults', () => {
 
   void test('a value that only members can refuse stops one pod, and a condition quotes the error', async () => {
     const report = await underLoad('refused', async () => {
-      await patch({ config: { snapCount: 'many' } })
+      // The operator checks spec.config itself, but not the flags.
+      await patch({ pod: { env: [{ name: 'JVMFLAGS', value: '-Dzookeeper.snapCount=many' }] } })
       const { message } = await awaitCondition('Degraded', 'True', /snapCount/)
       assert.match(message, /^demo-\d does not become ready: .*snapCount=many/s)
       assert.equal((await readyVoters()).length, 2)
       await awaitCondition('QuorumAvailable', 'True', /leads/)
-      await patch({ config: { snapCount: null } })
+      await patch({ pod: { env: null } })
       await ready(3)
     })
     assertUnnoticed(report)

@@ -29,6 +29,16 @@ void describe('mistakes in the spec', () => {
     assert.equal(await kept(old), 3)
   })
 
+  void test('a value that members would refuse is reported, and no member restarts', async () => {
+    const old = await uids()
+    await patch({ config: { snapCount: 'many' } })
+    const { reason } = await awaitCondition('Degraded', 'True', /snapCount=many: valid is a whole/)
+    assert.equal(reason, 'ConfigInvalid')
+    await patch({ config: { snapCount: null } })
+    await ready(3)
+    assert.equal(await kept(old), 3)
+  })
+
   void test('a crash loop is reported long before the deadline', async () => {
     await patch({ pod: { env: [{ name: 'NODE_OPTIONS', value: '--no-such-option' }] } })
     await awaitCondition('Degraded', 'True', new RegExp(`${NAME}-\\d does not become ready`))
