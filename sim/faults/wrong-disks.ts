@@ -43,6 +43,7 @@ function swapWhenCopied(ensemble: Ensemble, machine: Machine, harm: Harm): void 
   const { machines, world } = ensemble
   machine.keepOff(true)
   machine.isHarmed = true
+  const { starts } = machine
   const others = machines.filter(other => other !== machine)
   const processes = others.map(({ process }) => process)
   const newest = others.reduce(
@@ -51,7 +52,7 @@ function swapWhenCopied(ensemble: Ensemble, machine: Machine, harm: Harm): void 
   )
   world.after(SETTLE_MS, () => {
     // It was started again, since the faults have ended.
-    if (machine.isRunning) return
+    if (machine.starts !== starts) return
     const isCopied = others.every(
       ({ process, serving, lastLogged }, i) =>
         process === processes[i] && serving !== undefined && lastLogged >= newest,

@@ -59,6 +59,8 @@ export class Machine {
   onSend: (packet: QuorumPacket) => void = nothing
   /** Whether the oracle lets this one of two voters go on alone (`oraclePath`). */
   mayGoOn: (() => boolean) | undefined = undefined
+  /** How often a process was started. */
+  starts = 0
   readonly #world: World
   readonly #net: SimNet
   readonly #zooCfg: string
@@ -136,6 +138,7 @@ export class Machine {
     const disk = new SimulatedDisk(this.#world, process, this.volume, this.device)
     const run: Run = { process, disk, network: undefined, server: undefined, isStopping: false }
     this.#run = run
+    this.starts++
     this.#world.trace(`${this.id} starts`)
     this.#open(run).catch((error: unknown) => {
       if (!process.isGone) this.#failed(error)
