@@ -150,11 +150,24 @@ export class Election {
   /** A notification of a voter. `Peer` handles those of other members. */
   onNotification(from: PeerId, notification: Notification): void {
     const { members } = this.#core
-    if (!members.isVoter(from) || !members.isVoter(Number(notification.leader))) return
-    if (notification.state === SenderState.observing) return
+    if (!members.isVoter(from) || notification.state === SenderState.observing) return
+    if (!members.isVoter(Number(notification.leader))) {
+      if (this.#isPromotedAndAhead(from, notification)) this.#onBallot(from, notification)
+      return
+    }
     if (notification.zxid > 0n) this.#learnOfHistory()
     if (notification.state === SenderState.looking) this.#onLooking(from, notification)
     else this.#onEstablished(from, notification)
+  }
+
+  /**
+   * An observer does not know that an open reconfig makes it a voter. It has no vote of its own and
+   * repeats only votes of its round. So the others must join that round to get its vote.
+   */
+  #isPromotedAndAhead(from: PeerId, { leader, round, state }: Notification): boolean {
+    const { isBlank, members } = this.#core
+    const isPromoted = leader === NO_VOTE && !members.isCommittedVoter(from)
+    return isPromoted && state === SenderState.looking && round > this.#core.round && !isBlank
   }
 
   #learnOfHistory(): void {

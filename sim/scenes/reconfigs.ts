@@ -105,6 +105,26 @@ async function promotedInNeed(ensemble: Ensemble): Promise<void> {
 }
 
 /**
+ * An observer replaces a voter, and both voters restart before that is committed. They need the
+ * vote of the observer, which does not know of the reconfig and is in a later election round.
+ */
+async function promotedInLaterRound(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  const observer = ensemble.machines.at(-1)!
+  const [follower] = others(ensemble, leader, observer)
+  const lines = [serverLine(observer.id, 'participant'), serverLine(follower.id, 'observer')]
+  ensemble.clients[leader.id - 1]?.reconfigure(lines.join(','), null)
+  await ensemble.until('it is proposed', () => {
+    return (follower.peer?.lastSeenConfig.version ?? 0n) > versionOf(follower)
+  })
+  await ensemble.run(30)
+  for (const voter of [leader, follower]) voter.keepOff(false)
+  await ensemble.until('the observer looks', () => observer.peer?.phase === 'looking')
+  start(leader, follower)
+  await ensemble.rest()
+}
+
+/**
  * An observer synchronises while a reconfig is not committed yet. NEWLEADER names the new
  * configuration, but the observer must not report it as the one in force.
  */
@@ -198,6 +218,10 @@ export const RECONFIGS: readonly Scene[] = [
   scene('an observer of a follower is promoted, and its vote is needed', promotedInNeed, {
     size: members(3, 1),
     settings: ['observerMasterPort=2889'],
+  }),
+  scene('an observer is promoted, and all voters restart', promotedInLaterRound, {
+    size: members(2, 1),
+    settings: ['observerMasterPort=0'],
   }),
   scene('an observer synchronises while a reconfig is open', openReconfigIsNotInForce, {
     size: members(3, 1),
