@@ -35,12 +35,30 @@ function learner(
   return { core, belonging, steps }
 }
 
-test('a SNAP from an Apache leader clears the ensemble id of the learner, a DIFF keeps it', () => {
+test('after a SNAP from an Apache leader the ensemble id is a proposal, after a DIFF it stays', () => {
   const { belonging, steps } = learner()
   belonging.onStart('diff', COMMITTED)
   assert.deepEqual(steps(), [])
   belonging.onStart('snap', COMMITTED)
-  assert.deepEqual(steps(), [{ step: 'ensembleId', id: 0n }])
+  assert.deepEqual(steps(), [{ step: 'ensembleId', id: 0xaan }])
+  assert.equal(belonging.hasLeaderId, false)
+})
+
+test('a SNAP of another history from an Apache leader clears the ensemble id', () => {
+  const { belonging, steps } = learner()
+  belonging.onEpoch(1)
+  assert.ok(belonging.mayInstall('no'))
+  belonging.onStart('snap', COMMITTED)
+  assert.deepEqual(steps().at(-1), { step: 'ensembleId', id: 0n })
+})
+
+test('under a zkcluster leader without an ensemble id, that of the learner is a proposal', () => {
+  const { belonging, steps } = learner()
+  const data = encodeAncestry({ ensembleId: 0n, checksum: 0 })
+  belonging.onAncestry(packet(PacketType.ancestry, zxid(-1n), data))
+  belonging.onStart('diff', COMMITTED)
+  assert.deepEqual(steps(), [{ step: 'ensembleId', id: 0xaan }])
+  assert.equal(belonging.hasLeaderId, false)
 })
 
 test('a SNAP from a zkcluster leader sets the ensemble id of ANCESTRY', () => {

@@ -7,7 +7,7 @@ import { type QuorumPacket, readAncestry } from '../../wire/records/quorum.ts'
 import { compareHistories } from './ancestry.ts'
 import type { Core } from './core.ts'
 import type { Step } from './effects.ts'
-import { isForeign, isSameEnsemble, NO_ID } from './ensemble-id.ts'
+import { isForeign, isSameEnsemble, NO_ID, proposedId } from './ensemble-id.ts'
 import { EPOCH_MAX } from './epochs.ts'
 import type { Input } from './inputs.ts'
 import { WAYS_OUT } from './refusals.ts'
@@ -19,23 +19,35 @@ export class Belonging {
   readonly #decision: Decision
   /** Epoch of LEADERINFO. */
   #epoch = -1
-  #ensembleId: bigint
-  /** Apache's leaders send no ANCESTRY, and so no identity. */
-  #isLeaderNamed: boolean
+  /** From ANCESTRY, which Apache's leaders do not send. */
+  #leaderId: bigint | undefined
+  #isSnapshot: boolean
   /** The leader has a different transaction with the same zxid. */
   #isAlien: boolean
 
   constructor(core: Core, decision: Decision) {
     this.#core = core
     this.#decision = decision
-    this.#ensembleId = core.ensembleId
-    this.#isLeaderNamed = false
+    this.#leaderId = undefined
+    this.#isSnapshot = false
     this.#isAlien = false
   }
 
-  /** Identity of the data once it is synchronised with the leader. */
+  /**
+   * Identity of the data once it is synchronised with the leader. If the leader has none, nothing
+   * proves that the former one is that of this ensemble, so it must keep no member out. It stays as
+   * a proposal: a later leader that chose a new one would keep out the members that were away.
+   */
   get ensembleId(): bigint {
-    return this.#ensembleId
+    const { divergence, ensembleId } = this.#core
+    if (this.#leaderId !== undefined && this.hasLeaderId) return this.#leaderId
+    if (this.#leaderId === undefined && !this.#isSnapshot) return ensembleId
+    return divergence === undefined ? proposedId(ensembleId) : NO_ID
+  }
+
+  /** Only such a leader makes an identity final. */
+  get hasLeaderId(): boolean {
+    return (this.#leaderId ?? NO_ID) !== NO_ID
   }
 
   onEpoch(epoch: number): void {
@@ -81,8 +93,7 @@ export class Belonging {
       this.#refuse(`the leader is of ensemble ${hex(ancestry.ensembleId)}`)
       return
     }
-    this.#ensembleId = ancestry.ensembleId
-    this.#isLeaderNamed = true
+    this.#leaderId = ancestry.ensembleId
     if (mustResync) return
     const kinship = compareHistories(history, this.#committed, received.zxid, ancestry)
     if (kinship.kind === 'same') return
@@ -136,11 +147,8 @@ export class Belonging {
    * say which history that is.
    */
   onStart(kind: SyncKind, start: Zxid): void {
-    if (this.#isLeaderNamed) return
-    // The former identity may be that of another ensemble: members of the right one would then keep
-    // this member out, or be kept out themselves.
-    if (kind === 'snap') this.#ensembleId = NO_ID
-    if (start >= this.#committed) return
+    this.#isSnapshot = kind === 'snap'
+    if (this.#leaderId !== undefined || start >= this.#committed) return
     this.#core.divergence ??= `${this.#lack} up to ${hex(this.#committed)}`
   }
 
@@ -158,7 +166,7 @@ export class Belonging {
   addSteps(steps: Step[]): void {
     const { divergence, ensembleId } = this.#core
     if (divergence !== undefined) steps.unshift({ step: 'setAside', why: divergence })
-    if (this.#ensembleId !== ensembleId) steps.push({ step: 'ensembleId', id: this.#ensembleId })
+    if (this.ensembleId !== ensembleId) steps.push({ step: 'ensembleId', id: this.ensembleId })
   }
 
   /**

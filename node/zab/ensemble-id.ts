@@ -10,9 +10,9 @@ export const NO_ID = 0n
 
 const CONFIRMED = 1n
 
-/** A new identity from `random`, whose lowest bit does not matter. */
-export function proposedId(random: bigint): bigint {
-  return random & ~CONFIRMED
+/** An identity that is not final, from a former one or from a random number. */
+export function proposedId(id: bigint): bigint {
+  return id & ~CONFIRMED
 }
 
 export function confirmedId(id: bigint): bigint {

@@ -536,7 +536,7 @@ export class Learner {
     const { history } = this.#core
     this.#phase = 'serving'
     this.#core.refusals.clear()
-    this.#core.confirmEnsemble()
+    if (this.#belonging.hasLeaderId) this.#core.confirmEnsemble()
     // The leader has synchronised the others, or does so now.
     for (const { id } of this.#core.members.known.members) this.#core.sameDisks.add(id)
     const isObserver = this.#core.isObserver

@@ -3,7 +3,10 @@ import type { Ensemble, EnsembleOptions } from '../ensemble.ts'
 
 export interface Scene {
   readonly name: string
-  readonly size: Pick<EnsembleOptions, 'voters' | 'observers' | 'clients' | 'areAtHome'>
+  readonly size: Pick<
+    EnsembleOptions,
+    'voters' | 'observers' | 'clients' | 'areAtHome' | 'hasApache'
+  >
   /** Lines of zoo.cfg. They replace those that the seed has chosen. */
   readonly settings?: readonly string[]
   readonly historyCount?: number

@@ -1,4 +1,5 @@
 /** All named scenes: `npm run sim -- --scene relay`. */
+import { apacheLeads } from './apache-leads.ts'
 import { contested } from './contested.ts'
 import { CORE_QUORUM } from './core-quorum.ts'
 import { CRASH_POINTS } from './crash-points.ts'
@@ -29,6 +30,7 @@ export const SCENES: readonly Scene[] = [
   lostMajority,
   foreignDisk,
   twin,
+  apacheLeads,
   ...LEADERS,
   ...DISKS,
   ...IN_FLIGHT,
