@@ -157,6 +157,9 @@ const CHANGES: readonly (readonly [change: JsonObject, why: RegExp | undefined])
   [{ memberServices: null }, undefined],
   [{ resources: { limits: { cpu: 0.5, memory: '1e9', 'example.com/x': 1 } } }, undefined],
   [pod({ env: [{ name: 'POD_NAME', value: 'x' }] }), /env: the operator sets POD_NAME/],
+  [pod({ volumes: [{ name: 'data', emptyDir: {} }] }), /members have volumes data/],
+  [pod({ env: [{ name: 'A', value: 'x' }] }), undefined],
+  [{ config: { [PASSWORD]: 'x' } }, /a password would be readable/],
 ]
 
 for (const [change, why] of CHANGES) {
@@ -165,6 +168,9 @@ for (const [change, why] of CHANGES) {
     const tls = { members: { secretName: 'members' } }
     const memberServices = { loadBalancerClass: 'a' }
     await apply(cluster('changing', { config: { tickTime: '2000' }, tls, memberServices }))
+    // Other rules apply once an object has a status, as every running cluster does.
+    const status = ['--subresource=status', '--type=merge', '-p', '{"status":{"summary":"runs"}}']
+    await kubectl('patch', 'zk', 'changing', ...own, ...status)
     const patch = JSON.stringify({ spec: change })
     const how = ['--dry-run=server', '--type=merge', '-p', patch]
     const patching = kubectl('patch', 'zk', 'changing', ...own, ...how)

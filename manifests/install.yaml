@@ -221,11 +221,6 @@ spec:
                     ? int(oldSelf[''syncLimit'']) : 5) <= 4 * (''syncLimit'' in self
                     && self[''syncLimit''].matches(''^[1-9][0-9]{0,8}$'') ? int(self[''syncLimit''])
                     : 5)'
-                - message: 'config: a password would be readable in a ConfigMap; use
-                    a Secret with -Dzookeeper.<key>=<password>, which pod.env reads
-                    into SERVER_JVMFLAGS with valueFrom.secretKeyRef'
-                  rule: '!self.exists(key, key.lowerAscii().endsWith(''password''))
-                    || !(!oldSelf.exists(key, key.lowerAscii().endsWith(''password'')))'
               dashboard:
                 description: 'A page with the live ensemble and its znodes, protected
                   by a password, at the Service `<name>-dashboard`. Absent: no dashboard.'
@@ -824,23 +819,6 @@ spec:
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
-                    x-kubernetes-validations:
-                    - message: 'env: the operator sets POD_NAME and ZK_POD_* itself;
-                        use other names'
-                      rule: self.exists(a, !has(a.name)) || !self.exists(e, e.name
-                        == 'POD_NAME' || e.name.startsWith('ZK_POD_')) || !(oldSelf.exists(a,
-                        !has(a.name)) || !oldSelf.exists(e, e.name == 'POD_NAME' ||
-                        e.name.startsWith('ZK_POD_')))
-                    - message: 'env: the operator sets superDigest itself, and its
-                        password is in the Secret <name>-operator; use other flags'
-                      rule: self.exists(a, !has(a.name)) || !self.exists(e, e.name.endsWith('JVMFLAGS')
-                        && has(e.value) && e.value.contains('superDigest')) || !(oldSelf.exists(a,
-                        !has(a.name)) || !oldSelf.exists(e, e.name.endsWith('JVMFLAGS')
-                        && has(e.value) && e.value.contains('superDigest')))
-                    - message: 'env: each name may occur only once'
-                      rule: self.exists(a, !has(a.name)) || self.all(a, self.exists_one(b,
-                        b.name == a.name)) || !(oldSelf.exists(a, !has(a.name)) ||
-                        oldSelf.all(a, oldSelf.exists_one(b, b.name == a.name)))
                   initContainers:
                     description: Containers that run before the member.
                     items:
@@ -882,16 +860,6 @@ spec:
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
-                    x-kubernetes-validations:
-                    - message: 'name: zookeeper is the container of the member; use
-                        other names'
-                      rule: self.exists(a, !has(a.name)) || !self.exists(c, c.name
-                        == 'zookeeper') || !(oldSelf.exists(a, !has(a.name)) || !oldSelf.exists(c,
-                        c.name == 'zookeeper'))
-                    - message: 'containers: each name may occur only once'
-                      rule: self.exists(a, !has(a.name)) || self.all(a, self.exists_one(b,
-                        b.name == a.name)) || !(oldSelf.exists(a, !has(a.name)) ||
-                        oldSelf.all(a, oldSelf.exists_one(b, b.name == a.name)))
                   labels:
                     additionalProperties:
                       maxLength: 63
@@ -953,16 +921,6 @@ spec:
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
-                    x-kubernetes-validations:
-                    - message: 'name: zookeeper is the container of the member; use
-                        other names'
-                      rule: self.exists(a, !has(a.name)) || !self.exists(c, c.name
-                        == 'zookeeper') || !(oldSelf.exists(a, !has(a.name)) || !oldSelf.exists(c,
-                        c.name == 'zookeeper'))
-                    - message: 'containers: each name may occur only once'
-                      rule: self.exists(a, !has(a.name)) || self.all(a, self.exists_one(b,
-                        b.name == a.name)) || !(oldSelf.exists(a, !has(a.name)) ||
-                        oldSelf.all(a, oldSelf.exists_one(b, b.name == a.name)))
                   terminationGracePeriodSeconds:
                     default: 60
                     description: Time for a member to hand over leadership, close
@@ -992,16 +950,6 @@ spec:
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
-                    x-kubernetes-validations:
-                    - message: 'volumeMounts: members keep their data in /data and
-                        their configuration in /etc/zkcluster; use other paths'
-                      rule: self.exists(a, !has(a.mountPath)) || !self.exists(m, m.mountPath.matches('^/+(data|etc/+zkcluster/+(config|dashboard|ensemble|tls-clients|tls-members))(/|$)'))
-                        || !(oldSelf.exists(a, !has(a.mountPath)) || !oldSelf.exists(m,
-                        m.mountPath.matches('^/+(data|etc/+zkcluster/+(config|dashboard|ensemble|tls-clients|tls-members))(/|$)')))
-                    - message: 'volumeMounts: each mountPath may occur only once'
-                      rule: self.exists(a, !has(a.mountPath)) || self.all(a, self.exists_one(b,
-                        b.mountPath == a.mountPath)) || !(oldSelf.exists(a, !has(a.mountPath))
-                        || oldSelf.all(a, oldSelf.exists_one(b, b.mountPath == a.mountPath)))
                   volumes:
                     description: Additional volumes.
                     items:
@@ -1018,17 +966,6 @@ spec:
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
-                    x-kubernetes-validations:
-                    - message: 'volumes: members have volumes data, config, ensemble;
-                        use other names'
-                      rule: self.exists(a, !has(a.name)) || !self.exists(v, v.name
-                        in ['data', 'config', 'ensemble']) || !(oldSelf.exists(a,
-                        !has(a.name)) || !oldSelf.exists(v, v.name in ['data', 'config',
-                        'ensemble']))
-                    - message: 'volumes: each name may occur only once'
-                      rule: self.exists(a, !has(a.name)) || self.all(a, self.exists_one(b,
-                        b.name == a.name)) || !(oldSelf.exists(a, !has(a.name)) ||
-                        oldSelf.all(a, oldSelf.exists_one(b, b.name == a.name)))
                 type: object
               probes:
                 default: {}
@@ -1375,34 +1312,6 @@ spec:
             x-kubernetes-validations:
             - message: 'voters: an even number needs allowEvenVoters: true'
               rule: '!has(self.voters) || self.voters % 2 == 1 || self.allowEvenVoters'
-            - message: 'pod.volumes: with storage.log members have a volume log; use
-                other names'
-              rule: '!has(self.pod) || !has(self.pod.volumes) || !has(self.storage)
-                || !has(self.storage.log) || !self.pod.volumes.exists(v, has(v.name)
-                && v.name == ''log'') || !(!has(oldSelf.pod) || !has(oldSelf.pod.volumes)
-                || !has(oldSelf.storage) || !has(oldSelf.storage.log) || !oldSelf.pod.volumes.exists(v,
-                has(v.name) && v.name == ''log''))'
-            - message: 'pod.volumes: with tls.clients members have a volume tls-clients;
-                use other names'
-              rule: '!has(self.pod) || !has(self.pod.volumes) || !has(self.tls) ||
-                !has(self.tls.clients) || !self.pod.volumes.exists(v, has(v.name)
-                && v.name == ''tls-clients'') || !(!has(oldSelf.pod) || !has(oldSelf.pod.volumes)
-                || !has(oldSelf.tls) || !has(oldSelf.tls.clients) || !oldSelf.pod.volumes.exists(v,
-                has(v.name) && v.name == ''tls-clients''))'
-            - message: 'pod.volumes: with tls.members members have a volume tls-members;
-                use other names'
-              rule: '!has(self.pod) || !has(self.pod.volumes) || !has(self.tls) ||
-                !has(self.tls.members) || !self.pod.volumes.exists(v, has(v.name)
-                && v.name == ''tls-members'') || !(!has(oldSelf.pod) || !has(oldSelf.pod.volumes)
-                || !has(oldSelf.tls) || !has(oldSelf.tls.members) || !oldSelf.pod.volumes.exists(v,
-                has(v.name) && v.name == ''tls-members''))'
-            - message: 'pod.volumes: with dashboard.secretName members have a volume
-                dashboard; use other names'
-              rule: '!has(self.pod) || !has(self.pod.volumes) || !has(self.dashboard)
-                || !has(self.dashboard.secretName) || !self.pod.volumes.exists(v,
-                has(v.name) && v.name == ''dashboard'') || !(!has(oldSelf.pod) ||
-                !has(oldSelf.pod.volumes) || !has(oldSelf.dashboard) || !has(oldSelf.dashboard.secretName)
-                || !oldSelf.pod.volumes.exists(v, has(v.name) && v.name == ''dashboard''))'
           status:
             description: The state that the operator last observed.
             properties:
@@ -1627,11 +1536,27 @@ spec:
             || !has(self.spec.storage) || !has(self.spec.storage.log) || !self.spec.pod.volumes.exists(v,
             has(v.name) && v.name == 'log')
         - fieldPath: .spec
+          message: 'pod.volumes: with storage.log members have a volume log; use other
+            names'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes)
+            || !has(self.spec.storage) || !has(self.spec.storage.log) || !self.spec.pod.volumes.exists(v,
+            has(v.name) && v.name == ''log'') || !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.volumes)
+            || !has(oldSelf.spec.storage) || !has(oldSelf.spec.storage.log) || !oldSelf.spec.pod.volumes.exists(v,
+            has(v.name) && v.name == ''log''))'
+        - fieldPath: .spec
           message: 'pod.volumes: with tls.clients members have a volume tls-clients;
             use other names'
           rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes)
             || !has(self.spec.tls) || !has(self.spec.tls.clients) || !self.spec.pod.volumes.exists(v,
             has(v.name) && v.name == 'tls-clients')
+        - fieldPath: .spec
+          message: 'pod.volumes: with tls.clients members have a volume tls-clients;
+            use other names'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes)
+            || !has(self.spec.tls) || !has(self.spec.tls.clients) || !self.spec.pod.volumes.exists(v,
+            has(v.name) && v.name == ''tls-clients'') || !(!has(oldSelf.spec.pod)
+            || !has(oldSelf.spec.pod.volumes) || !has(oldSelf.spec.tls) || !has(oldSelf.spec.tls.clients)
+            || !oldSelf.spec.pod.volumes.exists(v, has(v.name) && v.name == ''tls-clients''))'
         - fieldPath: .spec
           message: 'pod.volumes: with tls.members members have a volume tls-members;
             use other names'
@@ -1639,17 +1564,41 @@ spec:
             || !has(self.spec.tls) || !has(self.spec.tls.members) || !self.spec.pod.volumes.exists(v,
             has(v.name) && v.name == 'tls-members')
         - fieldPath: .spec
+          message: 'pod.volumes: with tls.members members have a volume tls-members;
+            use other names'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes)
+            || !has(self.spec.tls) || !has(self.spec.tls.members) || !self.spec.pod.volumes.exists(v,
+            has(v.name) && v.name == ''tls-members'') || !(!has(oldSelf.spec.pod)
+            || !has(oldSelf.spec.pod.volumes) || !has(oldSelf.spec.tls) || !has(oldSelf.spec.tls.members)
+            || !oldSelf.spec.pod.volumes.exists(v, has(v.name) && v.name == ''tls-members''))'
+        - fieldPath: .spec
           message: 'pod.volumes: with dashboard.secretName members have a volume dashboard;
             use other names'
           rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes)
             || !has(self.spec.dashboard) || !has(self.spec.dashboard.secretName) ||
             !self.spec.pod.volumes.exists(v, has(v.name) && v.name == 'dashboard')
+        - fieldPath: .spec
+          message: 'pod.volumes: with dashboard.secretName members have a volume dashboard;
+            use other names'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes)
+            || !has(self.spec.dashboard) || !has(self.spec.dashboard.secretName) ||
+            !self.spec.pod.volumes.exists(v, has(v.name) && v.name == ''dashboard'')
+            || !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.volumes) || !has(oldSelf.spec.dashboard)
+            || !has(oldSelf.spec.dashboard.secretName) || !oldSelf.spec.pod.volumes.exists(v,
+            has(v.name) && v.name == ''dashboard''))'
         - fieldPath: .spec.config
           message: 'config: a password would be readable in a ConfigMap; use a Secret
             with -Dzookeeper.<key>=<password>, which pod.env reads into SERVER_JVMFLAGS
             with valueFrom.secretKeyRef'
           rule: has(self.status) || !has(self.spec.config) || !self.spec.config.exists(key,
             key.lowerAscii().endsWith('password'))
+        - fieldPath: .spec.config
+          message: 'config: a password would be readable in a ConfigMap; use a Secret
+            with -Dzookeeper.<key>=<password>, which pod.env reads into SERVER_JVMFLAGS
+            with valueFrom.secretKeyRef'
+          rule: '!has(self.status) || !has(self.spec.config) || !self.spec.config.exists(key,
+            key.lowerAscii().endsWith(''password'')) || !(!has(oldSelf.spec.config)
+            || !oldSelf.spec.config.exists(key, key.lowerAscii().endsWith(''password'')))'
         - fieldPath: .spec.pod.env
           message: 'env: the operator sets POD_NAME and ZK_POD_* itself; use other
             names'
@@ -1657,16 +1606,41 @@ spec:
             || self.spec.pod.env.exists(a, !has(a.name)) || !self.spec.pod.env.exists(e,
             e.name == 'POD_NAME' || e.name.startsWith('ZK_POD_'))
         - fieldPath: .spec.pod.env
+          message: 'env: the operator sets POD_NAME and ZK_POD_* itself; use other
+            names'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.env)
+            || self.spec.pod.env.exists(a, !has(a.name)) || !self.spec.pod.env.exists(e,
+            e.name == ''POD_NAME'' || e.name.startsWith(''ZK_POD_'')) || !(!has(oldSelf.spec.pod)
+            || !has(oldSelf.spec.pod.env) || oldSelf.spec.pod.env.exists(a, !has(a.name))
+            || !oldSelf.spec.pod.env.exists(e, e.name == ''POD_NAME'' || e.name.startsWith(''ZK_POD_'')))'
+        - fieldPath: .spec.pod.env
           message: 'env: the operator sets superDigest itself, and its password is
             in the Secret <name>-operator; use other flags'
           rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.env)
             || self.spec.pod.env.exists(a, !has(a.name)) || !self.spec.pod.env.exists(e,
             e.name.endsWith('JVMFLAGS') && has(e.value) && e.value.contains('superDigest'))
         - fieldPath: .spec.pod.env
+          message: 'env: the operator sets superDigest itself, and its password is
+            in the Secret <name>-operator; use other flags'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.env)
+            || self.spec.pod.env.exists(a, !has(a.name)) || !self.spec.pod.env.exists(e,
+            e.name.endsWith(''JVMFLAGS'') && has(e.value) && e.value.contains(''superDigest''))
+            || !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.env) || oldSelf.spec.pod.env.exists(a,
+            !has(a.name)) || !oldSelf.spec.pod.env.exists(e, e.name.endsWith(''JVMFLAGS'')
+            && has(e.value) && e.value.contains(''superDigest'')))'
+        - fieldPath: .spec.pod.env
           message: 'env: each name may occur only once'
           rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.env)
             || self.spec.pod.env.exists(a, !has(a.name)) || self.spec.pod.env.all(a,
             self.spec.pod.env.exists_one(b, b.name == a.name))
+        - fieldPath: .spec.pod.env
+          message: 'env: each name may occur only once'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.env)
+            || self.spec.pod.env.exists(a, !has(a.name)) || self.spec.pod.env.all(a,
+            self.spec.pod.env.exists_one(b, b.name == a.name)) || !(!has(oldSelf.spec.pod)
+            || !has(oldSelf.spec.pod.env) || oldSelf.spec.pod.env.exists(a, !has(a.name))
+            || oldSelf.spec.pod.env.all(a, oldSelf.spec.pod.env.exists_one(b, b.name
+            == a.name)))'
         - fieldPath: .spec.pod.volumes
           message: 'volumes: members have volumes data, config, ensemble; use other
             names'
@@ -1674,10 +1648,27 @@ spec:
             || self.spec.pod.volumes.exists(a, !has(a.name)) || !self.spec.pod.volumes.exists(v,
             v.name in ['data', 'config', 'ensemble'])
         - fieldPath: .spec.pod.volumes
+          message: 'volumes: members have volumes data, config, ensemble; use other
+            names'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes)
+            || self.spec.pod.volumes.exists(a, !has(a.name)) || !self.spec.pod.volumes.exists(v,
+            v.name in [''data'', ''config'', ''ensemble'']) || !(!has(oldSelf.spec.pod)
+            || !has(oldSelf.spec.pod.volumes) || oldSelf.spec.pod.volumes.exists(a,
+            !has(a.name)) || !oldSelf.spec.pod.volumes.exists(v, v.name in [''data'',
+            ''config'', ''ensemble'']))'
+        - fieldPath: .spec.pod.volumes
           message: 'volumes: each name may occur only once'
           rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes)
             || self.spec.pod.volumes.exists(a, !has(a.name)) || self.spec.pod.volumes.all(a,
             self.spec.pod.volumes.exists_one(b, b.name == a.name))
+        - fieldPath: .spec.pod.volumes
+          message: 'volumes: each name may occur only once'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes)
+            || self.spec.pod.volumes.exists(a, !has(a.name)) || self.spec.pod.volumes.all(a,
+            self.spec.pod.volumes.exists_one(b, b.name == a.name)) || !(!has(oldSelf.spec.pod)
+            || !has(oldSelf.spec.pod.volumes) || oldSelf.spec.pod.volumes.exists(a,
+            !has(a.name)) || oldSelf.spec.pod.volumes.all(a, oldSelf.spec.pod.volumes.exists_one(b,
+            b.name == a.name)))'
         - fieldPath: .spec.pod.volumeMounts
           message: 'volumeMounts: members keep their data in /data and their configuration
             in /etc/zkcluster; use other paths'
@@ -1685,30 +1676,77 @@ spec:
             || self.spec.pod.volumeMounts.exists(a, !has(a.mountPath)) || !self.spec.pod.volumeMounts.exists(m,
             m.mountPath.matches('^/+(data|etc/+zkcluster/+(config|dashboard|ensemble|tls-clients|tls-members))(/|$)'))
         - fieldPath: .spec.pod.volumeMounts
+          message: 'volumeMounts: members keep their data in /data and their configuration
+            in /etc/zkcluster; use other paths'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumeMounts)
+            || self.spec.pod.volumeMounts.exists(a, !has(a.mountPath)) || !self.spec.pod.volumeMounts.exists(m,
+            m.mountPath.matches(''^/+(data|etc/+zkcluster/+(config|dashboard|ensemble|tls-clients|tls-members))(/|$)''))
+            || !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.volumeMounts) ||
+            oldSelf.spec.pod.volumeMounts.exists(a, !has(a.mountPath)) || !oldSelf.spec.pod.volumeMounts.exists(m,
+            m.mountPath.matches(''^/+(data|etc/+zkcluster/+(config|dashboard|ensemble|tls-clients|tls-members))(/|$)'')))'
+        - fieldPath: .spec.pod.volumeMounts
           message: 'volumeMounts: each mountPath may occur only once'
           rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumeMounts)
             || self.spec.pod.volumeMounts.exists(a, !has(a.mountPath)) || self.spec.pod.volumeMounts.all(a,
             self.spec.pod.volumeMounts.exists_one(b, b.mountPath == a.mountPath))
+        - fieldPath: .spec.pod.volumeMounts
+          message: 'volumeMounts: each mountPath may occur only once'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumeMounts)
+            || self.spec.pod.volumeMounts.exists(a, !has(a.mountPath)) || self.spec.pod.volumeMounts.all(a,
+            self.spec.pod.volumeMounts.exists_one(b, b.mountPath == a.mountPath))
+            || !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.volumeMounts) ||
+            oldSelf.spec.pod.volumeMounts.exists(a, !has(a.mountPath)) || oldSelf.spec.pod.volumeMounts.all(a,
+            oldSelf.spec.pod.volumeMounts.exists_one(b, b.mountPath == a.mountPath)))'
         - fieldPath: .spec.pod.sidecars
           message: 'name: zookeeper is the container of the member; use other names'
           rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.sidecars)
             || self.spec.pod.sidecars.exists(a, !has(a.name)) || !self.spec.pod.sidecars.exists(c,
             c.name == 'zookeeper')
         - fieldPath: .spec.pod.sidecars
+          message: 'name: zookeeper is the container of the member; use other names'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.sidecars)
+            || self.spec.pod.sidecars.exists(a, !has(a.name)) || !self.spec.pod.sidecars.exists(c,
+            c.name == ''zookeeper'') || !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.sidecars)
+            || oldSelf.spec.pod.sidecars.exists(a, !has(a.name)) || !oldSelf.spec.pod.sidecars.exists(c,
+            c.name == ''zookeeper''))'
+        - fieldPath: .spec.pod.sidecars
           message: 'containers: each name may occur only once'
           rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.sidecars)
             || self.spec.pod.sidecars.exists(a, !has(a.name)) || self.spec.pod.sidecars.all(a,
             self.spec.pod.sidecars.exists_one(b, b.name == a.name))
+        - fieldPath: .spec.pod.sidecars
+          message: 'containers: each name may occur only once'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.sidecars)
+            || self.spec.pod.sidecars.exists(a, !has(a.name)) || self.spec.pod.sidecars.all(a,
+            self.spec.pod.sidecars.exists_one(b, b.name == a.name)) || !(!has(oldSelf.spec.pod)
+            || !has(oldSelf.spec.pod.sidecars) || oldSelf.spec.pod.sidecars.exists(a,
+            !has(a.name)) || oldSelf.spec.pod.sidecars.all(a, oldSelf.spec.pod.sidecars.exists_one(b,
+            b.name == a.name)))'
         - fieldPath: .spec.pod.initContainers
           message: 'name: zookeeper is the container of the member; use other names'
           rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.initContainers)
             || self.spec.pod.initContainers.exists(a, !has(a.name)) || !self.spec.pod.initContainers.exists(c,
             c.name == 'zookeeper')
         - fieldPath: .spec.pod.initContainers
+          message: 'name: zookeeper is the container of the member; use other names'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.initContainers)
+            || self.spec.pod.initContainers.exists(a, !has(a.name)) || !self.spec.pod.initContainers.exists(c,
+            c.name == ''zookeeper'') || !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.initContainers)
+            || oldSelf.spec.pod.initContainers.exists(a, !has(a.name)) || !oldSelf.spec.pod.initContainers.exists(c,
+            c.name == ''zookeeper''))'
+        - fieldPath: .spec.pod.initContainers
           message: 'containers: each name may occur only once'
           rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.initContainers)
             || self.spec.pod.initContainers.exists(a, !has(a.name)) || self.spec.pod.initContainers.all(a,
             self.spec.pod.initContainers.exists_one(b, b.name == a.name))
+        - fieldPath: .spec.pod.initContainers
+          message: 'containers: each name may occur only once'
+          rule: '!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.initContainers)
+            || self.spec.pod.initContainers.exists(a, !has(a.name)) || self.spec.pod.initContainers.all(a,
+            self.spec.pod.initContainers.exists_one(b, b.name == a.name)) || !(!has(oldSelf.spec.pod)
+            || !has(oldSelf.spec.pod.initContainers) || oldSelf.spec.pod.initContainers.exists(a,
+            !has(a.name)) || oldSelf.spec.pod.initContainers.all(a, oldSelf.spec.pod.initContainers.exists_one(b,
+            b.name == a.name)))'
     served: true
     storage: true
     subresources:

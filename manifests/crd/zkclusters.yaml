@@ -439,11 +439,6 @@ spec:
                         5)"
                       message: "config: tickTime, initLimit and syncLimit may change by a factor of four at most, because
                         old and new members must work together during the restart"
-                    - rule: "!self.exists(key, key.lowerAscii().endsWith('password')) || !(!oldSelf.exists(key,
-                        key.lowerAscii().endsWith('password')))"
-                      message: "config: a password would be readable in a ConfigMap; use a Secret with
-                        -Dzookeeper.<key>=<password>, which pod.env reads into SERVER_JVMFLAGS with
-                        valueFrom.secretKeyRef"
                 logLevel:
                   type: string
                   enum:
@@ -1030,22 +1025,6 @@ spec:
                       description: Additional environment variables. Flags in `SERVER_JVMFLAGS` and `JVMFLAGS` are added
                         to those of the operator. Take passwords from a Secret with
                         `valueFrom.secretKeyRef`.
-                      x-kubernetes-validations:
-                        - rule: self.exists(a, !has(a.name)) || !self.exists(e, e.name == 'POD_NAME' ||
-                            e.name.startsWith('ZK_POD_')) || !(oldSelf.exists(a, !has(a.name)) ||
-                            !oldSelf.exists(e, e.name == 'POD_NAME' ||
-                            e.name.startsWith('ZK_POD_')))
-                          message: "env: the operator sets POD_NAME and ZK_POD_* itself; use other names"
-                        - rule: self.exists(a, !has(a.name)) || !self.exists(e, e.name.endsWith('JVMFLAGS') && has(e.value) &&
-                            e.value.contains('superDigest')) || !(oldSelf.exists(a, !has(a.name)) ||
-                            !oldSelf.exists(e, e.name.endsWith('JVMFLAGS') && has(e.value) &&
-                            e.value.contains('superDigest')))
-                          message: "env: the operator sets superDigest itself, and its password is in the Secret
-                            <name>-operator; use other flags"
-                        - rule: self.exists(a, !has(a.name)) || self.all(a, self.exists_one(b, b.name == a.name)) ||
-                            !(oldSelf.exists(a, !has(a.name)) || oldSelf.all(a,
-                            oldSelf.exists_one(b, b.name == a.name)))
-                          message: "env: each name may occur only once"
                     volumes:
                       type: array
                       maxItems: 64
@@ -1062,15 +1041,6 @@ spec:
                             description: Name.
                         description: An entry.
                       description: Additional volumes.
-                      x-kubernetes-validations:
-                        - rule: self.exists(a, !has(a.name)) || !self.exists(v, v.name in ['data', 'config', 'ensemble']) ||
-                            !(oldSelf.exists(a, !has(a.name)) || !oldSelf.exists(v, v.name in
-                            ['data', 'config', 'ensemble']))
-                          message: "volumes: members have volumes data, config, ensemble; use other names"
-                        - rule: self.exists(a, !has(a.name)) || self.all(a, self.exists_one(b, b.name == a.name)) ||
-                            !(oldSelf.exists(a, !has(a.name)) || oldSelf.all(a,
-                            oldSelf.exists_one(b, b.name == a.name)))
-                          message: "volumes: each name may occur only once"
                     volumeMounts:
                       type: array
                       maxItems: 64
@@ -1092,17 +1062,6 @@ spec:
                             description: Path.
                         description: An entry.
                       description: Mount paths of the volumes in the member.
-                      x-kubernetes-validations:
-                        - rule: self.exists(a, !has(a.mountPath)) || !self.exists(m,
-                            m.mountPath.matches('^/+(data|etc/+zkcluster/+(config|dashboard|ensemble|tls-clients|tls-members))(/|$)'))
-                            || !(oldSelf.exists(a, !has(a.mountPath)) || !oldSelf.exists(m,
-                            m.mountPath.matches('^/+(data|etc/+zkcluster/+(config|dashboard|ensemble|tls-clients|tls-members))(/|$)')))
-                          message: "volumeMounts: members keep their data in /data and their configuration in /etc/zkcluster;
-                            use other paths"
-                        - rule: self.exists(a, !has(a.mountPath)) || self.all(a, self.exists_one(b, b.mountPath ==
-                            a.mountPath)) || !(oldSelf.exists(a, !has(a.mountPath)) ||
-                            oldSelf.all(a, oldSelf.exists_one(b, b.mountPath == a.mountPath)))
-                          message: "volumeMounts: each mountPath may occur only once"
                     sidecars:
                       type: array
                       maxItems: 64
@@ -1144,14 +1103,6 @@ spec:
                             description: Requests and limits.
                         description: An entry.
                       description: Additional containers.
-                      x-kubernetes-validations:
-                        - rule: self.exists(a, !has(a.name)) || !self.exists(c, c.name == 'zookeeper') || !(oldSelf.exists(a,
-                            !has(a.name)) || !oldSelf.exists(c, c.name == 'zookeeper'))
-                          message: "name: zookeeper is the container of the member; use other names"
-                        - rule: self.exists(a, !has(a.name)) || self.all(a, self.exists_one(b, b.name == a.name)) ||
-                            !(oldSelf.exists(a, !has(a.name)) || oldSelf.all(a,
-                            oldSelf.exists_one(b, b.name == a.name)))
-                          message: "containers: each name may occur only once"
                     initContainers:
                       type: array
                       maxItems: 64
@@ -1193,14 +1144,6 @@ spec:
                             description: Requests and limits.
                         description: An entry.
                       description: Containers that run before the member.
-                      x-kubernetes-validations:
-                        - rule: self.exists(a, !has(a.name)) || !self.exists(c, c.name == 'zookeeper') || !(oldSelf.exists(a,
-                            !has(a.name)) || !oldSelf.exists(c, c.name == 'zookeeper'))
-                          message: "name: zookeeper is the container of the member; use other names"
-                        - rule: self.exists(a, !has(a.name)) || self.all(a, self.exists_one(b, b.name == a.name)) ||
-                            !(oldSelf.exists(a, !has(a.name)) || oldSelf.all(a,
-                            oldSelf.exists_one(b, b.name == a.name)))
-                          message: "containers: each name may occur only once"
                     securityContext:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -1278,30 +1221,6 @@ spec:
               x-kubernetes-validations:
                 - rule: "!has(self.voters) || self.voters % 2 == 1 || self.allowEvenVoters"
                   message: "voters: an even number needs allowEvenVoters: true"
-                - rule: "!has(self.pod) || !has(self.pod.volumes) || !has(self.storage) || !has(self.storage.log) ||
-                    !self.pod.volumes.exists(v, has(v.name) && v.name == 'log') ||
-                    !(!has(oldSelf.pod) || !has(oldSelf.pod.volumes) || !has(oldSelf.storage) ||
-                    !has(oldSelf.storage.log) || !oldSelf.pod.volumes.exists(v, has(v.name) &&
-                    v.name == 'log'))"
-                  message: "pod.volumes: with storage.log members have a volume log; use other names"
-                - rule: "!has(self.pod) || !has(self.pod.volumes) || !has(self.tls) || !has(self.tls.clients) ||
-                    !self.pod.volumes.exists(v, has(v.name) && v.name == 'tls-clients') ||
-                    !(!has(oldSelf.pod) || !has(oldSelf.pod.volumes) || !has(oldSelf.tls) ||
-                    !has(oldSelf.tls.clients) || !oldSelf.pod.volumes.exists(v, has(v.name) &&
-                    v.name == 'tls-clients'))"
-                  message: "pod.volumes: with tls.clients members have a volume tls-clients; use other names"
-                - rule: "!has(self.pod) || !has(self.pod.volumes) || !has(self.tls) || !has(self.tls.members) ||
-                    !self.pod.volumes.exists(v, has(v.name) && v.name == 'tls-members') ||
-                    !(!has(oldSelf.pod) || !has(oldSelf.pod.volumes) || !has(oldSelf.tls) ||
-                    !has(oldSelf.tls.members) || !oldSelf.pod.volumes.exists(v, has(v.name) &&
-                    v.name == 'tls-members'))"
-                  message: "pod.volumes: with tls.members members have a volume tls-members; use other names"
-                - rule: "!has(self.pod) || !has(self.pod.volumes) || !has(self.dashboard) ||
-                    !has(self.dashboard.secretName) || !self.pod.volumes.exists(v, has(v.name) &&
-                    v.name == 'dashboard') || !(!has(oldSelf.pod) || !has(oldSelf.pod.volumes) ||
-                    !has(oldSelf.dashboard) || !has(oldSelf.dashboard.secretName) ||
-                    !oldSelf.pod.volumes.exists(v, has(v.name) && v.name == 'dashboard'))"
-                  message: "pod.volumes: with dashboard.secretName members have a volume dashboard; use other names"
             status:
               type: object
               properties:
@@ -1514,9 +1433,25 @@ spec:
                 !self.spec.pod.volumes.exists(v, has(v.name) && v.name == 'log')
               message: "pod.volumes: with storage.log members have a volume log; use other names"
               fieldPath: .spec
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) ||
+                !has(self.spec.storage) || !has(self.spec.storage.log) ||
+                !self.spec.pod.volumes.exists(v, has(v.name) && v.name == 'log') ||
+                !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.volumes) ||
+                !has(oldSelf.spec.storage) || !has(oldSelf.spec.storage.log) ||
+                !oldSelf.spec.pod.volumes.exists(v, has(v.name) && v.name == 'log'))"
+              message: "pod.volumes: with storage.log members have a volume log; use other names"
+              fieldPath: .spec
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) || !has(self.spec.tls)
                 || !has(self.spec.tls.clients) || !self.spec.pod.volumes.exists(v, has(v.name) &&
                 v.name == 'tls-clients')
+              message: "pod.volumes: with tls.clients members have a volume tls-clients; use other names"
+              fieldPath: .spec
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) ||
+                !has(self.spec.tls) || !has(self.spec.tls.clients) ||
+                !self.spec.pod.volumes.exists(v, has(v.name) && v.name == 'tls-clients') ||
+                !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.volumes) || !has(oldSelf.spec.tls)
+                || !has(oldSelf.spec.tls.clients) || !oldSelf.spec.pod.volumes.exists(v, has(v.name)
+                && v.name == 'tls-clients'))"
               message: "pod.volumes: with tls.clients members have a volume tls-clients; use other names"
               fieldPath: .spec
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) || !has(self.spec.tls)
@@ -1524,13 +1459,36 @@ spec:
                 v.name == 'tls-members')
               message: "pod.volumes: with tls.members members have a volume tls-members; use other names"
               fieldPath: .spec
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) ||
+                !has(self.spec.tls) || !has(self.spec.tls.members) ||
+                !self.spec.pod.volumes.exists(v, has(v.name) && v.name == 'tls-members') ||
+                !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.volumes) || !has(oldSelf.spec.tls)
+                || !has(oldSelf.spec.tls.members) || !oldSelf.spec.pod.volumes.exists(v, has(v.name)
+                && v.name == 'tls-members'))"
+              message: "pod.volumes: with tls.members members have a volume tls-members; use other names"
+              fieldPath: .spec
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) ||
                 !has(self.spec.dashboard) || !has(self.spec.dashboard.secretName) ||
                 !self.spec.pod.volumes.exists(v, has(v.name) && v.name == 'dashboard')
               message: "pod.volumes: with dashboard.secretName members have a volume dashboard; use other names"
               fieldPath: .spec
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) ||
+                !has(self.spec.dashboard) || !has(self.spec.dashboard.secretName) ||
+                !self.spec.pod.volumes.exists(v, has(v.name) && v.name == 'dashboard') ||
+                !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.volumes) ||
+                !has(oldSelf.spec.dashboard) || !has(oldSelf.spec.dashboard.secretName) ||
+                !oldSelf.spec.pod.volumes.exists(v, has(v.name) && v.name == 'dashboard'))"
+              message: "pod.volumes: with dashboard.secretName members have a volume dashboard; use other names"
+              fieldPath: .spec
             - rule: has(self.status) || !has(self.spec.config) || !self.spec.config.exists(key,
                 key.lowerAscii().endsWith('password'))
+              message: "config: a password would be readable in a ConfigMap; use a Secret with
+                -Dzookeeper.<key>=<password>, which pod.env reads into SERVER_JVMFLAGS with
+                valueFrom.secretKeyRef"
+              fieldPath: .spec.config
+            - rule: "!has(self.status) || !has(self.spec.config) || !self.spec.config.exists(key,
+                key.lowerAscii().endsWith('password')) || !(!has(oldSelf.spec.config) ||
+                !oldSelf.spec.config.exists(key, key.lowerAscii().endsWith('password')))"
               message: "config: a password would be readable in a ConfigMap; use a Secret with
                 -Dzookeeper.<key>=<password>, which pod.env reads into SERVER_JVMFLAGS with
                 valueFrom.secretKeyRef"
@@ -1540,9 +1498,26 @@ spec:
                 'POD_NAME' || e.name.startsWith('ZK_POD_'))
               message: "env: the operator sets POD_NAME and ZK_POD_* itself; use other names"
               fieldPath: .spec.pod.env
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.env) ||
+                self.spec.pod.env.exists(a, !has(a.name)) || !self.spec.pod.env.exists(e, e.name ==
+                'POD_NAME' || e.name.startsWith('ZK_POD_')) || !(!has(oldSelf.spec.pod) ||
+                !has(oldSelf.spec.pod.env) || oldSelf.spec.pod.env.exists(a, !has(a.name)) ||
+                !oldSelf.spec.pod.env.exists(e, e.name == 'POD_NAME' ||
+                e.name.startsWith('ZK_POD_')))"
+              message: "env: the operator sets POD_NAME and ZK_POD_* itself; use other names"
+              fieldPath: .spec.pod.env
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.env) ||
                 self.spec.pod.env.exists(a, !has(a.name)) || !self.spec.pod.env.exists(e,
                 e.name.endsWith('JVMFLAGS') && has(e.value) && e.value.contains('superDigest'))
+              message: "env: the operator sets superDigest itself, and its password is in the Secret
+                <name>-operator; use other flags"
+              fieldPath: .spec.pod.env
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.env) ||
+                self.spec.pod.env.exists(a, !has(a.name)) || !self.spec.pod.env.exists(e,
+                e.name.endsWith('JVMFLAGS') && has(e.value) && e.value.contains('superDigest')) ||
+                !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.env) ||
+                oldSelf.spec.pod.env.exists(a, !has(a.name)) || !oldSelf.spec.pod.env.exists(e,
+                e.name.endsWith('JVMFLAGS') && has(e.value) && e.value.contains('superDigest')))"
               message: "env: the operator sets superDigest itself, and its password is in the Secret
                 <name>-operator; use other flags"
               fieldPath: .spec.pod.env
@@ -1551,14 +1526,36 @@ spec:
                 self.spec.pod.env.exists_one(b, b.name == a.name))
               message: "env: each name may occur only once"
               fieldPath: .spec.pod.env
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.env) ||
+                self.spec.pod.env.exists(a, !has(a.name)) || self.spec.pod.env.all(a,
+                self.spec.pod.env.exists_one(b, b.name == a.name)) || !(!has(oldSelf.spec.pod) ||
+                !has(oldSelf.spec.pod.env) || oldSelf.spec.pod.env.exists(a, !has(a.name)) ||
+                oldSelf.spec.pod.env.all(a, oldSelf.spec.pod.env.exists_one(b, b.name == a.name)))"
+              message: "env: each name may occur only once"
+              fieldPath: .spec.pod.env
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) ||
                 self.spec.pod.volumes.exists(a, !has(a.name)) || !self.spec.pod.volumes.exists(v,
                 v.name in ['data', 'config', 'ensemble'])
               message: "volumes: members have volumes data, config, ensemble; use other names"
               fieldPath: .spec.pod.volumes
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) ||
+                self.spec.pod.volumes.exists(a, !has(a.name)) || !self.spec.pod.volumes.exists(v,
+                v.name in ['data', 'config', 'ensemble']) || !(!has(oldSelf.spec.pod) ||
+                !has(oldSelf.spec.pod.volumes) || oldSelf.spec.pod.volumes.exists(a, !has(a.name))
+                || !oldSelf.spec.pod.volumes.exists(v, v.name in ['data', 'config', 'ensemble']))"
+              message: "volumes: members have volumes data, config, ensemble; use other names"
+              fieldPath: .spec.pod.volumes
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) ||
                 self.spec.pod.volumes.exists(a, !has(a.name)) || self.spec.pod.volumes.all(a,
                 self.spec.pod.volumes.exists_one(b, b.name == a.name))
+              message: "volumes: each name may occur only once"
+              fieldPath: .spec.pod.volumes
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumes) ||
+                self.spec.pod.volumes.exists(a, !has(a.name)) || self.spec.pod.volumes.all(a,
+                self.spec.pod.volumes.exists_one(b, b.name == a.name)) || !(!has(oldSelf.spec.pod)
+                || !has(oldSelf.spec.pod.volumes) || oldSelf.spec.pod.volumes.exists(a,
+                !has(a.name)) || oldSelf.spec.pod.volumes.all(a,
+                oldSelf.spec.pod.volumes.exists_one(b, b.name == a.name)))"
               message: "volumes: each name may occur only once"
               fieldPath: .spec.pod.volumes
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumeMounts) ||
@@ -1568,10 +1565,31 @@ spec:
               message: "volumeMounts: members keep their data in /data and their configuration in /etc/zkcluster;
                 use other paths"
               fieldPath: .spec.pod.volumeMounts
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumeMounts) ||
+                self.spec.pod.volumeMounts.exists(a, !has(a.mountPath)) ||
+                !self.spec.pod.volumeMounts.exists(m,
+                m.mountPath.matches('^/+(data|etc/+zkcluster/+(config|dashboard|ensemble|tls-client\
+                s|tls-members))(/|$)')) || !(!has(oldSelf.spec.pod) ||
+                !has(oldSelf.spec.pod.volumeMounts) || oldSelf.spec.pod.volumeMounts.exists(a,
+                !has(a.mountPath)) || !oldSelf.spec.pod.volumeMounts.exists(m,
+                m.mountPath.matches('^/+(data|etc/+zkcluster/+(config|dashboard|ensemble|tls-client\
+                s|tls-members))(/|$)')))"
+              message: "volumeMounts: members keep their data in /data and their configuration in /etc/zkcluster;
+                use other paths"
+              fieldPath: .spec.pod.volumeMounts
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumeMounts) ||
                 self.spec.pod.volumeMounts.exists(a, !has(a.mountPath)) ||
                 self.spec.pod.volumeMounts.all(a, self.spec.pod.volumeMounts.exists_one(b,
                 b.mountPath == a.mountPath))
+              message: "volumeMounts: each mountPath may occur only once"
+              fieldPath: .spec.pod.volumeMounts
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.volumeMounts) ||
+                self.spec.pod.volumeMounts.exists(a, !has(a.mountPath)) ||
+                self.spec.pod.volumeMounts.all(a, self.spec.pod.volumeMounts.exists_one(b,
+                b.mountPath == a.mountPath)) || !(!has(oldSelf.spec.pod) ||
+                !has(oldSelf.spec.pod.volumeMounts) || oldSelf.spec.pod.volumeMounts.exists(a,
+                !has(a.mountPath)) || oldSelf.spec.pod.volumeMounts.all(a,
+                oldSelf.spec.pod.volumeMounts.exists_one(b, b.mountPath == a.mountPath)))"
               message: "volumeMounts: each mountPath may occur only once"
               fieldPath: .spec.pod.volumeMounts
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.sidecars) ||
@@ -1579,9 +1597,24 @@ spec:
                 c.name == 'zookeeper')
               message: "name: zookeeper is the container of the member; use other names"
               fieldPath: .spec.pod.sidecars
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.sidecars) ||
+                self.spec.pod.sidecars.exists(a, !has(a.name)) || !self.spec.pod.sidecars.exists(c,
+                c.name == 'zookeeper') || !(!has(oldSelf.spec.pod) ||
+                !has(oldSelf.spec.pod.sidecars) || oldSelf.spec.pod.sidecars.exists(a, !has(a.name))
+                || !oldSelf.spec.pod.sidecars.exists(c, c.name == 'zookeeper'))"
+              message: "name: zookeeper is the container of the member; use other names"
+              fieldPath: .spec.pod.sidecars
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.sidecars) ||
                 self.spec.pod.sidecars.exists(a, !has(a.name)) || self.spec.pod.sidecars.all(a,
                 self.spec.pod.sidecars.exists_one(b, b.name == a.name))
+              message: "containers: each name may occur only once"
+              fieldPath: .spec.pod.sidecars
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.sidecars) ||
+                self.spec.pod.sidecars.exists(a, !has(a.name)) || self.spec.pod.sidecars.all(a,
+                self.spec.pod.sidecars.exists_one(b, b.name == a.name)) || !(!has(oldSelf.spec.pod)
+                || !has(oldSelf.spec.pod.sidecars) || oldSelf.spec.pod.sidecars.exists(a,
+                !has(a.name)) || oldSelf.spec.pod.sidecars.all(a,
+                oldSelf.spec.pod.sidecars.exists_one(b, b.name == a.name)))"
               message: "containers: each name may occur only once"
               fieldPath: .spec.pod.sidecars
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.initContainers) ||
@@ -1589,9 +1622,26 @@ spec:
                 !self.spec.pod.initContainers.exists(c, c.name == 'zookeeper')
               message: "name: zookeeper is the container of the member; use other names"
               fieldPath: .spec.pod.initContainers
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.initContainers) ||
+                self.spec.pod.initContainers.exists(a, !has(a.name)) ||
+                !self.spec.pod.initContainers.exists(c, c.name == 'zookeeper') ||
+                !(!has(oldSelf.spec.pod) || !has(oldSelf.spec.pod.initContainers) ||
+                oldSelf.spec.pod.initContainers.exists(a, !has(a.name)) ||
+                !oldSelf.spec.pod.initContainers.exists(c, c.name == 'zookeeper'))"
+              message: "name: zookeeper is the container of the member; use other names"
+              fieldPath: .spec.pod.initContainers
             - rule: has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.initContainers) ||
                 self.spec.pod.initContainers.exists(a, !has(a.name)) ||
                 self.spec.pod.initContainers.all(a, self.spec.pod.initContainers.exists_one(b,
                 b.name == a.name))
+              message: "containers: each name may occur only once"
+              fieldPath: .spec.pod.initContainers
+            - rule: "!has(self.status) || !has(self.spec.pod) || !has(self.spec.pod.initContainers) ||
+                self.spec.pod.initContainers.exists(a, !has(a.name)) ||
+                self.spec.pod.initContainers.all(a, self.spec.pod.initContainers.exists_one(b,
+                b.name == a.name)) || !(!has(oldSelf.spec.pod) ||
+                !has(oldSelf.spec.pod.initContainers) || oldSelf.spec.pod.initContainers.exists(a,
+                !has(a.name)) || oldSelf.spec.pod.initContainers.all(a,
+                oldSelf.spec.pod.initContainers.exists_one(b, b.name == a.name)))"
               message: "containers: each name may occur only once"
               fieldPath: .spec.pod.initContainers

@@ -1,5 +1,5 @@
 /** Renders the schema as CustomResourceDefinitions. */
-import { guardsOf, transitionRule } from './guards.ts'
+import { guardsOf } from './guards.ts'
 import { type Field, GROUP, type Resource, type Schema, VERSION } from './schema.ts'
 
 export type Json =
@@ -75,8 +75,7 @@ function root(resource: Resource): JsonObject {
 
 /** A structural schema. */
 export function openApi(schema: Schema): JsonObject {
-  const { description, guards = [] } = schema
-  const rules = [...(schema.rules ?? []), ...guards.map(transitionRule)]
+  const { description, rules = [] } = schema
   return {
     ...typeOf(schema),
     description,

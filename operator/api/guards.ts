@@ -1,31 +1,34 @@
 /** Rules that apply only to new values: see `Guard` in schema.ts. */
 import type { Guard, Rule, Schema } from './schema.ts'
 
-/** A value that was already invalid may stay. */
-export function transitionRule({ holds, message }: Guard): Rule {
-  return { rule: `${holds('self')} || !(${holds('oldSelf')})`, message }
-}
-
 /**
- * For the root of a resource, where a rule can see whether a status exists. New objects have none.
+ * Two rules for each guard, both for the root of a resource. Only there can a rule see the status,
+ * which new objects lack. And the API server skips a rule with `oldSelf` on a field that is new.
  */
 export function guardsOf(spec: Schema): readonly Rule[] {
-  return [...guarded(spec, 'self.spec', '')].map(([guard, path, absent]) => ({
-    rule: `has(self.status) || ${absent}${guard.holds(path)}`,
-    message: guard.message,
-    fieldPath: path.slice('self'.length),
-  }))
+  return [...guarded(spec, ['spec'])].flatMap(([guard, names]) => {
+    const [now, before] = [holdsIn('self', names, guard), holdsIn('oldSelf', names, guard)]
+    const about = { message: guard.message, fieldPath: `.${names.join('.')}` }
+    return [
+      { rule: `has(self.status) || ${now}`, ...about },
+      // A value that was already invalid may stay.
+      { rule: `!has(self.status) || ${now} || !(${before})`, ...about },
+    ]
+  })
+}
+
+/** CEL that is true if the field is absent or valid. */
+function holdsIn(root: string, names: readonly string[], { holds }: Guard): string {
+  const pathTo = (depth: number): string => [root, ...names.slice(0, depth)].join('.')
+  const absent = names.map((_, index) => `!has(${pathTo(index + 1)}) || `)
+  return absent.slice(1).join('') + holds(pathTo(names.length))
 }
 
 function* guarded(
   schema: Schema,
-  path: string,
-  absent: string,
-): Generator<readonly [Guard, string, string]> {
-  for (const guard of schema.guards ?? []) yield [guard, path, absent]
+  names: readonly string[],
+): Generator<readonly [Guard, readonly string[]]> {
+  for (const guard of schema.guards ?? []) yield [guard, names]
   if (schema.kind !== 'object') return
-  for (const [name, field] of Object.entries(schema.fields)) {
-    const inner = `${path}.${name}`
-    yield* guarded(field, inner, `${absent}!has(${inner}) || `)
-  }
+  for (const [name, field] of Object.entries(schema.fields)) yield* guarded(field, [...names, name])
 }
