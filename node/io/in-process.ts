@@ -1,5 +1,5 @@
 /** A member inside the process of a test, with its data in memory or in a temporary folder. */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { NO_AUDIT } from '../../base/audit.ts'
@@ -43,6 +43,19 @@ interface Running {
   readonly listener: ClientListener
 }
 
+/** Nothing has to survive a power loss, and the start of an ensemble would wait for 40 syncs. */
+class TemporaryDisk extends FileDisk {
+  override async writeFile(file: string, bytes: Uint8Array): Promise<void> {
+    writeFileSync(file, bytes)
+  }
+
+  override async overwrite(file: string, bytes: Uint8Array): Promise<void> {
+    await super.overwrite(file, bytes, { sync: false })
+  }
+
+  override async syncDir(): Promise<void> {}
+}
+
 export class InProcessMember {
   readonly id: number
   readonly port: number
@@ -57,7 +70,7 @@ export class InProcessMember {
     this.id = plan.id
     this.port = plan.port
     this.#plan = plan
-    this.#disk = plan.isOnDisk ? new FileDisk() : new MemoryDisk()
+    this.#disk = plan.isOnDisk ? new TemporaryDisk() : new MemoryDisk()
     this.#disk.room = async () => ROOM
     this.#dataDir = plan.isOnDisk ? mkdtempSync(join(tmpdir(), 'zkcluster-test-')) : '/data'
     const own = [`dataDir=${this.#dataDir.replaceAll('\\', '\\\\')}`, `clientPort=${plan.port}`]
