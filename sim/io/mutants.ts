@@ -1,7 +1,8 @@
 /**
- * Shows that the simulator can fail, with `npm run sim:mutants`. Each run loads the production code with one mistake (`sim/mutants`), and plays seeds
- * until a property does not hold. Exits with 1 if a mistake stays unnoticed. The results go into
- * the table of docs/internals/simulator.md, unless a scene is given.
+ * Shows that the simulator can fail, with `npm run sim:mutants`. Each run loads the production code
+ * with one mistake (`sim/mutants`), and plays seeds until a property does not hold. Exits with 1 if
+ * a mistake stays unnoticed. The results go into the table of docs/internals/simulator.md, unless a
+ * scene is given.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import process from 'node:process'

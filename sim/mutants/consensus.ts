@@ -126,4 +126,18 @@ export const CONSENSUS: readonly Mutant[] = [
     replace: 'lastSeenConfig',
     scene: 'two reconfigs wait for a new leader',
   },
+  {
+    name: 'voters ignore the election round of an observer that is promoted',
+    file: 'node/zab/election.ts',
+    find: 'if (this.#isPromotedAndAhead(from, notification)) this.#onBallot(from, notification)',
+    replace: '',
+    scene: 'an observer is promoted, and all voters restart',
+  },
+  {
+    name: "a snapshot of an Apache leader erases the ensemble's identity",
+    file: 'node/zab/belonging.ts',
+    find: 'divergence === undefined ? proposedId(ensembleId) : NO_ID',
+    replace: 'NO_ID',
+    scene: 'an Apache member leads while an observer is away',
+  },
 ]
