@@ -301,7 +301,10 @@ test('a client gets an alert that names the problem with its certificate', async
     socket.write('a request that stays unread')
     socket.resume()
     return new Promise(resolve => {
-      socket.on('error', ({ message }) => resolve(/alert ([a-z ]+)/.exec(message)?.[1] ?? message))
+      socket.on('error', ({ code, message }: NodeJS.ErrnoException) => {
+        // If the request is still unread, the kernel closes with a reset.
+        if (code !== 'ECONNRESET') resolve(/alert ([a-z ]+)/.exec(message)?.[1] ?? message)
+      })
       socket.on('close', () => resolve('closed'))
     })
   }
