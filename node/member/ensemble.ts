@@ -280,9 +280,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   onSnapshot(link: LinkId, zxid: Zxid, database: Database): void {
     database.lastZxid = zxid
     this.#disk.staged = database
-    const former = this.#pipeline.database
-    const committed = this.#disk.committed ?? former.lastZxid
-    const kinship = continues(database, former, committed)
+    const kinship = continues(database, this.#pipeline.database, this.#disk.committed)
     this.#input({ on: 'snapshot', link, zxid, continues: kinship })
   }
 

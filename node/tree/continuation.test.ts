@@ -2,8 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { TestRandom } from '../../base/testing/random.ts'
+import { makeZxid, sessionId } from '../../wire/ids.ts'
+import { OpCode } from '../../wire/opcodes.ts'
+import { OPEN_ACL } from '../../wire/records/data.ts'
 import type { Txn } from '../../wire/records/txn.ts'
+import { Field } from './columns.ts'
 import { type Continuation, continues } from './continuation.ts'
+import { NOT_FOUND, ROOT } from './data-tree.ts'
 import { Database } from './database.ts'
 import { RandomTxns, TREE_OPTIONS, Twin } from './testing/twin.ts'
 
@@ -22,11 +27,36 @@ function isLater(next: Database, former: Database): Continuation {
   return continues(next, former, former.lastZxid)
 }
 
-test('every later state of a tree is a continuation', () => {
+function czxidOf({ tree }: Database, name: string): bigint | undefined {
+  const id = tree.find(`/${name}`)
+  return id === NOT_FOUND ? undefined : tree.stat(id).czxid
+}
+
+/** Changes of one epoch: `/a` creates that znode, `-/a` deletes it. */
+function changes(epoch: number, ...paths: readonly string[]): readonly Txn[] {
+  const create = { type: OpCode.create, data: null, acl: OPEN_ACL, ephemeral: false } as const
+  return paths.map((path, i) => ({
+    clientId: sessionId(1n),
+    cxid: i,
+    zxid: makeZxid(epoch, i + 1),
+    timeMs: 1000 * epoch,
+    body: path.startsWith('-')
+      ? { type: OpCode.delete, path: path.slice(1) }
+      : { ...create, path, parentCVersion: -1, ttlMs: 0 },
+    digest: null,
+  }))
+}
+
+test('no later state of a tree contradicts it', () => {
   fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 0, max: 200 }), (seed, count) => {
       const txns = history(seed, 200)
-      assert.equal(isLater(databaseOf(txns), databaseOf(txns.slice(0, count))), 'yes')
+      const [next, former] = [databaseOf(txns), databaseOf(txns.slice(0, count))]
+      const isKept = (name: string) => czxidOf(next, name) === czxidOf(former, name)
+      const names = former.tree.childNames(ROOT).filter(name => name !== 'zookeeper')
+      const isPersistent = (name: string) => former.tree.owner(former.tree.find(`/${name}`)) === 0n
+      const isReplaced = names.some(isPersistent) && !names.some(isKept)
+      assert.equal(isLater(next, former), isReplaced ? 'unrelated' : 'yes')
     }),
   )
 })
@@ -47,4 +77,31 @@ test('what was perhaps never committed proves no other history', () => {
       assert.notEqual(continues(next, former, next.lastZxid), 'no')
     }),
   )
+})
+
+test('a foreign tree of a later epoch is none, because its root never counted the old znodes', () => {
+  const former = databaseOf(changes(1, '/kafka', '/solr'))
+  assert.equal(isLater(databaseOf(changes(5, '/kafka', '/solr', '/hbase')), former), 'no')
+  assert.equal(isLater(databaseOf(changes(5, '/a', '-/a')), former), 'no')
+})
+
+test('a tree that could have deleted all old znodes is unrelated', () => {
+  const past = changes(1, '/a')
+  const later = changes(5, '-/a', '/a')
+  assert.equal(isLater(databaseOf([...past, ...later]), databaseOf(past)), 'unrelated')
+  assert.equal(isLater(databaseOf(changes(5, '/b', '-/b', '/c')), databaseOf(past)), 'unrelated')
+})
+
+test('a top-level znode that may be void does not have to be counted', () => {
+  const [next, former] = [databaseOf(changes(2, '/b')), databaseOf(changes(1, '/a'))]
+  assert.equal(continues(next, former, makeZxid(1, 0)), 'unrelated')
+  assert.equal(continues(next, former, undefined), 'unrelated')
+})
+
+test('a fuzzy snapshot may have a top-level znode that its root has not counted', () => {
+  const past = changes(1, '/a')
+  const next = databaseOf([...past, ...changes(2, '-/a', '/a')])
+  next.lastZxid = makeZxid(1, 1)
+  next.tree.columns.set(ROOT, Field.cversion, 1)
+  assert.equal(isLater(next, databaseOf(past)), 'unrelated')
 })

@@ -52,6 +52,19 @@ test('a SNAP of another history from an Apache leader clears the ensemble id', (
   assert.deepEqual(steps().at(-1), { step: 'ensembleId', id: 0n })
 })
 
+test('an unrelated tree is set aside, unless the leader is of the same ensemble', () => {
+  const isSetAside = (ensembleId?: bigint): boolean => {
+    const { belonging, core } = learner({ ensembleId: ID, committed: zxid(0n) })
+    if (ensembleId !== undefined) {
+      const data = encodeAncestry({ ensembleId, checksum: 0 })
+      belonging.onAncestry(packet(PacketType.ancestry, zxid(-1n), data))
+    }
+    assert.ok(belonging.mayInstall('unrelated'))
+    return core.divergence !== undefined
+  }
+  assert.deepEqual([isSetAside(), isSetAside(0n), isSetAside(ID)], [true, true, false])
+})
+
 test('under a zkcluster leader without an ensemble id, that of the learner is a proposal', () => {
   const { belonging, steps } = learner()
   const data = encodeAncestry({ ensembleId: 0n, checksum: 0 })

@@ -124,6 +124,12 @@ export class Belonging {
   /** Whether a snapshot may replace the local tree. */
   mayInstall(continues: Extract<Input, { on: 'snapshot' }>['continues']): boolean {
     if (continues === 'yes') return true
+    if (continues === 'unrelated') {
+      // Clients may have deleted everything. Only the identity tells that from a foreign tree.
+      const isOurs = isSameEnsemble(this.#leaderId ?? NO_ID, this.#core.ensembleId)
+      if (!isOurs) this.#core.divergence ??= 'the leader has none of the znodes here'
+      return true
+    }
     const what = 'the leader has another history'
     if (continues === 'no' && !this.#core.mustResync && this.#isNeeded) {
       this.#core.divergence = undefined
