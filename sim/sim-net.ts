@@ -76,10 +76,6 @@ export class SimNet {
     this.#times = times
   }
 
-  get openLinks(): number {
-    return this.#links.size
-  }
-
   attach(endpoint: Endpoint): void {
     this.#running.add(endpoint)
     this.#endpoints.set(endpoint.id, endpoint)

@@ -199,10 +199,6 @@ export class Paths implements Route {
     this.#refresh()
   }
 
-  cutAll(): void {
-    for (const relay of this.#relays) relay.cut()
-  }
-
   stop(): void {
     for (const relay of this.#relays) relay.stop()
   }
