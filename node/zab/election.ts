@@ -87,7 +87,11 @@ export class Election {
   }
 
   onAlarm(name: AlarmName): void {
-    if (name === AlarmName.finalize && this.#isWaiting) this.#elect()
+    if (name === AlarmName.finalize && this.#isWaiting) {
+      // A voter that never follows would otherwise elect two members in turn, for ever.
+      const hasJoined = this.#core.quorumWait.takeFailure() && this.#joinInNeed()
+      if (!hasJoined) this.#elect()
+    }
     if (name !== AlarmName.notify) return
     if (this.#core.isResigned && this.#intervalMs > this.#core.options.minNotificationMs) {
       // No other leader was found in two intervals: this member is better than none.

@@ -87,6 +87,27 @@ test('an elected leader with a quorum stays, even if one of its followers connec
   assert.equal(other.describe().role, 'leading', 'the voter that looked for a leader follows now')
 })
 
+test('a leader that has failed joins another one, if the voter that elects both never follows', () => {
+  const ensembleId = 0xabn
+  const state = { ...STATE, ensembleId }
+  const peer = new Peer({ ...DEFAULT_ZAB_OPTIONS, me: 3 }, state, membership(3, 0))
+  const leading = { ...looking(1), state: SenderState.leading, round: 0n, ensembleId }
+  const elect = (round: bigint): string => {
+    peer.step({ on: 'vote', from: 1, notification: leading })
+    peer.step({ on: 'vote', from: 2, notification: { ...looking(3), round } })
+    peer.step({ on: 'alarm', name: AlarmName.finalize })
+    return peer.describe().role
+  }
+  peer.step({ on: 'start' })
+  assert.equal(elect(1n), 'leading')
+  tick(peer, 2)
+  const effects = peer.step({ on: 'vote', from: 2, notification: { ...looking(2), round: 2n } })
+  const settle = effects.find(effect => effect.do === 'settle')
+  assert.ok(settle !== undefined, 'it steps down')
+  peer.step({ on: 'settled', generation: settle.generation, state })
+  assert.equal(elect(2n), 'following')
+})
+
 test('a leader waits for a quorum that receives a long snapshot, as long as the transfer advances', () => {
   const { initLimitTicks } = DEFAULT_ZAB_OPTIONS
   const peer = elected([2, 3])
