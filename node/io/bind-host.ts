@@ -1,4 +1,4 @@
-import { isIP } from 'node:net'
+import { type AddressInfo, isIP, type ListenOptions, type Server } from 'node:net'
 import { ANY_HOST } from '../../wire/config-string.ts'
 import { lookupMember } from './member-lookup.ts'
 
@@ -17,5 +17,14 @@ export async function bindHost(host: string): Promise<string | undefined> {
       if (error === null) resolve((all.find(({ family }) => family === 4) ?? all[0])?.address)
       else reject(error)
     })
+  })
+}
+
+/** Returns the port that was bound. Rejects with the system's error (EADDRINUSE, EACCES …). */
+export function bind(server: Server, options: ListenOptions): Promise<number> {
+  return new Promise((resolve, reject) => {
+    // The listener stays: a later failure to accept a socket must not stop the process.
+    server.on('error', reject)
+    server.listen(options, () => resolve((server.address() as AddressInfo).port))
   })
 }

@@ -5,7 +5,7 @@ import { WarningLimiter } from '../../base/warning-limiter.ts'
 import { javaAddress } from '../auth/ip.ts'
 import type { Connection, Listener, Remote } from '../pipeline/connection.ts'
 import type { Server } from '../server.ts'
-import { bindHost } from './bind-host.ts'
+import { bind, bindHost } from './bind-host.ts'
 import { systemClock, systemTimers } from './clock.ts'
 import { DESCRIPTORS, type Descriptors, LEFT_BY } from './descriptors.ts'
 import { peerSubject } from './peer-subject.ts'
@@ -36,6 +36,8 @@ const DEFAULT_BACKLOG = 1024
 const LAST_REPLIES_MS = 2000
 
 export class ClientListener {
+  /** The port that was bound. */
+  port = 0
   readonly #server: NetServer
   readonly #sockets = new Set<Socket>()
   readonly #turn: ReadTurn
@@ -62,17 +64,9 @@ export class ClientListener {
       warnings.warn('connection rejected', { reason })
     })
     const host = await bindHost(options.host)
-    return new Promise((resolve, reject) => {
-      // A later failure to accept a socket must not stop the member.
-      server.on('error', reject)
-      const backlog = options.backlog > 0 ? options.backlog : DEFAULT_BACKLOG
-      server.listen({ port: options.port, host, backlog }, () => resolve(self))
-    })
-  }
-
-  get port(): number {
-    const address = this.#server.address()
-    return address === null || typeof address === 'string' ? 0 : address.port
+    const backlog = options.backlog > 0 ? options.backlog : DEFAULT_BACKLOG
+    self.port = await bind(server, { port: options.port, host, backlog })
+    return self
   }
 
   /** Accepts no new connections. The pipeline ends the existing ones. */

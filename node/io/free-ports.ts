@@ -1,6 +1,7 @@
 /** Free ports on the loopback address, from blocks that each test process reserves. */
 import { randomInt } from 'node:crypto'
 import { createServer, type Server } from 'node:net'
+import { bind } from './bind-host.ts'
 
 /**
  * Below the ephemeral port range: in that range, a client that polls a closed port can end up
@@ -45,19 +46,18 @@ async function claimBlock(): Promise<number[]> {
   throw new Error(`no free block of ports in ${LOWEST}..${LOWEST + BLOCKS * BLOCK}`)
 }
 
-async function isFree(port: number): Promise<boolean> {
+/** Whether the port can be bound on the loopback address. */
+export async function isFree(port: number): Promise<boolean> {
   const server = await listen(port)
   if (server === undefined) return false
-  const { promise, resolve } = Promise.withResolvers<void>()
-  server.close(() => resolve())
-  await promise
+  await new Promise(resolve => server.close(resolve))
   return true
 }
 
-async function listen(port: number): Promise<Server | undefined> {
-  const { promise, resolve } = Promise.withResolvers<Server | undefined>()
+function listen(port: number): Promise<Server | undefined> {
   const server = createServer()
-  server.once('error', () => resolve(undefined))
-  server.listen(port, '127.0.0.1', () => resolve(server))
-  return promise
+  return bind(server, { port, host: '127.0.0.1' }).then(
+    () => server,
+    () => undefined,
+  )
 }

@@ -1,6 +1,6 @@
 import type { Server as HttpServer, RequestListener, ServerOptions } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
-import { bindHost } from './bind-host.ts'
+import { bind, bindHost } from './bind-host.ts'
 import { DESCRIPTORS, type Descriptors, LEFT_BY } from './descriptors.ts'
 import type { TlsPort } from './tls/acceptor.ts'
 
@@ -22,14 +22,8 @@ export async function listen(
   // The first listener: if the limit is reached, later ones get a closed socket, as if the
   // client had left.
   server.prependListener('connection', socket => void descriptors.take(socket, LEFT_BY.http))
-  const at = await bindHost(host)
-  return new Promise((resolve, reject) => {
-    // A later failure to accept a socket must not stop the server.
-    server.on('error', reject)
-    server.listen({ port, host: at }, () => {
-      resolve({ port: boundPort(server, port), close: () => close(server) })
-    })
-  })
+  const bound = await bind(server, { port, host: await bindHost(host) })
+  return { port: bound, close: () => close(server) }
 }
 
 /**
@@ -67,11 +61,6 @@ export async function listenTls(
       await closed
     },
   }
-}
-
-function boundPort(server: Server, asked: number): number {
-  const address = server.address()
-  return address === null || typeof address === 'string' ? asked : address.port
 }
 
 function close(server: Server | HttpServer): Promise<void> {

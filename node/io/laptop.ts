@@ -4,10 +4,11 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
+import { connect } from 'node:net'
 import { join, resolve } from 'node:path'
 import { DirectoryLocks } from './directory-lock.ts'
 import { EXIT_DATA_DIR } from './exit-codes.ts'
+import { isFree } from './free-ports.ts'
 import { onHangUp } from './hang-up.ts'
 import { makeDirs } from './make-dirs.ts'
 
@@ -155,23 +156,13 @@ function zooCfg(member: LaptopMember, serverLines: readonly string[]): string {
 /** Finds an offset at which the ports of all members are free. */
 async function freeOffset(count: number): Promise<number> {
   for (let offset = 0; offset < PORT_BLOCKS; offset++) {
-    let isFree = true
+    let areFree = true
     for (const first of Object.values(FIRST_PORTS)) {
-      for (let i = 0; i < count && isFree; i++) isFree = await isPortFree(first + offset * 10 + i)
+      for (let i = 0; i < count && areFree; i++) areFree = await isFree(first + offset * 10 + i)
     }
-    if (isFree) return offset
+    if (areFree) return offset
   }
   throw new Error(`no ${count} free ports from ${FIRST_PORTS.client} on`)
-}
-
-function isPortFree(port: number): Promise<boolean> {
-  return new Promise(done => {
-    const server = createServer()
-    server.once('error', () => done(false))
-    server.listen({ port, host: '127.0.0.1', exclusive: true }, () => {
-      server.close(() => done(true))
-    })
-  })
 }
 
 function launch(member: LaptopMember): ChildProcess {

@@ -2,7 +2,7 @@
 import { createServer, type Socket } from 'node:net'
 import type { Log } from '../../base/ports.ts'
 import { ANY_HOST, type HostPort, isLoopback } from '../../wire/config-string.ts'
-import { bindHost } from './bind-host.ts'
+import { bind, bindHost } from './bind-host.ts'
 import { DESCRIPTORS, LEFT_BY } from './descriptors.ts'
 import type { Listening } from './moving-port.ts'
 
@@ -26,16 +26,9 @@ export async function listenForLinks(
     const advice = `another address for ${host} in /etc/hosts, or quorumListenOnAllIPs=true`
     log?.warn('other machines cannot reach this member', { host, address: at, advice })
   }
-  return new Promise((resolve, reject) => {
-    // A later failure to accept a socket must not stop the member.
-    server.on('error', reject)
-    server.listen(port, at, () => {
-      const address = server.address()
-      resolve({
-        port: typeof address === 'object' && address !== null ? address.port : port,
-        stopAccepting: () => void server.close(),
-        drained: () => Promise.resolve(),
-      })
-    })
-  })
+  return {
+    port: await bind(server, { port, host: at }),
+    stopAccepting: () => void server.close(),
+    drained: () => Promise.resolve(),
+  }
 }
