@@ -13,6 +13,7 @@ import { constants, readdirSync, readFileSync, readlinkSync, rmSync, statSync } 
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { platform } from 'node:process'
+import { readAnswer } from './read-answer.ts'
 
 /** A directory that another process uses. */
 export interface TakenDirectory {
@@ -93,16 +94,9 @@ interface Owner {
 }
 
 /** Undefined if the owner no longer exists. */
-function ownerOf(name: string): Promise<Owner | undefined> {
-  const { promise, resolve } = Promise.withResolvers<Owner | undefined>()
-  let text = ''
-  let isThere = false
-  const socket = connect(name, () => (isThere = true))
-  socket.setTimeout(ANSWER_MS, () => socket.destroy())
-  socket.setEncoding('latin1').on('data', (chunk: string) => (text += chunk))
-  socket.on('error', () => {})
-  socket.once('close', () => resolve(isThere ? { pid: Number(text) || undefined } : undefined))
-  return promise
+async function ownerOf(name: string): Promise<Owner | undefined> {
+  const { text, wasConnected } = await readAnswer(connect(name), ANSWER_MS)
+  return wasConnected ? { pid: Number(text) || undefined } : undefined
 }
 
 /** The Java process that writes a transaction log in `path`, if this process may see it. */

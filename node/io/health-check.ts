@@ -7,6 +7,7 @@ import { basename } from 'node:path'
 import { type HostPort, isAnyHost, printHostPort } from '../../wire/config-string.ts'
 import type { Config } from '../config/config.ts'
 import { readMemberConfig } from './member-config.ts'
+import { readAnswer } from './read-answer.ts'
 
 const TIMEOUT_MS = 3000
 
@@ -76,15 +77,9 @@ export function containerArguments(
 }
 
 /** Asks with `srvr`, which every member answers. */
-function servesAt(place: HostPort): Promise<boolean> {
-  return new Promise(resolve => {
-    let text = ''
-    const socket = connect(near(place), () => socket.write('srvr'))
-    socket.setTimeout(TIMEOUT_MS, () => socket.destroy())
-    socket.setEncoding('latin1').on('data', (chunk: string) => (text += chunk))
-    socket.on('error', () => {})
-    socket.once('close', () => resolve(/^Mode: (?!read-only)/m.test(text)))
-  })
+async function servesAt(place: HostPort): Promise<boolean> {
+  const socket = connect(near(place), () => socket.write('srvr'))
+  return /^Mode: (?!read-only)/m.test((await readAnswer(socket, TIMEOUT_MS)).text)
 }
 
 function near({ host, port }: HostPort): HostPort {

@@ -11,6 +11,7 @@ import { EXIT_DATA_DIR } from './exit-codes.ts'
 import { isFree } from './free-ports.ts'
 import { onHangUp } from './hang-up.ts'
 import { makeDirs } from './make-dirs.ts'
+import { readAnswer } from './read-answer.ts'
 
 export interface LaptopOptions {
   readonly voters: number
@@ -21,11 +22,9 @@ export interface LaptopOptions {
 interface LaptopMember {
   readonly id: number
   readonly dir: string
-  readonly clientPort: number
-  readonly adminPort: number
-  readonly metricsPort: number
+  /** Its ports are this far above `FIRST_PORTS`. */
+  readonly shift: number
   process: ChildProcess | undefined
-  state: string
 }
 
 const FIRST_PORTS = { client: 2181, admin: 8081, metrics: 7001, quorum: 2888, election: 3888 }
@@ -75,16 +74,10 @@ export async function runLaptop(options: LaptopOptions): Promise<void> {
     if (isStopping) return
     isStopping = true
     clearInterval(watch)
-    const running = members.filter(member => member.process !== undefined)
-    let left = running.length
-    if (left === 0) process.exit(0)
-    for (const { process: child } of running) {
-      child?.once('exit', () => {
-        left--
-        if (left === 0) process.exit(0)
-      })
-      child?.kill('SIGTERM')
-    }
+    const running = members.flatMap(member => member.process ?? [])
+    const ended = running.map(child => new Promise(done => child.once('exit', done)))
+    for (const child of running) child.kill('SIGTERM')
+    void Promise.all(ended).then(() => process.exit(0))
   }
   process.on('SIGINT', stop)
   process.on('SIGTERM', stop)
@@ -100,38 +93,32 @@ function say(line: string): void {
 async function prepare({ voters, observers, dataDir }: LaptopOptions): Promise<LaptopMember[]> {
   const count = voters + observers
   const offset = await freeOffset(count)
-  const port = (first: number, i: number): number => first + offset * 10 + i
-  const lines = Array.from({ length: count }, (_, i) => {
-    const quorum = port(FIRST_PORTS.quorum, i)
-    const election = port(FIRST_PORTS.election, i)
-    const role = i < voters ? 'participant' : 'observer'
-    const client = port(FIRST_PORTS.client, i)
-    return `server.${i + 1}=127.0.0.1:${quorum}:${election}:${role};127.0.0.1:${client}`
+  const members = Array.from({ length: count }, (_, i): LaptopMember => {
+    const dir = resolve(dataDir, `member-${i + 1}`)
+    return { id: i + 1, dir, shift: offset * 10 + i, process: undefined }
   })
-  const urls = Array.from({ length: count }, (_, i) => {
-    return `${i + 1}=http://127.0.0.1:${port(FIRST_PORTS.admin, i)}`
-  })
-  lines.push(
+  const urls = members.map(each => `${each.id}=http://127.0.0.1:${portOf(each, 'admin')}`)
+  const lines = [
+    ...members.map(each => serverLine(each, each.id <= voters ? 'participant' : 'observer')),
     'dashboard.enabled=true',
     'dashboard.writable=true',
     `dashboard.members=${urls.join(',')}`,
-  )
-  return Array.from({ length: count }, (_, i) => {
-    const dir = resolve(join(dataDir, `member-${i + 1}`))
-    const member: LaptopMember = {
-      id: i + 1,
-      dir,
-      clientPort: port(FIRST_PORTS.client, i),
-      adminPort: port(FIRST_PORTS.admin, i),
-      metricsPort: port(FIRST_PORTS.metrics, i),
-      process: undefined,
-      state: 'starting',
-    }
-    makeDirs(dir)
-    writeFileSync(join(dir, 'myid'), `${member.id}\n`)
-    writeFileSync(join(dir, 'zoo.cfg'), zooCfg(member, lines))
-    return member
-  })
+  ]
+  for (const member of members) {
+    makeDirs(member.dir)
+    writeFileSync(join(member.dir, 'myid'), `${member.id}\n`)
+    writeFileSync(join(member.dir, 'zoo.cfg'), zooCfg(member, lines))
+  }
+  return members
+}
+
+function portOf({ shift }: LaptopMember, kind: keyof typeof FIRST_PORTS): number {
+  return FIRST_PORTS[kind] + shift
+}
+
+function serverLine(member: LaptopMember, role: string): string {
+  const links = `127.0.0.1:${portOf(member, 'quorum')}:${portOf(member, 'election')}`
+  return `server.${member.id}=${links}:${role};127.0.0.1:${portOf(member, 'client')}`
 }
 
 function zooCfg(member: LaptopMember, serverLines: readonly string[]): string {
@@ -143,11 +130,11 @@ function zooCfg(member: LaptopMember, serverLines: readonly string[]): string {
     `dataDir=${member.dir.replaceAll('\\', '\\\\')}`,
     '4lw.commands.whitelist=*',
     'admin.serverAddress=127.0.0.1',
-    `admin.serverPort=${member.adminPort}`,
+    `admin.serverPort=${portOf(member, 'admin')}`,
     'autopurge.purgeInterval=1',
     'metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
     'metricsProvider.httpHost=127.0.0.1',
-    `metricsProvider.httpPort=${member.metricsPort}`,
+    `metricsProvider.httpPort=${portOf(member, 'metrics')}`,
     ...serverLines,
     '',
   ].join('\n')
@@ -178,17 +165,19 @@ function launch(member: LaptopMember): ChildProcess {
 }
 
 function introduce(members: readonly LaptopMember[], options: LaptopOptions): void {
-  const hosts = members.map(member => `127.0.0.1:${member.clientPort}`).join(',')
-  const [first] = members
+  const hosts = members.map(member => `127.0.0.1:${portOf(member, 'client')}`).join(',')
+  const first = members[0]!
   say('')
   const observers = options.observers === 1 ? '1 observer' : `${options.observers} observers`
   say(`${options.voters} voters and ${observers} are starting,`)
   say(`their data and logs are in ${resolve(options.dataDir)}`)
   say('')
   say(`connect:  zkCli.sh -server ${hosts}`)
-  say(`look:     http://127.0.0.1:${first?.adminPort}/dashboard/`)
-  say(`admin:    http://127.0.0.1:${first?.adminPort}/commands (one port more for each member)`)
-  say(`metrics:  http://127.0.0.1:${first?.metricsPort}/metrics (likewise)`)
+  say(`look:     http://127.0.0.1:${portOf(first, 'admin')}/dashboard/`)
+  say(
+    `admin:    http://127.0.0.1:${portOf(first, 'admin')}/commands (one port more for each member)`,
+  )
+  say(`metrics:  http://127.0.0.1:${portOf(first, 'metrics')}/metrics (likewise)`)
   say('stop:     Ctrl-C')
   say('')
 }
@@ -197,35 +186,23 @@ let lastReport = ''
 
 /** Prints the role of each member when one of them changes. */
 async function report(members: readonly LaptopMember[]): Promise<void> {
-  await Promise.all(
-    members.map(async member => {
-      const isThere = member.process !== undefined
-      member.state = (await modeOf(member.clientPort)) ?? (isThere ? 'starts' : 'is down')
-    }),
-  )
-  const line = members
-    .map(({ id, state, process: child }) => {
-      return child === undefined ? `${id} ${state}` : `${id} ${state} (pid ${child.pid})`
-    })
-    .join(', ')
+  const line = (await Promise.all(members.map(stateOf))).join(', ')
   if (line === lastReport) return
   lastReport = line
   say(line)
 }
 
+async function stateOf(member: LaptopMember): Promise<string> {
+  const withoutAnswer = member.process === undefined ? 'is down' : 'starts'
+  const state = `${member.id} ${(await modeOf(portOf(member, 'client'))) ?? withoutAnswer}`
+  return member.process === undefined ? state : `${state} (pid ${member.process.pid})`
+}
+
 /** `leads`, `follows` and so on, from `srvr`; undefined: the port is closed. */
-function modeOf(port: number): Promise<string | undefined> {
-  return new Promise(done => {
-    let text = ''
-    const socket = connect({ port, host: '127.0.0.1' }, () => socket.end('srvr'))
-    socket.setTimeout(ANSWER_MS, () => socket.destroy())
-    socket.setEncoding('latin1')
-    socket.on('data', (chunk: string) => {
-      text += chunk
-    })
-    socket.on('error', () => done(undefined))
-    socket.on('close', () => done(MODES[/Mode: (\S+)/.exec(text)?.[1] ?? ''] ?? 'is looking'))
-  })
+async function modeOf(port: number): Promise<string | undefined> {
+  const socket = connect({ port, host: '127.0.0.1' }, () => socket.end('srvr'))
+  const { text, hadError } = await readAnswer(socket, ANSWER_MS)
+  return hadError ? undefined : (MODES[/Mode: (\S+)/.exec(text)?.[1] ?? ''] ?? 'is looking')
 }
 
 const MODES: Readonly<Record<string, string>> = {

@@ -2,6 +2,7 @@
  * Reads the state of this member and, through their AdminServers, of the others, for the
  * dashboard.
  */
+import type { IncomingMessage } from 'node:http'
 import { connect } from 'node:net'
 import { hostAndPort } from '../../base/java-format.ts'
 import {
@@ -19,6 +20,7 @@ import { runCommand } from '../admin/commands.ts'
 import type { AdminView, HostAndPort, MemberView } from '../admin/view.ts'
 import type { AdminConfig } from '../config/config.ts'
 import { systemClock } from './clock.ts'
+import { readAnswer } from './read-answer.ts'
 
 const ANSWER_MS = 900
 const ANSWER_MAX_BYTES = 4 << 20
@@ -153,33 +155,23 @@ export class MemberProbe {
 }
 
 /** Follows no redirects and sends no credentials. */
-function getJson(url: string): Promise<Answer> {
+async function getJson(url: string): Promise<Answer> {
   const { get } = process.getBuiltinModule(url.startsWith('https:') ? 'node:https' : 'node:http')
-  return new Promise((resolve, reject) => {
-    const signal = AbortSignal.timeout(ANSWER_MS)
-    const request = get(url, { signal }, response => {
-      const chunks: Buffer[] = []
-      let bytes = 0
-      response.on('data', (chunk: Buffer) => {
-        chunks.push(chunk)
-        bytes += chunk.length
-        if (bytes > ANSWER_MAX_BYTES) request.destroy(new Error('its answer is too long'))
-      })
-      response.on('error', reject)
-      response.on('end', () => {
-        try {
-          const answer: unknown = JSON.parse(Buffer.concat(chunks).toString())
-          if (response.statusCode !== 200 || typeof answer !== 'object' || answer === null) {
-            throw new Error(`it answers ${response.statusCode}`)
-          }
-          resolve(answer as Answer)
-        } catch (error) {
-          reject(error)
-        }
-      })
-    })
-    request.on('error', reject)
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    get(url, { signal: AbortSignal.timeout(ANSWER_MS) }, resolve).on('error', reject)
   })
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    bytes += chunk.length
+    if (bytes > ANSWER_MAX_BYTES) throw new Error('its answer is too long')
+    chunks.push(chunk)
+  }
+  const answer: unknown = JSON.parse(Buffer.concat(chunks).toString())
+  if (response.statusCode !== 200 || typeof answer !== 'object' || answer === null) {
+    throw new Error(`it answers ${response.statusCode}`)
+  }
+  return answer as Answer
 }
 
 const MODES: readonly (readonly [RegExp, Role])[] = [
@@ -190,25 +182,8 @@ const MODES: readonly (readonly [RegExp, Role])[] = [
 ]
 
 /** Reads the role from `srvr`, which every member answers. */
-function roleBySrvr({ host, port }: HostAndPort): Promise<Role> {
-  return new Promise(resolve => {
-    let text = ''
-    let isOpen = false
-    const socket = connect({ host, port }, () => {
-      isOpen = true
-      socket.end('srvr')
-    })
-    const limit = setTimeout(() => socket.destroy(), ANSWER_MS)
-    socket.setEncoding('latin1')
-    socket.on('data', (chunk: string) => {
-      text += chunk
-      if (text.length > ANSWER_MAX_BYTES) socket.destroy()
-    })
-    socket.on('error', () => {})
-    socket.on('close', () => {
-      clearTimeout(limit)
-      const found = MODES.find(([mode]) => mode.test(text))
-      resolve(found?.[1] ?? (isOpen ? 'unknown' : 'down'))
-    })
-  })
+async function roleBySrvr({ host, port }: HostAndPort): Promise<Role> {
+  const socket = connect({ host, port }, () => socket.end('srvr'))
+  const { text, wasConnected } = await readAnswer(socket, ANSWER_MS)
+  return MODES.find(([mode]) => mode.test(text))?.[1] ?? (wasConnected ? 'unknown' : 'down')
 }
