@@ -152,25 +152,6 @@ function versionIn(path: string): bigint | undefined {
   return version === undefined ? undefined : BigInt(`0x${version}`)
 }
 
-/** Configuration files with a callback for a configuration that comes into force. */
-export class WatchedConfigFiles implements ConfigFiles {
-  readonly #files: ConfigFiles
-  onActivate: (membership: Membership) => void = () => undefined
-
-  constructor(files: ConfigFiles) {
-    this.#files = files
-  }
-
-  writeNext(membership: Membership): Promise<void> {
-    return this.#files.writeNext(membership)
-  }
-
-  activate(membership: Membership): Promise<void> {
-    this.onActivate(membership)
-    return this.#files.activate(membership)
-  }
-}
-
 async function exists(path: string): Promise<boolean> {
   return stat(path).then(
     () => true,

@@ -6,19 +6,26 @@ import { type HostPort, isLoopback } from '../../wire/config-string.ts'
 import type { Config } from '../config/config.ts'
 import type { Server } from '../server.ts'
 import { ClientListener } from './client-listener.ts'
-import { ClientPort } from './client-port.ts'
 import { systemClock, systemTimers } from './clock.ts'
 import { EXIT_ADMIN, EXIT_UNEXPECTED } from './exit-codes.ts'
 import type { Gateway } from './gateway.ts'
+import type { GatewayAddress } from './gateway-port.ts'
 import type { PodFacts } from './health-pages.ts'
 import { listen, type RunningServer } from './http-listen.ts'
 import type { MemberSettings } from './member-config.ts'
-import type { Listening } from './moving-port.ts'
-import type { TlsPort } from './tls/acceptor.ts'
+import { type Listening, MovingPort } from './moving-port.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
 
 /** How many ports a trial member on a laptop tries. */
 const LAPTOP_PORTS = 100
+const BIND_RETRY_MS = 1000
+
+/** A member that has loaded its data. */
+export interface OpenMember extends Pick<MemberSettings, 'config' | 'isLaptop'> {
+  readonly server: Server
+  readonly security: MemberSecurity
+  readonly log: Log
+}
 
 interface HttpPorts {
   readonly http: readonly RunningServer[]
@@ -28,49 +35,32 @@ interface HttpPorts {
 
 /** All open ports of a member. */
 export interface Listeners extends HttpPorts {
-  readonly clients: ClientPort | undefined
+  readonly clients: MovingPort | undefined
   readonly secureClients: Listening | undefined
 }
 
 export async function listenToHttp(
-  settings: MemberSettings,
-  server: Server,
-  security: MemberSecurity,
-  log: Log,
+  member: OpenMember,
   pod: PodFacts | undefined,
 ): Promise<HttpPorts> {
-  const { admin, metrics } = settings.config
-  const http: RunningServer[] = []
-  let metricsPort: number | undefined
-  if (metrics.provider === 'prometheus') {
-    const running = await startMetrics(settings, server, log)
-    http.push(running)
-    metricsPort = running.port
-  }
-  const gateway = await gatewayOf(server, security, log)
-  const hasOwnPort = admin.dashboard?.port !== undefined
-  let adminPort: number | undefined
-  if (admin.enabled) {
-    const shared = hasOwnPort ? undefined : gateway
-    const running = await startAdmin(settings, server, security, log, pod, shared)
-    if (running !== undefined) http.push(running)
-    adminPort = running?.port
-  }
-  if (hasOwnPort && gateway !== undefined) {
-    const running = await startDashboard(settings.config, gateway, security, log)
-    if (running !== undefined) http.push(running)
-  }
-  return { http, adminPort, metricsPort }
+  const { config } = member
+  const metrics = config.metrics.provider === 'prometheus' ? await startMetrics(member) : undefined
+  const gateway = await gatewayOf(member)
+  const ownPort = config.admin.dashboard?.port
+  const shared = ownPort === undefined ? gateway : undefined
+  const admin = config.admin.enabled ? await startAdmin(member, pod, shared) : undefined
+  const dashboard =
+    ownPort === undefined ? undefined : await startDashboard(member, gateway, ownPort)
+  const http = [metrics, admin, dashboard].filter(running => running !== undefined)
+  return { http, adminPort: admin?.port, metricsPort: metrics?.port }
 }
 
 /**
  * Ends the process if another one has the metrics port. Otherwise the member would notice that only
  * after it has joined its ensemble, and would join and leave with each restart.
  */
-export async function checkMetricsPort(
-  { config: { metrics }, isLaptop }: MemberSettings,
-  log: Log,
-): Promise<void> {
+export async function checkMetricsPort({ config, isLaptop, log }: OpenMember): Promise<void> {
+  const { metrics } = config
   if (metrics.provider !== 'prometheus' || isLaptop) return
   const { host, port } = metrics.address
   try {
@@ -86,11 +76,8 @@ function endWithoutMetrics(port: number, error: unknown, log: Log): never {
 }
 
 /** Loads the exporter only if configured, since it takes longer to load than all the rest here. */
-async function startMetrics(
-  { config: { metrics }, isLaptop }: MemberSettings,
-  server: Server,
-  log: Log,
-): Promise<RunningServer> {
+async function startMetrics({ config, isLaptop, server, log }: OpenMember): Promise<RunningServer> {
+  const { metrics } = config
   const { makePrometheusExporter, startPrometheusServer } = await import('./prometheus.ts')
   const exporter = await makePrometheusExporter(
     server.metrics,
@@ -110,25 +97,20 @@ async function startMetrics(
   }
 }
 
-export async function listenToClients(
-  { config, isLaptop }: MemberSettings,
-  server: Server,
-  tls: TlsPort | undefined,
-  log: Log,
-): Promise<ClientPort | undefined> {
+export async function listenToClients(member: OpenMember): Promise<MovingPort | undefined> {
+  const { config, isLaptop, server, security, log } = member
   const { plain, portUnification } = config.client
   if (plain === undefined) return undefined
   const open = (at: HostPort): Promise<ClientListener> =>
     ClientListener.listen(server, {
       ...at,
       ...socketOptions(config),
-      tls: portUnification ? tls : undefined,
+      tls: portUnification ? security.clients : undefined,
       isPlaintextAllowed: true,
     })
   try {
-    const { host } = plain
-    const first = await fromPort(isLaptop, plain.port, port => open({ host, port }))
-    return new ClientPort(first, plain, open, log)
+    const first = await fromPort(isLaptop, plain.port, port => open({ ...plain, port }))
+    return new MovingPort({ name: 'clients', open, retryMs: BIND_RETRY_MS, log }, first, plain)
   } catch (error) {
     log.error('the client port cannot be bound', { port: plain.port, error: String(error) })
     process.exit(EXIT_UNEXPECTED)
@@ -136,16 +118,13 @@ export async function listenToClients(
 }
 
 /** This port never moves, because no server line lists it. */
-export async function listenToSecureClients(
-  config: Config,
-  server: Server,
-  tls: TlsPort | undefined,
-  log: Log,
-): Promise<Listening | undefined> {
+export async function listenToSecureClients(member: OpenMember): Promise<Listening | undefined> {
+  const { config, server, security, log } = member
   const { secure } = config.client
   if (secure === undefined) return undefined
   try {
-    return await ClientListener.listen(server, { ...secure, ...socketOptions(config), tls })
+    const options = { ...secure, ...socketOptions(config), tls: security.clients }
+    return await ClientListener.listen(server, options)
   } catch (error) {
     log.error('the TLS port for clients cannot be bound', { ...secure, error: String(error) })
     process.exit(EXIT_UNEXPECTED)
@@ -163,18 +142,15 @@ const OPEN = {
 }
 
 async function startAdmin(
-  { config, isLaptop }: MemberSettings,
-  server: Server,
-  security: MemberSecurity,
-  log: Log,
+  member: OpenMember,
   pod: PodFacts | undefined,
   gateway: Gateway | undefined,
 ): Promise<RunningServer | undefined> {
+  const { config, isLaptop, server, security, log } = member
   const { admin, quorum } = config
   const { startAdminServer } = await import('./admin-server.ts')
-  const { view } = server
   const options = {
-    view,
+    view: server.view,
     clock: systemClock,
     log,
     slices: server.pipeline.ports.slices,
@@ -187,13 +163,7 @@ async function startAdmin(
   }
   try {
     const running = await fromPort(isLaptop, admin.address.port, port =>
-      startAdminServer(options, {
-        host: admin.address.host,
-        port,
-        idleTimeoutMs: admin.idleTimeoutMs,
-        tls: security.admin,
-        isPlaintextAllowed: !admin.forceHttps,
-      }),
+      startAdminServer(options, adminAddress(member, port)),
     )
     if (!isLoopback(admin.address.host)) log.info('other machines can reach the AdminServer', OPEN)
     return running
@@ -211,45 +181,37 @@ async function startAdmin(
 
 /** A port of its own, for people who may not reach the AdminServer. */
 async function startDashboard(
-  { admin }: Config,
-  gateway: Gateway,
-  security: MemberSecurity,
-  log: Log,
+  member: OpenMember,
+  gateway: Gateway | undefined,
+  port: number,
 ): Promise<RunningServer | undefined> {
   const { startWithGateway } = await import('./gateway-port.ts')
-  const port = admin.dashboard?.port ?? 0
   const elsewhere: RequestListener = (request, response) => {
     request.resume()
     const isRoot = request.url === '/'
     response.writeHead(isRoot ? 302 : 404, isRoot ? { Location: '/dashboard/' } : {}).end()
   }
   try {
-    return await startWithGateway(elsewhere, gateway, {
-      host: admin.address.host,
-      port,
-      idleTimeoutMs: admin.idleTimeoutMs,
-      tls: security.admin,
-      isPlaintextAllowed: !admin.forceHttps,
-    })
+    return await startWithGateway(elsewhere, gateway, adminAddress(member, port))
   } catch (error) {
     // Clients matter more than a page.
-    log.warn('the dashboard cannot start, the member runs without it', {
-      port,
-      error: String(error),
-    })
+    const facts = { port, error: String(error) }
+    member.log.warn('the dashboard cannot start, the member runs without it', facts)
     return undefined
   }
 }
 
-async function gatewayOf(
-  server: Server,
-  { adminSubject }: MemberSecurity,
-  log: Log,
-): Promise<Gateway | undefined> {
+/** The dashboard's own port has the same settings as that of the AdminServer. */
+function adminAddress({ config, security }: OpenMember, port: number): GatewayAddress {
+  const { address, idleTimeoutMs, forceHttps } = config.admin
+  return { ...address, port, idleTimeoutMs, tls: security.admin, isPlaintextAllowed: !forceHttps }
+}
+
+async function gatewayOf({ server, security, log }: OpenMember): Promise<Gateway | undefined> {
   const { dashboard } = server.config.admin
   if (dashboard === undefined) return undefined
   const { Gateway } = await import('./gateway.ts')
-  return new Gateway(server, dashboard, adminSubject, log)
+  return new Gateway(server, dashboard, security.adminSubject, log)
 }
 
 /** Binds `port`, or on a laptop the next free one. */

@@ -1,6 +1,7 @@
 /** A port that follows the configuration. Connected clients stay connected. */
 import type { Log } from '../../base/ports.ts'
-import type { HostPort } from '../../wire/config-string.ts'
+import { type HostPort, type Membership, memberOf } from '../../wire/config-string.ts'
+import type { PeerId } from '../../wire/ids.ts'
 
 /** Accepts connections at one address. */
 export interface Listening {
@@ -107,6 +108,15 @@ export class MovingPort {
       },
     )
   }
+}
+
+/**
+ * The client port follows the member's own line in a configuration that has come into force
+ * (quorum.md "Activating a configuration").
+ */
+export function followOwnLine(port: MovingPort, membership: Membership, me: PeerId): void {
+  const wanted = memberOf(membership, me)?.clientAddress
+  if (wanted !== undefined) port.moveTo(wanted)
 }
 
 export function isSame(a: HostPort | undefined, b: HostPort): boolean {

@@ -3,15 +3,13 @@ import { statSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { type Audit, NO_AUDIT } from '../../base/audit.ts'
 import type { Log, LogLevel } from '../../base/ports.ts'
-import type { PasswordOf } from '../auth/sasl.ts'
 import type { Config } from '../config/config.ts'
-import type { ConfigFiles } from '../member/ports.ts'
 import { Server } from '../server.ts'
 import { dataDirs } from '../storage/file-names.ts'
 import { adviceFor, StorageError } from '../storage/storage-error.ts'
 import { AuditFile, AuditLog, LoggedAudit } from './audit-log.ts'
 import { systemClock, systemRandom, systemTimers } from './clock.ts'
-import { configFilesOf, WatchedConfigFiles } from './config-files.ts'
+import { configFilesOf } from './config-files.ts'
 import { DirectoryLocks } from './directory-lock.ts'
 import { diskRoom } from './disk-room.ts'
 import {
@@ -27,13 +25,13 @@ import { onHangUp } from './hang-up.ts'
 import { systemCrc32, systemHash } from './hash.ts'
 import type { PodFacts } from './health-pages.ts'
 import { HotSettings } from './hot-settings.ts'
-import type { LinkSecurity } from './link-security.ts'
 import {
   checkMetricsPort,
   type Listeners,
   listenToClients,
   listenToHttp,
   listenToSecureClients,
+  type OpenMember,
 } from './listening.ts'
 import { LineLog, parseLogLevel } from './log.ts'
 import { lineWriter, standardOutput } from './log-output.ts'
@@ -41,6 +39,7 @@ import type { MemberSettings } from './member-config.ts'
 import { MemberNetwork } from './member-network.ts'
 import { memberSecurity } from './member-security.ts'
 import { memoryOfProcess, watchMemory } from './memory-watch.ts'
+import { followOwnLine, type MovingPort } from './moving-port.ts'
 import { OracleFile } from './oracle-file.ts'
 import { watchSaslUsers } from './sasl-user-file.ts'
 import { systemInfo, userName } from './system-info.ts'
@@ -52,16 +51,15 @@ const PROTOCOL_VERSION = '3.9.6'
 const FOREIGN: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN'])
 
 export async function runMember(settings: MemberSettings, version: string): Promise<void> {
-  const { config } = settings
+  const { config, isLaptop } = settings
   const log = makeLog()
   stopOnMistakes(log)
   for (const warning of config.warnings) log.warn('configuration', { warning })
-  let exitCode = 0
   // Set before the data is loaded, which may take long: the kernel drops signals that the first
   // process of a container has no handler for.
   let stop = (): void => {
     log.info('stopped before it served')
-    process.exit(exitCode)
+    process.exit(0)
   }
   process.on('SIGTERM', () => stop())
   process.on('SIGINT', () => stop())
@@ -77,23 +75,44 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   const locks = new DirectoryLocks()
   await takeDirectories(locks, config, log)
   const { audit, closeAudit } = makeAudit(config, log)
-  const files = new WatchedConfigFiles(configFilesOf(config, log))
+  const files = configFilesOf(config, log)
   const security = await secure(config, log)
-  const passwordOf = watchSaslUsers(settings, systemTimers, log)
-  const ports = { audit, files, links: security.links, passwordOf }
-  const server = await open(config, version, log, ports, error => {
-    log.error('storage failed, the member stops', { error: error.message })
-    exitCode = EXIT_STORAGE
-    process.exit(EXIT_STORAGE)
-  })
+  const me = config.quorum?.serverId
+  let clients: MovingPort | undefined
+  const server = await Server.open(config, {
+    disk: new FileDisk(),
+    compression: zlibCompression,
+    clock: systemClock,
+    timers: systemTimers,
+    random: systemRandom,
+    hash: systemHash,
+    crc32: systemCrc32,
+    log,
+    audit,
+    system: systemInfo(versionText(version), level => log.setLevel(level)),
+    network: (quorum, newDatabase) =>
+      new MemberNetwork(config, quorum, security.links, newDatabase, log),
+    configFiles: {
+      writeNext: membership => files.writeNext(membership),
+      activate: membership => {
+        if (clients !== undefined && me !== undefined) followOwnLine(clients, membership, me)
+        return files.activate(membership)
+      },
+    },
+    askOracle: oracleOf(config),
+    passwordOf: watchSaslUsers(settings, systemTimers, log),
+    onFatal: error => {
+      log.error('storage failed, the member stops', { error: error.message })
+      process.exit(EXIT_STORAGE)
+    },
+  }).catch((error: unknown) => endWithoutData(error, config, log))
   server.view.certificate = security.certificate
   // Again, because the directories exist only now.
   await takeDirectories(locks, config, log)
-  const clients = await listenToClients(settings, server, security.clients, log)
-  const secureClients = await listenToSecureClients(config, server, security.clients, log)
-  const me = config.quorum?.serverId
-  if (me !== undefined) files.onActivate = membership => clients?.follow(membership, me)
-  await checkMetricsPort(settings, log)
+  const member = { config, isLaptop, server, security, log }
+  clients = await listenToClients(member)
+  const secureClients = await listenToSecureClients(member)
+  await checkMetricsPort(member)
   try {
     await server.serve()
   } catch (error) {
@@ -104,20 +123,21 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     process.exit(EXIT_ELECTION_PORT)
   }
   // After the client ports, because HTTP takes longer to load than all that clients need.
-  const http = await listenToHttp(settings, server, security, log, podFacts(settings, server, log))
+  const http = await listenToHttp(member, podFacts(settings, server, log))
   const listeners: Listeners = { clients, secureClients, ...http }
   audit.record({ operation: 'serverStart', result: 'success' })
-  stop = once(() => {
+  stop = () => {
+    stop = () => {}
     audit.record({ operation: 'serverStop', result: 'invoked' })
-    finish(server, listeners, log, closeAudit).then(
-      () => process.exit(exitCode),
+    finish(member, listeners, closeAudit).then(
+      () => process.exit(0),
       (error: unknown) => {
         log.error('stopping failed', { error: String(error) })
         process.exit(EXIT_UNEXPECTED)
       },
     )
-  })
-  announce(settings, server, listeners, log)
+  }
+  announce(member, listeners)
 }
 
 /** A broken invariant stops the member, and the log shows the reason. */
@@ -192,52 +212,16 @@ async function takeDirectories(
   process.exit(EXIT_DATA_DIR)
 }
 
-/** The parts of the server that depend on the configuration. */
-interface MemberPorts {
-  readonly audit: Audit
-  readonly files: ConfigFiles
-  readonly links: LinkSecurity
-  readonly passwordOf: PasswordOf | undefined
-}
-
-async function open(
-  config: Config,
-  version: string,
-  log: LineLog,
-  { audit, files, links, passwordOf }: MemberPorts,
-  onFatal: (error: StorageError) => void,
-): Promise<Server> {
-  try {
-    return await Server.open(config, {
-      disk: new FileDisk(),
-      compression: zlibCompression,
-      clock: systemClock,
-      timers: systemTimers,
-      random: systemRandom,
-      hash: systemHash,
-      crc32: systemCrc32,
-      log,
-      audit,
-      system: systemInfo(versionText(version), level => log.setLevel(level)),
-      network: (quorum, newDatabase) => new MemberNetwork(config, quorum, links, newDatabase, log),
-      configFiles: files,
-      askOracle: oracleOf(config),
-      passwordOf,
-      onFatal,
-    })
-  } catch (error) {
-    if (error instanceof StorageError) {
-      const advice = adviceFor(error, config.quorum !== undefined)
-      log.error('the data directory cannot be loaded', { error: error.message, advice })
-      const isUnusable = error.kind === 'io' || error.kind === 'misplaced'
-      process.exit(isUnusable ? EXIT_DATA_DIR : EXIT_UNEXPECTED)
-    }
-    if (isSystemError(error)) {
-      log.error('the data directory is not accessible', { error: error.message })
-      process.exit(EXIT_DATA_DIR)
-    }
-    throw error
+function endWithoutData(error: unknown, config: Config, log: Log): never {
+  if (error instanceof StorageError) {
+    const advice = adviceFor(error, config.quorum !== undefined)
+    log.error('the data directory cannot be loaded', { error: error.message, advice })
+    const isUnusable = error.kind === 'io' || error.kind === 'misplaced'
+    process.exit(isUnusable ? EXIT_DATA_DIR : EXIT_UNEXPECTED)
   }
+  if (!isSystemError(error)) throw error
+  log.error('the data directory is not accessible', { error: error.message })
+  process.exit(EXIT_DATA_DIR)
 }
 
 async function secure(config: Config, log: Log): Promise<MemberSecurity> {
@@ -267,12 +251,7 @@ function isSystemError(error: unknown): error is NodeJS.ErrnoException {
   return error instanceof Error && typeof (error as NodeJS.ErrnoException).code === 'string'
 }
 
-function announce(
-  { isLaptop, config }: MemberSettings,
-  server: Server,
-  listeners: Listeners,
-  log: Log,
-): void {
+function announce({ isLaptop, config, server, log }: OpenMember, listeners: Listeners): void {
   const port = listeners.clients?.port
   // A member of an ensemble logs later that it serves, once it has a role.
   log.info(config.quorum === undefined ? 'serving' : 'listening', {
@@ -300,9 +279,8 @@ function announce(
 }
 
 async function finish(
-  server: Server,
+  { server, log }: OpenMember,
   listeners: Listeners,
-  log: Log,
   closeAudit: () => Promise<void>,
 ): Promise<void> {
   log.info('stopping')
@@ -314,13 +292,4 @@ async function finish(
   for (const running of listeners.http) await running.close()
   await closeAudit()
   log.info('stopped', { zxid: server.pipeline.database.lastZxid })
-}
-
-function once(callback: () => void): () => void {
-  let called = false
-  return () => {
-    if (called) return
-    called = true
-    callback()
-  }
 }

@@ -4,8 +4,7 @@ import { after, test } from 'node:test'
 import type { Log } from '../../base/ports.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { type HostPort, type Membership, parseMembership } from '../../wire/config-string.ts'
-import { ClientPort } from './client-port.ts'
-import type { Listening } from './moving-port.ts'
+import { followOwnLine, type Listening, MovingPort } from './moving-port.ts'
 
 const errors: string[] = []
 const LOG: Log = {
@@ -15,6 +14,7 @@ const LOG: Log = {
   warn: () => undefined,
   error: event => errors.push(event),
 }
+const OPTIONS = { name: 'clients', retryMs: 1000, log: LOG }
 
 const servers: Server[] = []
 const sockets: Socket[] = []
@@ -78,19 +78,19 @@ async function takes(port: number): Promise<boolean> {
 test("the port follows the member's server line, and connected clients stay", async () => {
   const first = await listen({ host: '127.0.0.1', port: 0 })
   const address = { host: '127.0.0.1', port: first.port }
-  const port = new ClientPort(first, address, listen, LOG)
+  const port = new MovingPort({ ...OPTIONS, open: listen }, first, address)
   const old = await client(first.port)
-  port.follow(lines(`;127.0.0.1:${first.port}`), 1)
-  port.follow(lines(''), 1)
+  followOwnLine(port, lines(`;127.0.0.1:${first.port}`), 1)
+  followOwnLine(port, lines(''), 1)
   assert.equal(port.port, first.port, 'nothing has changed for this member')
   const [wanted = 0] = await freePorts(1)
-  port.follow(lines(`;127.0.0.1:${wanted}`), 1)
+  followOwnLine(port, lines(`;127.0.0.1:${wanted}`), 1)
   await until(() => takes(wanted))
   assert.equal(port.port, wanted)
   assert.equal(await takes(first.port), false)
   assert.equal(await echo(old), 'hello')
   // The same port at another address: both cannot be bound at the same time.
-  port.follow(lines(`;${wanted}`), 1)
+  followOwnLine(port, lines(`;${wanted}`), 1)
   await until(() => takes(wanted))
   await until(async () => port.port === wanted || errors.length > 0)
   assert.deepEqual(errors, [])
@@ -108,8 +108,8 @@ test('a port in use is retried, and the old one serves meanwhile', async t => {
     return listen(address)
   }
   const address = { host: '127.0.0.1', port: first.port }
-  const port = new ClientPort(first, address, open, LOG)
-  port.follow(lines(`;127.0.0.1:${other.port}`), 1)
+  const port = new MovingPort({ ...OPTIONS, open }, first, address)
+  followOwnLine(port, lines(`;127.0.0.1:${other.port}`), 1)
   await until(async () => attempts === 1 && (await takes(first.port)))
   await new Promise(resolve => other.server.close(resolve))
   await until(async () => {
