@@ -1,6 +1,6 @@
 import { type AddressInfo, isIP, type ListenOptions, type Server } from 'node:net'
 import { ANY_HOST } from '../../wire/config-string.ts'
-import { lookupMember } from './member-lookup.ts'
+import { resolveMember } from './member-lookup.ts'
 
 /**
  * The host for `listen` of node:net. Undefined means all addresses, also of IPv6, as Java does for
@@ -11,13 +11,8 @@ import { lookupMember } from './member-lookup.ts'
 export async function bindHost(host: string): Promise<string | undefined> {
   if (host === ANY_HOST) return undefined
   if (isIP(host) !== 0) return host
-  return new Promise((resolve, reject) => {
-    lookupMember(host, { all: true }, (error, found) => {
-      const all = typeof found === 'string' ? [] : found
-      if (error === null) resolve((all.find(({ family }) => family === 4) ?? all[0])?.address)
-      else reject(error)
-    })
-  })
+  const all = await resolveMember(host)
+  return (all.find(({ family }) => family === 4) ?? all[0])?.address
 }
 
 /** Returns the port that was bound. Rejects with the system's error (EADDRINUSE, EACCES …). */

@@ -20,21 +20,24 @@ const open = new Map<string, Promise<readonly LookupAddress[]>>()
 
 /** The `lookup` option for sockets to other members. */
 export const lookupMember: LookupFunction = (name, { all }, callback) => {
-  let isDone = false
-  const answer = (addresses: readonly LookupAddress[]): void => {
-    if (isDone) return
-    isDone = true
-    clearTimeout(limit)
-    const [first] = addresses
-    if (all === true) callback(null, [...addresses])
-    else callback(null, first?.address ?? '', first?.family)
-  }
+  resolveMember(name).then(
+    addresses => {
+      if (all === true) callback(null, [...addresses])
+      else callback(null, addresses[0]?.address ?? '', addresses[0]?.family)
+    },
+    (error: NodeJS.ErrnoException) => callback(error, []),
+  )
+}
+
+/** Rejects only if the name has never been resolved. */
+export function resolveMember(name: string): Promise<readonly LookupAddress[]> {
+  const asked = ask(name)
   const before = known.get(name)
-  const limit = before && setTimeout(answer, LOOKUP_WAIT_MS, before)
-  ask(name).then(answer, (error: NodeJS.ErrnoException) => {
-    if (before === undefined) callback(error, [])
-    else answer(before)
-  })
+  if (before === undefined) return asked
+  const { promise, resolve } = Promise.withResolvers<readonly LookupAddress[]>()
+  const limit = setTimeout(resolve, LOOKUP_WAIT_MS, before)
+  asked.then(resolve, () => resolve(before))
+  return promise.finally(() => clearTimeout(limit))
 }
 
 function ask(name: string): Promise<readonly LookupAddress[]> {

@@ -28,7 +28,7 @@ const ONE_ADDRESS = {
 
 const all: QuorumLinks[] = []
 after(() => {
-  for (const each of all) each.stop()
+  for (const each of all) each.closeAll()
 })
 
 function links(me: number, port: number): QuorumLinks {
@@ -82,8 +82,8 @@ async function until(what: string, holds: () => boolean): Promise<void> {
 function pair(before: number): readonly [QuorumLinks, Events, QuorumLinks, Events] {
   const [leader, learner] = [links(1, before), links(2, before)]
   const [ofLeader, ofLearner] = [new Events(), new Events()]
-  leader.start(ofLeader as unknown as NetworkEvents)
-  learner.start(ofLearner as unknown as NetworkEvents)
+  leader.reportTo(ofLeader as unknown as NetworkEvents)
+  learner.reportTo(ofLearner as unknown as NetworkEvents)
   return [leader, ofLeader, learner, ofLearner]
 }
 
@@ -120,8 +120,8 @@ test('a leader whose server line changes accepts learners there, and keeps exist
   learner.reconfigure(leaderAt(before))
   learner.connect({ to: 1, attempt: 2000, port: 'quorum', isProof: false })
   await until('the leader has stopped', () => ofLearner.failed.includes(2000))
-  learner.stop()
-  leader.stop()
+  learner.closeAll()
+  leader.closeAll()
 })
 
 test('packets leave at the end of the turn, or at once if urgent', async () => {
@@ -136,8 +136,8 @@ test('packets leave at the end of the turn, or at once if urgent', async () => {
   notEqual(leader.traffic(link)?.queuedBytes, 0)
   leader.flush(true)
   equal(leader.traffic(link)?.queuedBytes, 0)
-  learner.stop()
-  leader.stop()
+  learner.closeAll()
+  leader.closeAll()
 })
 
 test('a long history arrives in pieces, and other work runs in between', async () => {
@@ -165,8 +165,8 @@ test('a long history arrives in pieces, and other work runs in between', async (
   equal(isAll(), true, 'nothing is lost')
   const most = Math.max(...inTurn.values())
   equal(most <= CHUNK_BYTES * 2, true, `${most} bytes in one turn`)
-  learner.stop()
-  leader.stop()
+  learner.closeAll()
+  leader.closeAll()
 })
 
 test('a leader refuses trees and histories from learners', async () => {
@@ -179,8 +179,8 @@ test('a leader refuses trees and histories from learners', async () => {
     learner.send(1, { type, zxid: zxid(1n), data: null, authinfo: null })
     learner.flush(false)
     await until('the link is closed', () => ofLeader.zxids.includes(zxid(-1n)))
-    learner.stop()
-    leader.stop()
+    learner.closeAll()
+    leader.closeAll()
   }
 })
 
@@ -210,8 +210,8 @@ test('a learner that no configuration lists is logged with its address', async (
   await introduce(9n)
   const event = 'a learner joins that no configuration lists'
   deepEqual(warnings, [[event, 9, '127.0.0.1']], 'once a minute')
-  learner.stop()
-  leader.stop()
+  learner.closeAll()
+  leader.closeAll()
 })
 
 test('a former leader accepts no learners, wherever its server line points', async () => {
@@ -224,8 +224,8 @@ test('a former leader accepts no learners, wherever its server line points', asy
   learner.reconfigure(leaderAt(behind))
   learner.connect({ to: 1, attempt: 2, port: 'quorum', isProof: false })
   await until('both fail', () => ofLearner.failed.length === 2)
-  learner.stop()
-  leader.stop()
+  learner.closeAll()
+  leader.closeAll()
 })
 
 test('a leader accepts learners at each of its addresses', async () => {
@@ -237,6 +237,6 @@ test('a leader accepts learners at each of its addresses', async () => {
     learner.reconfigure(leaderAt(port, hosts))
     await reachLeader(learner, ofLearner)
   }
-  learner.stop()
-  leader.stop()
+  learner.closeAll()
+  leader.closeAll()
 })

@@ -79,11 +79,12 @@ export class QuorumLinks {
     this.#membership = membership
   }
 
-  start(events: NetworkEvents): void {
+  reportTo(events: NetworkEvents): void {
     this.#events = events
   }
 
-  stop(): void {
+  /** Stops listening, and closes every link after what was sent. */
+  closeAll(): void {
     this.listen(undefined)
     this.#flushDirty()
     for (const link of this.#links.values()) link.socket.end()

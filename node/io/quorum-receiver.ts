@@ -118,7 +118,7 @@ export class QuorumReceiver {
       if (!isTreeWhole(incoming)) return NOTHING
     }
     const missing = SIGNATURE_BYTES - incoming.signature.length
-    incoming.signature = concat(incoming.signature, rest.subarray(0, missing))
+    incoming.signature = Buffer.concat([incoming.signature, rest.subarray(0, missing)])
     rest = rest.subarray(Math.min(missing, rest.length))
     if (incoming.signature.length < SIGNATURE_BYTES) return NOTHING
     const signature = new Reader(incoming.signature).string()
@@ -136,13 +136,6 @@ const { snap, compressedSnap, compressedHistory } = PacketType
 /** Whether data follows that is not a packet. */
 function hasMoreBehind({ type }: QuorumPacket): boolean {
   return type === snap || type === compressedSnap || type === compressedHistory
-}
-
-function concat(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const joined = new Uint8Array(a.length + b.length)
-  joined.set(a)
-  joined.set(b, a.length)
-  return joined
 }
 
 function isTreeWhole({ parser, blocks }: Incoming): boolean {
@@ -174,7 +167,7 @@ class BlockReader {
    */
   push(chunk: Uint8Array, onBlock: (bytes: Uint8Array) => void): number {
     const kept = this.#kept.length
-    const bytes = kept === 0 ? chunk : concat(this.#kept, chunk)
+    const bytes = kept === 0 ? chunk : Buffer.concat([this.#kept, chunk])
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     let at = 0
     while (bytes.length - at >= 4) {
