@@ -3,7 +3,7 @@
  * "Configuration files").
  */
 import { existsSync, rmSync } from 'node:fs'
-import { copyFile, open, rename, rm, stat } from 'node:fs/promises'
+import { copyFile, open, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Log } from '../../base/ports.ts'
 import { type Membership, printLines, printMembership } from '../../wire/config-string.ts'
@@ -108,7 +108,7 @@ export class DynamicConfigFiles implements ConfigFiles {
     const lines = printLines(membership).sort()
     await writeDurably(path, lines.join('\n'))
     const backup = backupConfigPath(this.#configPath)
-    const isFirst = this.#quorum.membershipIsStatic && !(await exists(backup))
+    const isFirst = this.#quorum.membershipIsStatic && !existsSync(backup)
     if (isFirst) await copyFile(this.#configPath, backup)
     const own = membership.members.find(member => member.id === this.#quorum.serverId)
     const text = readText(this.#configPath)
@@ -152,22 +152,9 @@ function versionIn(path: string): bigint | undefined {
   return version === undefined ? undefined : BigInt(`0x${version}`)
 }
 
-async function exists(path: string): Promise<boolean> {
-  return stat(path).then(
-    () => true,
-    () => false,
-  )
-}
-
 async function writeDurably(path: string, text: string, mode: number = 0o644): Promise<void> {
   const temporary = `${path}.tmp`
-  const file = await open(temporary, 'w', mode)
-  try {
-    await file.writeFile(text)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
+  await writeFile(temporary, text, { mode, flush: true })
   await renameDurably(temporary, path)
 }
 

@@ -31,10 +31,7 @@ const O_DSYNC: number | undefined = fs.constants.O_DSYNC
 
 export class FileDisk implements Disk {
   async list(dir: string): Promise<string[]> {
-    const entries = await fs.promises
-      .readdir(dir, { withFileTypes: true })
-      .catch((error: unknown) => unlessMissing(error, []))
-    return entries.filter(entry => !entry.isDirectory()).map(entry => entry.name)
+    return (await entriesOf(dir)).filter(entry => !entry.isDirectory()).map(entry => entry.name)
   }
 
   async size(file: string): Promise<number | undefined> {
@@ -44,9 +41,8 @@ export class FileDisk implements Disk {
     )
   }
 
-  async read(file: string, at: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
-    const handle = await fs.promises.open(file, 'r')
-    try {
+  read(file: string, at: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
+    return withFile(file, 'r', async handle => {
       const { size } = await handle.stat()
       const most = Math.max(0, Math.min(length, size - at))
       const hasRoom = room !== undefined && room.length >= most
@@ -58,11 +54,7 @@ export class FileDisk implements Disk {
         filled += bytesRead
       }
       return filled === bytes.length ? bytes : bytes.subarray(0, filled)
-    } catch (error) {
-      throw naming(file, error)
-    } finally {
-      await handle.close()
-    }
+    })
   }
 
   async writeFile(file: string, bytes: Uint8Array, options: { sync: boolean }): Promise<void> {
@@ -72,15 +64,10 @@ export class FileDisk implements Disk {
   }
 
   async overwrite(file: string, bytes: Uint8Array, options: { sync: boolean }): Promise<void> {
-    const handle = await fs.promises.open(file, O_CREAT | O_RDWR, 0o644)
-    try {
+    await withFile(file, O_CREAT | O_RDWR, async handle => {
       await handle.write(bytes, 0, bytes.length, 0)
       if (options.sync) await handle.datasync()
-    } catch (error) {
-      throw naming(file, error)
-    } finally {
-      await handle.close()
-    }
+    })
   }
 
   async duplicate(file: string, to: string): Promise<void> {
@@ -106,15 +93,10 @@ export class FileDisk implements Disk {
       await this.syncDir(dirname(file))
       return
     }
-    const handle = await fs.promises.open(file, 'r+')
-    try {
+    await withFile(file, 'r+', async handle => {
       await handle.truncate(size)
       await handle.sync()
-    } catch (error) {
-      throw naming(file, error)
-    } finally {
-      await handle.close()
-    }
+    })
   }
 
   async remove(file: string): Promise<void> {
@@ -133,10 +115,7 @@ export class FileDisk implements Disk {
   }
 
   async listDirs(dir: string): Promise<string[]> {
-    const entries = await fs.promises
-      .readdir(dir, { withFileTypes: true })
-      .catch((error: unknown) => unlessMissing(error, []))
-    return entries.filter(entry => entry.isDirectory()).map(entry => entry.name)
+    return (await entriesOf(dir)).filter(entry => entry.isDirectory()).map(entry => entry.name)
   }
 
   async removeDir(dir: string): Promise<void> {
@@ -149,16 +128,13 @@ export class FileDisk implements Disk {
   }
 
   async syncDir(dir: string): Promise<void> {
-    const handle = await fs.promises.open(dir, 'r')
-    try {
-      await handle.sync()
-    } catch (error) {
-      // Some file systems (SMB, shared folders) cannot sync directories. Apache does not
-      // sync them at all.
-      if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw naming(dir, error)
-    } finally {
-      await handle.close()
-    }
+    await withFile(dir, 'r', async handle => {
+      await handle.sync().catch((error: NodeJS.ErrnoException) => {
+        // Some file systems (SMB, shared folders) cannot sync directories. Apache does not
+        // sync them at all.
+        if (error.code !== 'EINVAL') throw error
+      })
+    })
   }
 
   openLog(file: string, options: { sync: boolean }): Promise<LogFile> {
@@ -313,6 +289,25 @@ async function copy(
     await sink.abort()
     throw naming(to, error)
   }
+}
+
+async function withFile<T>(
+  file: string,
+  flags: string | number,
+  use: (handle: FileHandle) => Promise<T>,
+): Promise<T> {
+  const handle = await fs.promises.open(file, flags, 0o644)
+  try {
+    return await use(handle)
+  } catch (error) {
+    throw naming(file, error)
+  } finally {
+    await handle.close()
+  }
+}
+
+function entriesOf(dir: string): Promise<fs.Dirent[]> {
+  return fs.promises.readdir(dir, { withFileTypes: true }).catch(error => unlessMissing(error, []))
 }
 
 /** For errors on open files, Node.js does not name the file. */

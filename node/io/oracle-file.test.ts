@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { after, before, test } from 'node:test'
 import type { Alarm } from '../../base/ports.ts'
 import { systemTimers } from './clock.ts'
-import { OracleFile } from './oracle-file.ts'
+import { fileOracle } from './oracle-file.ts'
 
 const PATIENT_MS = 60_000
 
@@ -17,8 +17,8 @@ after(() => rmSync(root, { recursive: true }))
 
 test('the first character is read at each call; only 1 means yes', async () => {
   const path = `${root}/oracle`
-  const oracle = new OracleFile(path, systemTimers, PATIENT_MS)
-  assert.equal(await oracle.isYes(), false, 'no file')
+  const isYes = fileOracle(path, systemTimers, PATIENT_MS)
+  assert.equal(await isYes(), false, 'no file')
   for (const [content, answer] of [
     ['1\n', true],
     ['0\n', false],
@@ -29,11 +29,11 @@ test('the first character is read at each call; only 1 means yes', async () => {
     ['yes', false],
   ] as const) {
     writeFileSync(path, content)
-    assert.equal(await oracle.isYes(), answer, JSON.stringify(content))
+    assert.equal(await isYes(), answer, JSON.stringify(content))
   }
   rmSync(path)
   mkdirSync(path)
-  assert.equal(await oracle.isYes(), false, 'a directory')
+  assert.equal(await isYes(), false, 'a directory')
 })
 
 test('a hanging file means no, and blocks only one read', async () => {
@@ -44,11 +44,11 @@ test('a hanging file means no, and blocks only one read', async () => {
     alarms.push(callback)
     return { cancel: () => undefined }
   }
-  const oracle = new OracleFile(path, { ...systemTimers, after }, PATIENT_MS)
-  const answer = oracle.isYes()
+  const isYes = fileOracle(path, { ...systemTimers, after }, PATIENT_MS)
+  const answer = isYes()
   alarms[0]?.()
   assert.equal(await answer, false)
-  assert.equal(await oracle.isYes(), false)
+  assert.equal(await isYes(), false)
   assert.equal(alarms.length, 1, 'no further read was started')
   // Opening the pipe for writing ends the wait of the reader.
   writeFileSync(path, '1')

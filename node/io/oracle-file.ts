@@ -1,49 +1,34 @@
 /** Reads the answer of an external oracle from a file (`oraclePath`). */
-import { type FileHandle, open } from 'node:fs/promises'
+import { open } from 'node:fs/promises'
 import type { Timers } from '../../base/ports.ts'
 
 const YES = '1'.charCodeAt(0)
 
-export class OracleFile {
-  readonly #path: string
-  readonly #timers: Timers
-  readonly #limitMs: number
-  #isReading: boolean
-
-  /** If a mount does not respond within `limitMs`, the answer is no. */
-  constructor(path: string, timers: Timers, limitMs: number) {
-    this.#path = path
-    this.#timers = timers
-    this.#limitMs = limitMs
-    this.#isReading = false
-  }
-
-  /**
-   * Whether the file's first character is 1 now. Anything else means no, also a missing
-   * file. Never rejects.
-   */
-  async isYes(): Promise<boolean> {
+/**
+ * The returned function tells whether the file's first character is 1 now, and never rejects.
+ * Anything else means no, also a missing file, or a mount that does not respond within `limitMs`.
+ */
+export function fileOracle(path: string, timers: Timers, limitMs: number): () => Promise<boolean> {
+  let isReading = false
+  return async () => {
     // A hanging read blocks a thread that the transaction log needs, so allow only one.
-    if (this.#isReading) return false
-    this.#isReading = true
+    if (isReading) return false
+    isReading = true
     const { promise, resolve } = Promise.withResolvers<boolean>()
-    const alarm = this.#timers.after(this.#limitMs, () => resolve(false))
-    this.#read().then(resolve, () => resolve(false))
-    const answer = await promise
-    alarm.cancel()
-    return answer
+    const alarm = timers.after(limitMs, () => resolve(false))
+    startsWithYes(path)
+      .finally(() => (isReading = false))
+      .then(resolve, () => resolve(false))
+    return promise.finally(() => alarm.cancel())
   }
+}
 
-  async #read(): Promise<boolean> {
-    let file: FileHandle | undefined
-    try {
-      file = await open(this.#path)
-      const first = new Uint8Array(1)
-      const { bytesRead } = await file.read(first, 0, 1, 0)
-      return bytesRead === 1 && first[0] === YES
-    } finally {
-      await file?.close()
-      this.#isReading = false
-    }
+async function startsWithYes(path: string): Promise<boolean> {
+  const file = await open(path)
+  try {
+    const { bytesRead, buffer } = await file.read(new Uint8Array(1), 0, 1, 0)
+    return bytesRead === 1 && buffer[0] === YES
+  } finally {
+    await file.close()
   }
 }

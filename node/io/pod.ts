@@ -14,11 +14,6 @@ import { EXIT_INVALID } from './exit-codes.ts'
 import { makeDirs } from './make-dirs.ts'
 import { writeWhole } from './whole-file.ts'
 
-const DATA = '/data'
-const LOG = '/datalog'
-const CONFIG = '/etc/zkcluster/config'
-const ENSEMBLE = '/etc/zkcluster/ensemble'
-
 /** A file on a log volume. It shows that the volume belongs to the data beside it. */
 const LOG_MARK = 'zkcluster-member'
 
@@ -31,7 +26,12 @@ export interface PodPaths {
   readonly ensemble: string
 }
 
-export const POD_PATHS: PodPaths = { data: DATA, log: LOG, config: CONFIG, ensemble: ENSEMBLE }
+export const POD_PATHS: PodPaths = {
+  data: '/data',
+  log: '/datalog',
+  config: '/etc/zkcluster/config',
+  ensemble: '/etc/zkcluster/ensemble',
+}
 
 export interface PreparedPod {
   readonly id: number

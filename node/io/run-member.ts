@@ -40,7 +40,7 @@ import { MemberNetwork } from './member-network.ts'
 import { memberSecurity } from './member-security.ts'
 import { memoryOfProcess, watchMemory } from './memory-watch.ts'
 import { followOwnLine, type MovingPort } from './moving-port.ts'
-import { OracleFile } from './oracle-file.ts'
+import { fileOracle } from './oracle-file.ts'
 import { watchSaslUsers } from './sasl-user-file.ts'
 import { systemInfo, userName } from './system-info.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
@@ -235,8 +235,7 @@ async function secure(config: Config, log: Log): Promise<MemberSecurity> {
 
 function oracleOf({ quorum, tickTimeMs }: Config): () => Promise<boolean> {
   if (quorum?.oraclePath === undefined) return () => Promise.resolve(false)
-  const file = new OracleFile(quorum.oraclePath, systemTimers, tickTimeMs / 2)
-  return () => file.isYes()
+  return fileOracle(quorum.oraclePath, systemTimers, tickTimeMs / 2)
 }
 
 /**
