@@ -21,7 +21,7 @@ import { AdminGuard, type AdminGuardOptions, type Refusal } from './admin-guard.
 import type { Gateway } from './gateway.ts'
 import { type GatewayAddress, startWithGateway } from './gateway-port.ts'
 import { healthPage, type PodFacts } from './health-pages.ts'
-import { sendPieces } from './http-answers.ts'
+import { sendPieces, sendWhole } from './http-answers.ts'
 import type { RunningServer } from './http-listen.ts'
 
 export interface AdminServerOptions extends AdminGuardOptions {
@@ -97,12 +97,12 @@ class AdminHttp {
     const url = URL.parse(request.url ?? '/', 'http://localhost')
     const name = url === null ? undefined : this.#commandName(url.pathname)
     const query = new Map(url?.searchParams)
-    if (name === undefined) return this.#health(request, response, url?.pathname ?? '/')
+    if (name === undefined) return this.#health(response, url?.pathname ?? '/')
     if (method !== 'GET' && method !== 'HEAD' && method !== 'POST') {
       response.setHeader('Allow', ALLOWED_METHODS)
-      return sendEmpty(request, response, METHOD_ANSWERS.get(method) ?? 501)
+      return sendWhole(response, METHOD_ANSWERS.get(method) ?? 501)
     }
-    if (name === '' && method !== 'POST') return this.#list(request, response)
+    if (name === '' && method !== 'POST') return this.#list(response)
     if (OWN_COMMANDS.has(name)) return this.#doOwn(name, request, response, query)
     const duty = DUTY_ALIASES.get(name)
     if (duty !== undefined) return this.#doDuty(name, duty, request, response, query)
@@ -111,18 +111,15 @@ class AdminHttp {
     // Like Apache, answer that the server is not ready before checking the method.
     const isReady = known === undefined || !known.needsServer || view.isServing()
     if (known !== undefined && isReady && method === 'POST') {
-      return sendAnswer(request, response, 500, name, `${name} does not accept POST`)
+      return sendAnswer(response, 500, name, `${name} does not accept POST`)
     }
     const refused = known?.isChange === true ? this.#refuseFromAfar(known.name, request) : undefined
-    if (refused !== undefined) {
-      return sendAnswer(request, response, refused.status, name, refused.error)
-    }
-    return this.#send(request, response, runCommand(name, view, query))
+    if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
+    return this.#send(response, runCommand(name, view, query))
   }
 
-  #send(request: IncomingMessage, response: ServerResponse, pieces: Pieces): Promise<void> {
-    const answer = { contentType: 'application/json', pieces }
-    return sendPieces(this.#options.slices, request, response, answer)
+  #send(response: ServerResponse, pieces: Pieces): Promise<void> {
+    return sendPieces(this.#options.slices, response, { contentType: 'application/json', pieces })
   }
 
   /** Local callers may reset statistics and change settings without credentials. */
@@ -133,10 +130,10 @@ class AdminHttp {
   }
 
   /** Pages for health probes. All other paths outside the command URL do not exist. */
-  #health(request: IncomingMessage, response: ServerResponse, path: string): void {
+  #health(response: ServerResponse, path: string): void {
     const page = healthPage(path, this.#options.view, this.#options.pod)
-    if (page === undefined) sendEmpty(request, response, 404)
-    else sendText(request, response, page.body, page.status)
+    if (page === undefined) sendWhole(response, 404)
+    else sendJson(response, page.status, page.body)
   }
 
   /** Empty for the listing, undefined for a path outside the command URL. */
@@ -147,10 +144,10 @@ class AdminHttp {
     return decodePath(pathname.slice(commandUrl.length + 1))
   }
 
-  #list(request: IncomingMessage, response: ServerResponse): void {
+  #list(response: ServerResponse): void {
     const { commandUrl } = this.#options
     const lines = COMMAND_NAMES.map(name => `<a href="${commandUrl}/${name}">${name}</a>\n<br/>\n`)
-    send(request, response, 200, Buffer.from(lines.join('')), { 'Content-Type': 'text/html' })
+    sendWhole(response, 200, { 'Content-Type': 'text/html' }, Buffer.from(lines.join('')))
   }
 
   async #doDuty(
@@ -162,27 +159,17 @@ class AdminHttp {
   ): Promise<void> {
     const { view, clock } = this.#options
     const { snapshots, metrics } = view
-    if (!view.isServing()) return sendAnswer(request, response, 200, name, NOT_SERVING)
+    if (!view.isServing()) return sendAnswer(response, 200, name, NOT_SERVING)
     const refused = this.#guard.authorize(request)
-    if (refused !== undefined) {
-      return sendAnswer(request, response, refused.status, name, refused.error)
-    }
+    if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
     const wanted = duty === 'restore' ? 'POST' : 'GET'
-    if (request.method !== wanted) {
-      return sendAnswer(request, response, 500, name, `${name} needs ${wanted}`)
-    }
+    if (request.method !== wanted) return sendAnswer(response, 500, name, `${name} needs ${wanted}`)
     const isEnabled = duty === 'snapshot' ? snapshots.isSnapshotEnabled : snapshots.isRestoreEnabled
     if (!isEnabled) {
-      return sendAnswer(request, response, 503, duty, `off because of admin.${duty}.enabled=false`)
+      return sendAnswer(response, 503, duty, `off because of admin.${duty}.enabled=false`)
     }
     if (!snapshots.isRestorable) {
-      return sendAnswer(
-        request,
-        response,
-        500,
-        duty,
-        'needs serializeLastProcessedZxid.enabled=true',
-      )
+      return sendAnswer(response, 500, duty, 'needs serializeLastProcessedZxid.enabled=true')
     }
     const limiter = this.#limiters[duty]
     const nowMs = clock.monotonicMs()
@@ -190,43 +177,35 @@ class AdminHttp {
       metrics[`${duty}_rate_limited_count`].value++
       const waitS = Math.ceil(limiter.waitMs(nowMs) / 1000)
       const limit = `the next one is taken in ${waitS} s (admin.rateLimiterIntervalInMS)`
-      return sendAnswer(request, response, 429, duty, limit)
+      return sendAnswer(response, 429, duty, limit)
     }
     if (duty === 'restore') return this.#restore(request, response)
     const isStreaming = query.get('streaming')?.toLowerCase() ?? 'true'
-    return this.#snapshot(request, response, isStreaming === 'true')
+    return this.#snapshot(response, isStreaming === 'true')
   }
 
   #doOwn(name: string, request: IncomingMessage, response: ServerResponse, query: Query): void {
     const refused = this.#guard.authorize(request)
-    if (refused !== undefined) {
-      return sendAnswer(request, response, refused.status, name, refused.error)
-    }
-    if (request.method !== 'POST') {
-      return sendAnswer(request, response, 405, name, `${name} needs POST`)
-    }
+    if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
+    if (request.method !== 'POST') return sendAnswer(response, 405, name, `${name} needs POST`)
     const { clock, view } = this.#options
     const early = this.#guard.limit(name, request, clock.monotonicMs())
-    if (early !== undefined) return sendAnswer(request, response, early.status, name, early.error)
+    if (early !== undefined) return sendAnswer(response, early.status, name, early.error)
     const outcome = OWN_COMMANDS.get(name)?.(view, query)
-    sendAnswer(request, response, outcome?.status ?? 404, name, outcome?.error ?? null)
+    sendAnswer(response, outcome?.status ?? 404, name, outcome?.error ?? null)
   }
 
-  async #snapshot(
-    request: IncomingMessage,
-    response: ServerResponse,
-    isStreaming: boolean,
-  ): Promise<void> {
+  async #snapshot(response: ServerResponse, isStreaming: boolean): Promise<void> {
     const { view, log } = this.#options
     const taken = await view.snapshots.take().catch((error: unknown) => {
       view.metrics.snapshot_error_count.value++
       log.error('snapshot on request failed', { cause: String(error) })
       return reasonOf(error)
     })
-    if (typeof taken === 'string') return sendAnswer(request, response, 500, 'snapshot', taken)
+    if (typeof taken === 'string') return sendAnswer(response, 500, 'snapshot', taken)
     response.setHeader('last_zxid', hex(taken.lastZxid))
     response.setHeader('snapshot_size', taken.sizeBytes)
-    if (!isStreaming) return sendAnswer(request, response, 200, 'snapshot', null)
+    if (!isStreaming) return sendAnswer(response, 200, 'snapshot', null)
     response.writeHead(200, {
       'Content-Type': 'application/octet-stream',
       'Content-Length': taken.sizeBytes,
@@ -251,8 +230,8 @@ class AdminHttp {
       log.error('restore on request failed', { cause: String(error) })
       return reasonOf(error)
     })
-    if (typeof lastZxid === 'string') return sendAnswer(request, response, 500, 'restore', lastZxid)
-    return this.#send(request, response, commandAnswer('restore', [['last_zxid', lastZxid]], null))
+    if (typeof lastZxid === 'string') return sendAnswer(response, 500, 'restore', lastZxid)
+    return this.#send(response, commandAnswer('restore', [['last_zxid', lastZxid]], null))
   }
 }
 
@@ -270,37 +249,14 @@ function decodePath(text: string): string {
 }
 
 function sendAnswer(
-  request: IncomingMessage,
   response: ServerResponse,
   status: number,
   name: string,
   error: string | null,
 ): void {
-  sendText(request, response, [...commandAnswer(name, [], error)].join(''), status)
+  sendJson(response, status, [...commandAnswer(name, [], error)].join(''))
 }
 
-function sendText(
-  request: IncomingMessage,
-  response: ServerResponse,
-  text: string,
-  status: number = 200,
-): void {
-  send(request, response, status, Buffer.from(text), { 'Content-Type': 'application/json' })
-}
-
-function sendEmpty(request: IncomingMessage, response: ServerResponse, status: number): void {
-  send(request, response, status, Buffer.alloc(0), {})
-}
-
-function send(
-  request: IncomingMessage,
-  response: ServerResponse,
-  status: number,
-  body: Buffer,
-  headers: Readonly<Record<string, string>>,
-): void {
-  // An unread body would block the next request on this connection.
-  request.resume()
-  response.writeHead(status, { ...headers, 'Content-Length': body.length })
-  response.end(request.method === 'HEAD' ? undefined : body)
+function sendJson(response: ServerResponse, status: number, text: string): void {
+  sendWhole(response, status, { 'Content-Type': 'application/json' }, Buffer.from(text))
 }

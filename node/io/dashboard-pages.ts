@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import type { Log } from '../../base/ports.ts'
+import { sendWhole } from './http-answers.ts'
 
 const PREFIX = '/dashboard'
 
@@ -50,11 +51,6 @@ function originsOf(host: string): readonly string[] {
   return [`http://${name}:*`, `https://${name}:*`]
 }
 
-const HEADERS: Readonly<Record<string, string>> = {
-  'Referrer-Policy': 'no-referrer',
-  'X-Content-Type-Options': 'nosniff',
-}
-
 interface Page {
   readonly type: string
   readonly bytes: Buffer
@@ -80,12 +76,13 @@ export class DashboardPages {
 
   answer(path: string, request: IncomingMessage, response: ServerResponse): void {
     request.resume()
-    for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value)
+    response.setHeader('Referrer-Policy', 'no-referrer')
+    response.setHeader('X-Content-Type-Options', 'nosniff')
     response.setHeader('Content-Security-Policy', policy([...new Set(this.#hosts())]))
     if (request.method !== 'GET' && request.method !== 'HEAD') {
-      response.writeHead(405, { Allow: 'GET, HEAD', 'Content-Length': 0 }).end()
+      sendWhole(response, 405, { Allow: 'GET, HEAD' })
     } else if (path === PREFIX) {
-      response.writeHead(302, { Location: `${PREFIX}/`, 'Content-Length': 0 }).end()
+      sendWhole(response, 302, { Location: `${PREFIX}/` })
     } else void this.#send(path.slice(PREFIX.length + 1) || 'index.html', request, response)
   }
 

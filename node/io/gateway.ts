@@ -110,7 +110,7 @@ export class Gateway {
     if (!isPage && !this.#rest.isFor(path)) return this.#refuse(request, response)
     const { refusal, headers } = this.#admit(request)
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
-    if (refusal !== undefined) answerRefused(request, response, refusal)
+    if (refusal !== undefined) answerRefused(response, refusal)
     else if (isPage) this.#pages.answer(path, request, response)
     else this.#rest.answer(request, response)
     return true
@@ -123,7 +123,7 @@ export class Gateway {
   #refuse(request: IncomingMessage, response: ServerResponse): boolean {
     const reason = mayBePage(request) ? whyForeign(request, this.#names) : undefined
     if (reason === undefined || this.#hasOwnPort) return false
-    answerRefused(request, response, { status: 403, reason })
+    answerRefused(response, { status: 403, reason })
     return true
   }
 
@@ -205,21 +205,9 @@ function answerPings(opened: WebSocket): void {
   opened.on('error', () => {})
 }
 
-function answerRefused(
-  request: IncomingMessage,
-  response: ServerResponse,
-  { status, reason }: Refusal,
-): void {
-  request.resume()
+function answerRefused(response: ServerResponse, { status, reason }: Refusal): void {
+  response.req.resume()
   response.writeHead(status, { 'Content-Type': 'text/plain; charset=utf-8' }).end(`${reason}\n`)
-}
-
-const REASONS: Readonly<Record<number, string>> = {
-  400: 'Bad Request',
-  401: 'Unauthorized',
-  403: 'Forbidden',
-  429: 'Too Many Requests',
-  503: 'Service Unavailable',
 }
 
 function refuse(
@@ -228,9 +216,11 @@ function refuse(
   reason: string,
   headers: Entry['headers'] = {},
 ): void {
+  // An import would load the fetch client too (see http-listen.ts).
+  const { STATUS_CODES } = process.getBuiltinModule('node:http')
   const body = Buffer.from(`${reason}\n`)
   const head = [
-    `HTTP/1.1 ${status} ${REASONS[status]}`,
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
     'Connection: close',
     'Content-Type: text/plain; charset=utf-8',
     `Content-Length: ${body.length}`,

@@ -19,7 +19,7 @@ async function start(
   const failures: unknown[] = []
   const server = createHttpServer((request, response) => {
     const answer = { contentType: 'text/plain', pieces: pieces(request.url ?? '') }
-    sendPieces(slices, request, response, answer).catch((error: unknown) => {
+    sendPieces(slices, response, answer).catch((error: unknown) => {
       failures.push(error)
       response.destroy()
     })

@@ -1,11 +1,22 @@
-/** Sends long HTTP answers in slices, as fast as the client reads them. */
-import type { IncomingMessage, ServerResponse } from 'node:http'
+/** Sends HTTP answers: short ones at once, long ones as fast as the client reads them. */
+import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import type { Pieces, Slices } from '../../base/slices.ts'
 
 interface Answer {
-  readonly status?: number
   readonly contentType: string
   readonly pieces: Pieces
+}
+
+/** Sends an answer with its length. Node.js leaves out the body if the request is HEAD. */
+export function sendWhole(
+  response: ServerResponse,
+  status: number,
+  headers: OutgoingHttpHeaders = {},
+  body: Buffer = Buffer.alloc(0),
+): void {
+  // An unread body would block the next request on this connection.
+  response.req.resume()
+  response.writeHead(status, { ...headers, 'Content-Length': body.length }).end(body)
 }
 
 /** Shorter answers are sent as a whole with their length, as Apache does. */
@@ -14,15 +25,14 @@ const SHORT_LENGTH = 64 << 10
 /** Resolves when everything is sent or the connection has closed. Rejects if a piece throws. */
 export function sendPieces(
   slices: Slices,
-  request: IncomingMessage,
   response: ServerResponse,
-  { status = 200, contentType, pieces }: Answer,
+  { contentType, pieces }: Answer,
 ): Promise<void> {
   // An unread body would block the next request on this connection.
-  request.resume()
+  response.req.resume()
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   const text = pieces[Symbol.iterator]()
-  const hasBody = request.method !== 'HEAD'
+  const hasBody = response.req.method !== 'HEAD'
   const headers = { 'Content-Type': contentType }
   let made = ''
   const sendSlice = (): boolean => {
@@ -34,12 +44,12 @@ export function sendPieces(
     made = ''
     if (slice.isLast) {
       if (!response.headersSent) {
-        response.writeHead(status, { ...headers, 'Content-Length': bytes.length })
+        response.writeHead(200, { ...headers, 'Content-Length': bytes.length })
       }
       response.end(hasBody ? bytes : undefined)
       return false
     }
-    if (!response.headersSent) response.writeHead(status, headers)
+    if (!response.headersSent) response.writeHead(200, headers)
     if (!hasBody) {
       response.end()
       return false

@@ -21,7 +21,7 @@ import { escapeLabel, prometheusSamples } from '../admin/mntr.ts'
 import { readStateGauges, STATE_GAUGES } from '../admin/state-gauges.ts'
 import type { AdminView, PrometheusSample, PrometheusView } from '../admin/view.ts'
 import { EventLoopLag, LAG_NAMES } from './event-loop-lag.ts'
-import { sendPieces } from './http-answers.ts'
+import { sendPieces, sendWhole } from './http-answers.ts'
 import { createHttpServer, listen, type RunningServer } from './http-listen.ts'
 import { ScrapeWindow, STEP_MS } from './scrape-window.ts'
 import { openDescriptors } from './system-info.ts'
@@ -291,11 +291,7 @@ async function answer(
   response: ServerResponse,
 ): Promise<void> {
   const url = URL.parse(request.url ?? '/', 'http://localhost')
-  if (url?.pathname !== '/metrics') {
-    request.resume()
-    response.writeHead(404, { 'Content-Length': 0 }).end()
-    return
-  }
+  if (url?.pathname !== '/metrics') return sendWhole(response, 404)
   const pieces = await exporter.scrape(url.searchParams.getAll('name[]'))
-  await sendPieces(slices, request, response, { contentType: CONTENT_TYPE, pieces })
+  await sendPieces(slices, response, { contentType: CONTENT_TYPE, pieces })
 }
