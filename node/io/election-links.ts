@@ -12,6 +12,7 @@ import type { Socket } from 'node:net'
 import type { Log } from '../../base/ports.ts'
 import { WarningLimiter } from '../../base/warning-limiter.ts'
 import { type HostPort, type Membership, memberOf } from '../../wire/config-string.ts'
+import { FrameCutter } from '../../wire/frame.ts'
 import type { PeerId } from '../../wire/ids.ts'
 import { NOTIFICATION_MAX_BYTES } from '../../wire/notification.ts'
 import { JuteError } from '../../wire/reader.ts'
@@ -22,6 +23,7 @@ import {
   NAMELESS_ID,
   readInitialMessage,
 } from '../../wire/records/quorum.ts'
+import { Writer } from '../../wire/writer.ts'
 import type { NetworkEvents } from '../member/ports.ts'
 import { type AddressOptions, stillAnswers } from './any-address.ts'
 import { systemClock } from './clock.ts'
@@ -346,11 +348,11 @@ export class ElectionLinks {
     peer.unreachedSinceMs = undefined
     former?.destroy()
     socket.setKeepAlive(true, KEEP_ALIVE_MS)
-    const frames = new FrameReader(content => this.#events?.onNotification(id, content))
+    const frames = messageCutter(socket, content => this.#events?.onNotification(id, content))
     peer.unanswered = 0
     socket.on('data', (chunk: Buffer) => {
       peer.unanswered = 0
-      if (!frames.push(chunk)) socket.destroy()
+      frames.push(chunk)
     })
     socket.on('drain', () => this.#sendWaiting(peer))
     socket.once('close', () => {
@@ -370,34 +372,22 @@ export class ElectionLinks {
     peer.waiting = undefined
     peer.last = waiting
     if (peer.unanswered++ === 0) peer.unansweredSinceMs = performance.now()
-    const frame = Buffer.alloc(4 + waiting.length)
-    frame.writeInt32BE(waiting.length)
-    frame.set(waiting, 4)
-    socket.write(frame)
+    socket.write(new Writer(4 + waiting.length).buffer(waiting).written())
   }
 }
 
-/** Reads length-prefixed messages. An invalid length ends the connection. */
-class FrameReader {
-  readonly #onContent: (content: Uint8Array) => void
-  #kept = Buffer.alloc(0)
-
-  constructor(onContent: (content: Uint8Array) => void) {
-    this.#onContent = onContent
+/** Reads length-prefixed messages. An invalid length, also 0, ends the connection. */
+function messageCutter(socket: Socket, onContent: (content: Uint8Array) => void): FrameCutter {
+  const badLength = (): boolean => {
+    socket.destroy()
+    return false
   }
-
-  push(chunk: Buffer): boolean {
-    let bytes = this.#kept.length === 0 ? chunk : Buffer.concat([this.#kept, chunk])
-    while (bytes.length >= 4) {
-      const length = bytes.readInt32BE()
-      if (length <= 0 || length > NOTIFICATION_MAX_BYTES) return false
-      if (bytes.length < 4 + length) break
-      this.#onContent(Uint8Array.from(bytes.subarray(4, 4 + length)))
-      bytes = bytes.subarray(4 + length)
-    }
-    this.#kept = Buffer.from(bytes)
+  const frame = (bytes: Uint8Array, start: number, end: number): boolean => {
+    if (end === start) return badLength()
+    onContent(Uint8Array.from(bytes.subarray(start, end)))
     return true
   }
+  return new FrameCutter({ frame, badLength }, NOTIFICATION_MAX_BYTES)
 }
 
 /** Whether this is a temporary id of an observer without one, valid for a single connection. */
