@@ -73,31 +73,13 @@ function takeFlags(
   }
 }
 
+const QUOTED = /"[^"]*"|'[^']*'/g
+const WORD = /(?:"[^"]*"|'[^']*'|[^\s"'])+/g
+
 /**
  * Splits text at blanks; quotation marks of both kinds group words. Undefined: one is not closed.
  */
 export function splitWords(text: string): string[] | undefined {
-  const words: string[] = []
-  let word = ''
-  let isInWord = false
-  let quote = ''
-  for (const unit of text) {
-    if (quote !== '') {
-      if (unit === quote) quote = ''
-      else word += unit
-    } else if (unit === '"' || unit === "'") {
-      quote = unit
-      isInWord = true
-    } else if (/\s/.test(unit)) {
-      if (isInWord) words.push(word)
-      word = ''
-      isInWord = false
-    } else {
-      word += unit
-      isInWord = true
-    }
-  }
-  if (quote !== '') return undefined
-  if (isInWord) words.push(word)
-  return words
+  if (/["']/.test(text.replace(QUOTED, ''))) return undefined
+  return (text.match(WORD) ?? []).map(word => word.replace(QUOTED, part => part.slice(1, -1)))
 }

@@ -121,7 +121,7 @@ export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
       ? { version: isForeign ? 'foreign' : 'log lost' }
       : undefined
   const isEmpty = wipe !== undefined || !disk.hasData
-  const isListed = hasParticipant(world.members, id)
+  const isListed = world.members.split('\n').some(line => isVoterWithId(line, id))
   if (isEmpty && isListed && world.isVoter && !isFirstStart && !world.isEphemeral) {
     return {
       do: 'wait',
@@ -208,11 +208,11 @@ function lineOf(text: string, id: number): string | undefined {
 }
 
 function isVoter(line: string): boolean {
-  return line.startsWith('server.') && !isObserver(line)
+  return line.startsWith('server.') && !/:observer(;|$)/.test(line.trim())
 }
 
-function hasParticipant(members: string, id: number): boolean {
-  return members.split('\n').some(line => line.startsWith(`server.${id}=`) && isVoter(line))
+function isVoterWithId(line: string, id: number): boolean {
+  return line.startsWith(`server.${id}=`) && isVoter(line)
 }
 
 /**
@@ -220,12 +220,7 @@ function hasParticipant(members: string, id: number): boolean {
  * it.
  */
 function isAlone({ isEphemeral, members }: PodWorld): boolean {
-  const lines = members.split('\n').filter(line => line.startsWith('server.'))
-  return isEphemeral && lines.filter(line => !isObserver(line)).length === 1
-}
-
-function isObserver(line: string): boolean {
-  return /:observer(;|$)/.test(line.trim())
+  return isEphemeral && members.split('\n').filter(isVoter).length === 1
 }
 
 /**
@@ -239,7 +234,7 @@ function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string
   if (world.isPinned) lines.push('observer.pinned=true')
   const own = kept === undefined ? [] : membershipOf(kept)
   // A member that has not joined yet, or an observer, knows less than the operator.
-  const isOwn = own.some(line => line.startsWith('dynamicConfigFile') || isSelf(line, id))
+  const isOwn = own.some(line => line.startsWith('dynamicConfigFile') || isVoterWithId(line, id))
   if (world.isVoter && isOwn) return `${[...lines, ...own].join('\n')}\n`
   const given = world.members.split('\n').filter(line => line.trim() !== '')
   lines.push(...given)
@@ -248,10 +243,6 @@ function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string
     lines.push(`server.${id}=${host}:${QUORUM_PORT}:${ELECTION_PORT}:observer;${CLIENT_PORT}`)
   }
   return `${lines.join('\n')}\n`
-}
-
-function isSelf(line: string, id: number): boolean {
-  return line.startsWith(`server.${id}=`) && !isObserver(line)
 }
 
 function membershipOf(text: string): string[] {

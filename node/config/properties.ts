@@ -28,9 +28,7 @@ export function parseProperties(text: string): Properties {
     return { entries, duplicates: [], problems }
   }
   for (const { line, number } of logicalLines(text)) {
-    const keyEnd = endOfKey(line)
-    const key = unescape(line.slice(0, keyEnd), number, problems).trim()
-    const value = unescape(line.slice(startOfValue(line, keyEnd)), number, problems).trim()
+    const [key, value] = entryOf(line, number, problems)
     if (entries.has(key)) duplicates.add(key)
     entries.set(key, value)
   }
@@ -82,49 +80,25 @@ function continues(line: string): boolean {
   return (line.length - at) % 2 === 1
 }
 
-function endOfKey(line: string): number {
-  for (let i = 0; i < line.length; i++) {
-    const unit = line[i]!
-    if (unit === '\\') i++
-    else if (unit === '=' || unit === ':' || isBlank(unit)) return i
-  }
-  return line.length
-}
+/** A key ends at the first `=`, `:` or blank that is not escaped. */
+const KEY_AND_SEPARATOR = /^((?:[^\\=: \t\f]|\\.)*)[ \t\f]*[=:]?[ \t\f]*/s
 
-function startOfValue(line: string, keyEnd: number): number {
-  let at = keyEnd
-  while (at < line.length && isBlank(line[at]!)) at++
-  if (line[at] === '=' || line[at] === ':') at++
-  while (at < line.length && isBlank(line[at]!)) at++
-  return at
-}
-
-function isBlank(unit: string): boolean {
-  return unit === ' ' || unit === '\t' || unit === '\f'
+function entryOf(line: string, number: number, problems: string[]): [key: string, value: string] {
+  const [head = '', key = ''] = KEY_AND_SEPARATOR.exec(line) ?? []
+  const value = line.slice(head.length)
+  return [unescape(key, number, problems).trim(), unescape(value, number, problems).trim()]
 }
 
 const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' }
 
 function unescape(text: string, number: number, problems: string[]): string {
-  if (!text.includes('\\')) return text
-  let out = ''
-  for (let i = 0; i < text.length; i++) {
-    if (text[i] !== '\\') {
-      out += text[i]
-      continue
-    }
-    const next = text[++i] ?? ''
-    if (next !== 'u') {
-      out += ESCAPES[next] ?? next
-      continue
-    }
-    const digits = text.slice(i + 1, i + 5)
-    if (/^[0-9a-fA-F]{4}$/.test(digits)) out += String.fromCharCode(Number.parseInt(digits, 16))
+  return text.replace(/\\(u.{0,4}|.?)/gs, (_, code: string) => {
+    if (!code.startsWith('u')) return ESCAPES[code] ?? code
+    if (/^u[0-9a-f]{4}$/i.test(code)) return String.fromCharCode(Number.parseInt(code.slice(1), 16))
     // The digits are not shown, because the line may contain a password.
-    else problems.push(`line ${number}: valid are four hexadecimal digits after \\u`)
-    i += 4
-  }
-  return out
+    problems.push(`line ${number}: valid are four hexadecimal digits after \\u`)
+    return ''
+  })
 }
 
 /** The text with `hidden` in place of the values of secret keys. */
@@ -136,7 +110,7 @@ export function redactProperties(
   const natural = text.split(/\r\n|\r|\n/)
   const gone = new Set<number>()
   for (const { line, number, count } of logicalLines(text)) {
-    const key = unescape(line.slice(0, endOfKey(line)), number, []).trim()
+    const [key] = entryOf(line, number, [])
     if (!isSecret(key)) continue
     natural[number - 1] = printProperty(key, hidden)
     for (let i = 1; i < count; i++) gone.add(number - 1 + i)
@@ -146,20 +120,12 @@ export function redactProperties(
 
 /** One `key=value` line that reads back as the same key and value. */
 export function printProperty(key: string, value: string): string {
-  return `${escape(key, true)}=${escape(value, false)}`
+  return `${escape(key, /[\\ =:]|^[#!]/g)}=${escape(value, /\\|^[ #!]/g)}`
 }
 
-function escape(text: string, isKey: boolean): string {
-  let out = ''
-  for (let i = 0; i < text.length; i++) {
-    const unit = text[i]!
-    const code = text.charCodeAt(i)
-    if (unit === '\\') out += '\\\\'
-    else if (code < 0x20 || code > 0x7e) out += `\\u${code.toString(16).padStart(4, '0')}`
-    else if (unit === ' ' && (isKey || i === 0)) out += '\\ '
-    else if ((isKey && (unit === '=' || unit === ':')) || (i === 0 && /[#!]/.test(unit))) {
-      out += `\\${unit}`
-    } else out += unit
-  }
-  return out
+/** Puts a backslash before `special` characters, and writes all but printable ASCII as `\u00e4`. */
+function escape(text: string, special: RegExp): string {
+  return text
+    .replace(special, '\\$&')
+    .replace(/[^ -~]/g, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
