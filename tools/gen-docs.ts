@@ -21,7 +21,7 @@ const TOPICS: readonly (readonly [title: string, ...tables: object[]])[] = [
   ['Members', TABLES.membership],
   ['Quorum', TABLES.quorum],
   ['Security between members', TABLES.quorumTls, TABLES.quorumSasl, TABLES.quorumSections],
-  ['Authentication and authorisation', TABLES.schemes, TABLES.auth],
+  ['Authentication and authorisation', TABLES.auth],
   ['Audit log', TABLES.audit],
   ['TLS', TABLES.certReload, TABLES.tls, TABLES.memberTls],
   ['AdminServer', TABLES.admin],

@@ -3,68 +3,53 @@ import { failInvariant } from '../../base/invariant.ts'
 import type { AuthConfig, QuorumSaslConfig, SaslUsers, StoreConfig, TlsConfig } from './config.ts'
 import type { Values } from './key.ts'
 import { DIGEST_NAMES, type StoreKeys } from './keys/security.ts'
-import type { Tables } from './keys.ts'
+import type { Read } from './keys.ts'
 import { type Findings, shown } from './problems.ts'
 import { JAAS_KEY, type SaslSections } from './sasl-users.ts'
 import type { Given } from './settings.ts'
 
-type Read = Values<Tables>
-
-const X509_PROVIDER = '.X509AuthenticationProvider'
-const ENSEMBLE_PROVIDER = '.EnsembleAuthenticationProvider'
-const SASL_PROVIDER = '.SASLAuthenticationProvider'
 /** The SASL user whose password may be set outside the JAAS file. */
 const SUPER_USER = 'super'
 
 export function buildAuth(read: Read, sections: SaslSections, findings: Findings): AuthConfig {
-  const { schemes: keys, client, clientPort } = read
-  const { saslRequired, superUser, ensembleNames, enforcedSchemes } = keys
-  if (saslRequired && enforcedSchemes.some(scheme => scheme !== 'sasl')) {
+  const { auth, client, clientPort } = read
+  const { digest, sasl, enforce } = auth
+  if (sasl.isRequired && enforce.schemes.some(scheme => scheme !== 'sasl')) {
     findings.warn('sessionRequireClientSASLAuth=true: enforce.auth.schemes has no effect with it')
   }
-  const providers = keys.providers.map(({ suffix, value }) => ({ key: suffix, className: value }))
-  const has = (ending: string): boolean =>
-    providers.some(({ className }) => className.endsWith(ending))
+  const hasTlsPort = client.portUnification || (clientPort.securePort ?? 0) > 0
   return {
-    ...read.auth,
-    providers,
+    ...auth,
     digest: {
-      enabled: keys.digestEnabled,
-      superDigest: keys.superDigest,
+      ...digest,
       algorithm:
-        DIGEST_NAMES[keys.digestAlgorithm] ??
-        failInvariant('every choice has a digest', { algorithm: keys.digestAlgorithm }),
+        DIGEST_NAMES[digest.algorithm] ??
+        failInvariant('every choice has a digest', { algorithm: digest.algorithm }),
     },
-    x509: {
-      isServed: has(X509_PROVIDER) || client.portUnification || (clientPort.securePort ?? 0) > 0,
-      superUser: keys.x509SuperUser,
-    },
+    x509: { ...auth.x509, isServed: hasProvider(auth, 'X509') || hasTlsPort },
     sasl: {
+      ...sasl,
       users: buildClientUsers(read, sections, findings),
       path: sections.path,
-      isInAcls: has(SASL_PROVIDER),
-      superUsers: [
-        ...(superUser === undefined ? [] : [superUser]),
-        ...keys.superUsers.map(({ value }) => value),
-      ],
-      letAnySaslUserDoX: keys.letAnySaslUserDoX,
-      allowFailedClients: keys.allowFailedClients,
+      isInAcls: hasProvider(auth, 'SASL'),
+      superUsers: [sasl.superUser, ...sasl.superUsers].filter(user => user !== undefined),
     },
-    enforce: {
-      enabled: keys.enforced || saslRequired,
-      // A connection needs only one of the schemes, and any client can get an id of scheme
-      // digest.
-      schemes: saslRequired ? ['sasl'] : enforcedSchemes,
-    },
-    ensembleNames: has(ENSEMBLE_PROVIDER) || ensembleNames.length > 0 ? ensembleNames : undefined,
+    // A connection needs only one of the schemes, and any client can get an id of scheme digest.
+    enforce: sasl.isRequired ? { enabled: true, schemes: ['sasl'] } : enforce,
+    hasEnsembleScheme: hasProvider(auth, 'Ensemble') || auth.ensembleNames.length > 0,
   }
+}
+
+/** Whether an `authProvider.N` names this class of Apache. */
+export function hasProvider(auth: Read['auth'], kind: 'X509' | 'SASL' | 'Ensemble'): boolean {
+  return auth.providers.some(name => name.endsWith(`.${kind}AuthenticationProvider`))
 }
 
 /** `client`: for the client port; `quorum`: between members and for the AdminServer. */
 export function buildTls(
   read: Read,
   side: 'client' | 'quorum',
-  given: ReadonlyMap<string, Given>,
+  given: Given,
   findings: Findings,
 ): TlsConfig {
   const isQuorum = side === 'quorum'
@@ -115,11 +100,11 @@ function buildStore(
 
 /** The JAAS file may be for members only. Then clients have no SASL, as with Apache. */
 function buildClientUsers(
-  { schemes, quorumSasl }: Read,
+  { auth, quorumSasl }: Read,
   sections: SaslSections,
   findings: Findings,
 ): SaslUsers | undefined {
-  const { saslSection: section, superPassword } = schemes
+  const { section, superPassword } = auth.sasl
   const isNamed = section !== 'Server'
   if (!isNamed && !sections.has(section)) {
     if (sections.isRead && !quorumSasl.enabled) {
@@ -140,17 +125,15 @@ function buildClientUsers(
   return users
 }
 
-/** Without other members the sections are not needed, and may be missing. */
 export function buildQuorumSasl(
   { quorumSasl, quorumSections }: Read,
   sections: SaslSections,
-  hasOthers: boolean,
 ): QuorumSaslConfig {
-  const isNeeded = quorumSasl.enabled && hasOthers
+  if (!quorumSasl.enabled) return { ...quorumSasl, users: new Map(), login: undefined }
   const neededBy = 'quorum.auth.enableSasl=true'
   return {
     ...quorumSasl,
-    users: isNeeded ? sections.usersOf(quorumSections.server, neededBy) : new Map(),
-    login: isNeeded ? sections.loginOf(quorumSections.learner, neededBy) : undefined,
+    users: sections.usersOf(quorumSections.server, neededBy),
+    login: sections.loginOf(quorumSections.learner, neededBy),
   }
 }

@@ -3,19 +3,10 @@ import { memberOf } from '../../wire/config-string.ts'
 import { buildQuorumSasl } from './build-security.ts'
 import type { AdminConfig, Config, LimitsConfig, MetricsConfig, QuorumConfig } from './config.ts'
 import type { Ensemble } from './ensemble.ts'
-import type { Values } from './key.ts'
 import { PROMETHEUS_PROVIDER } from './keys/admin.ts'
-import type { Tables } from './keys.ts'
+import type { Read } from './keys.ts'
 import type { SaslSections } from './sasl-users.ts'
 import type { Given } from './settings.ts'
-
-type Read = Values<Tables>
-
-/** As in Apache, `srvr` is always allowed, and so is `isro` when read-only mode is enabled. */
-export function fourLetterWords({ client, features }: Read): readonly string[] {
-  const always = features.readOnlyMode ? ['srvr', 'isro'] : ['srvr']
-  return [...new Set([...always, ...client.fourLetterWords])]
-}
 
 /** A standalone member has no local sessions: Apache reads these keys in an ensemble only. */
 export function buildSessions({ sessions, basic }: Read, hasOthers: boolean): Config['sessions'] {
@@ -60,13 +51,11 @@ export function buildMetrics({ metrics }: Read): MetricsConfig {
 /** Id of a member without a myid; validation has reported that. */
 const NO_SERVER_ID = -1
 
-/** Also for a standalone member, so that mistakes are reported. */
 export function buildQuorum(
   read: Read,
-  given: ReadonlyMap<string, Given>,
+  given: Given,
   ensemble: Ensemble,
   sections: SaslSections,
-  hasOthers: boolean,
 ): QuorumConfig {
   const { quorum } = read
   const { peerType } = read.membership
@@ -93,6 +82,6 @@ export function buildQuorum(
     },
     observer: { ...observer, isPinned: observer.isPinned && peerType === 'observer' },
     tls: read.quorumTls,
-    sasl: buildQuorumSasl(read, sections, hasOthers),
+    sasl: buildQuorumSasl(read, sections),
   }
 }

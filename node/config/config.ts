@@ -57,35 +57,19 @@ export interface LimitsConfig extends Values<LimitKeys> {
   readonly maxFieldBytes: number
 }
 
-export interface AuthConfig extends Values<AuthKeys> {
-  /** `authProvider.N=class`: the part after the dot and the class name, in order of the key. */
-  readonly providers: readonly { readonly key: string; readonly className: string }[]
-  readonly digest: {
-    readonly enabled: boolean
-    /** `super:<base64 of the digest>`. */
-    readonly superDigest: Secret | undefined
-    readonly algorithm: DigestAlgorithm
-  }
-  readonly x509: {
-    /** True if there is a port for TLS or if the provider is configured. */
-    readonly isServed: boolean
-    readonly superUser: string | undefined
-  }
+/** `enforce` includes sessionRequireClientSASLAuth, and `sasl.superUsers` includes superUser. */
+export type AuthConfig = Values<AuthKeys> & {
+  readonly digest: { readonly algorithm: DigestAlgorithm }
+  /** The scheme is on if there is a port for TLS or if the provider is configured. */
+  readonly x509: { readonly isServed: boolean }
   readonly sasl: {
     /** Clients that may authenticate with SASL; undefined: none. */
     readonly users: SaslUsers | undefined
-    /** The JAAS file that contains them. */
-    readonly path: string | undefined
     /** ACLs may name SASL users, because the provider is configured. */
     readonly isInAcls: boolean
-    readonly superUsers: readonly string[]
-    readonly letAnySaslUserDoX: string | undefined
-    readonly allowFailedClients: boolean
   }
-  /** A connection needs an id of one of these schemes; includes sessionRequireClientSASLAuth. */
-  readonly enforce: { readonly enabled: boolean; readonly schemes: readonly string[] }
-  /** Names for the scheme `ensemble`; empty: any name is accepted; undefined: the scheme is off. */
-  readonly ensembleNames: readonly string[] | undefined
+  /** Whether the scheme `ensemble` is on. Without `ensembleNames` it accepts any name. */
+  readonly hasEnsembleScheme: boolean
 }
 
 export type DashboardConfig = Values<DashboardKeys>

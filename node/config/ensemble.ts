@@ -9,13 +9,13 @@ import {
   completeMembership,
   emptyDraft,
   type Membership,
-  type MembershipDraft,
   PEER_ID_MAX,
   parseVersion,
 } from '../../wire/config-string.ts'
 import type { PeerId } from '../../wire/ids.ts'
 import { nextConfigPath } from './dynamic-files.ts'
 import { keptPaths, startWithKept } from './kept-members.ts'
+import type { Read } from './keys.ts'
 import { type Findings, shown } from './problems.ts'
 import { commentIn, parseProperties } from './properties.ts'
 
@@ -36,26 +36,26 @@ export type ReadFile = (path: string) => string | undefined
 
 interface Sources {
   readonly entries: ReadonlyMap<string, string>
-  readonly configPath: string | undefined
-  readonly dataDir: string
-  readonly dynamicConfigPath: string | undefined
-  readonly multiAddress: boolean
-  readonly reconfigEnabled: boolean
+  /** The path of zoo.cfg. */
+  readonly path: string | undefined
+  readonly read: Read
   readonly readFile: ReadFile
 }
 
 /** Reads what the sources contain about the ensemble; mistakes are reported in `findings`. */
 export function readEnsemble(sources: Sources, findings: Findings): Ensemble {
-  const { dynamicConfigPath, configPath } = sources
-  const own = readServerId(sources, findings)
+  const { path: configPath, entries, read } = sources
+  const { dynamicConfigPath } = read.quorum
+  const { dataDir = '' } = read.basic
+  const own = readServerId(dataDir, sources.readFile, findings)
   const filed =
     dynamicConfigPath === undefined
-      ? readLines(membershipEntries(sources.entries), sources.multiAddress, 'zoo.cfg', findings)
+      ? readLines(membershipEntries(entries), read, 'zoo.cfg', findings)
       : readDynamic(sources, dynamicConfigPath, findings)
   const alone = { membership: filed ?? NO_MEMBERS, lastSeen: undefined, isKept: false, ...own }
   if (configPath === undefined) return alone
   // With reconfig disabled only zoo.cfg and its files count, as with Apache.
-  const paths = sources.reconfigEnabled ? keptPaths(configPath, sources.dataDir) : undefined
+  const paths = read.features.reconfigEnabled ? keptPaths(configPath, dataDir) : undefined
   const kept = paths && readWhole(sources, paths.committed, findings)
   const next = [nextConfigPath(configPath), ...(paths === undefined ? [] : [paths.next])]
     .map(path => readWhole(sources, path, findings))
@@ -112,7 +112,7 @@ function readDynamic(
   }
   const version = versionOfName(dynamicConfigPath)
   if (version !== undefined) entries.set('version', version)
-  return readLines([...entries], sources.multiAddress, dynamicConfigPath, findings)
+  return readLines(entries, sources.read, dynamicConfigPath, findings)
 }
 
 /** The hexadecimal suffix of `zoo.cfg.dynamic.100000000`; undefined when there is none. */
@@ -125,8 +125,7 @@ function versionOfName(path: string): string | undefined {
 function readWhole(sources: Sources, path: string, findings: Findings): Membership | undefined {
   const text = sources.readFile(path)
   if (text === undefined) return undefined
-  const entries = readEntries(text, path, findings)
-  return readLines([...entries], sources.multiAddress, path, findings)
+  return readLines(readEntries(text, path, findings), sources.read, path, findings)
 }
 
 function readEntries(text: string, path: string, findings: Findings): Map<string, string> {
@@ -140,50 +139,35 @@ function readEntries(text: string, path: string, findings: Findings): Map<string
 }
 
 function readLines(
-  entries: readonly [string, string][],
-  multiAddress: boolean,
+  entries: Iterable<readonly [string, string]>,
+  { quorum }: Read,
   where: string,
   findings: Findings,
 ): Membership | undefined {
   const draft = emptyDraft()
-  let isWhole = true
-  for (const [key, value] of entries) {
-    isWhole = attempt(findings, () => takeLine(draft, key, value, multiAddress, where)) && isWhole
-  }
+  const areRead = [...entries].map(([key, value]) =>
+    attempt(findings, () => {
+      if (key === 'version') draft.version = parseVersion(value)
+      else if (!isMembershipKey(key) || !addLine(draft, key, value, quorum.multiAddress.enabled)) {
+        throw new ConfigStringError(
+          `${key} in ${where}: valid are server.N, group.N and weight.N lines only`,
+        )
+      }
+      return true
+    }),
+  )
   // With only some of the lines, members would be reported as missing that are merely unreadable.
-  if (!isWhole) return undefined
-  let membership: Membership | undefined
-  attempt(findings, () => {
-    membership = completeMembership(draft)
-  })
-  return membership
+  return areRead.every(Boolean) ? attempt(findings, () => completeMembership(draft)) : undefined
 }
 
-function takeLine(
-  draft: MembershipDraft,
-  key: string,
-  value: string,
-  multiAddress: boolean,
-  where: string,
-): void {
-  if (key === 'version') {
-    draft.version = parseVersion(value)
-  } else if (!isMembershipKey(key) || !addLine(draft, key, value, multiAddress)) {
-    throw new ConfigStringError(
-      `${key} in ${where}: valid are server.N, group.N and weight.N lines only`,
-    )
-  }
-}
-
-/** Reports a ConfigStringError as a problem, and then returns false. */
-function attempt(findings: Findings, action: () => void): boolean {
+/** Reports a ConfigStringError as a problem, and then returns undefined. */
+function attempt<T>(findings: Findings, action: () => T): T | undefined {
   try {
-    action()
-    return true
+    return action()
   } catch (error) {
     if (!(error instanceof ConfigStringError)) throw error
     findings.problem(error.message)
-    return false
+    return undefined
   }
 }
 
@@ -193,13 +177,14 @@ export function myIdPath(dataDir: string): string {
 }
 
 function readServerId(
-  sources: Sources,
+  dataDir: string,
+  readFile: ReadFile,
   findings: Findings,
 ): Pick<Ensemble, 'serverId' | 'serverIdProblem'> {
   const none = { serverId: undefined, serverIdProblem: undefined }
-  if (sources.dataDir === '') return none
-  const path = myIdPath(sources.dataDir)
-  const text = sources.readFile(path)
+  if (dataDir === '') return none
+  const path = myIdPath(dataDir)
+  const text = readFile(path)
   if (text === undefined) return none
   const line = text.split(/\r?\n/)[0]!.trim()
   if (/^\d{1,10}$/.test(line) && Number(line) <= PEER_ID_MAX) {

@@ -71,7 +71,7 @@ test('variables of the official image give an ensemble', () => {
   equal(config.tickTimeMs, 2000)
   equal(config.metrics.address.port, 7001)
   equal(config.storage.snapCount, 7)
-  deepEqual(config.client.fourLetterWords, ['srvr', 'mntr', 'ruok'])
+  deepEqual(config.client.fourLetterWords, ['mntr', 'ruok'])
   deepEqual(
     files.map(({ path }) => path),
     ['/c/zoo.cfg', '/d/myid'],

@@ -3,7 +3,7 @@ import type { Config } from './config.ts'
 import { myIdPath, type ReadFile } from './ensemble.ts'
 import { systemPropertiesOf } from './jvm-flags.ts'
 import { Findings, shown } from './problems.ts'
-import { readConfig } from './zoo-cfg.ts'
+import { parseZooCfg } from './zoo-cfg.ts'
 
 interface EnvironmentInput {
   readonly environment: ReadonlyMap<string, string>
@@ -29,10 +29,13 @@ interface NewFile {
   readonly text: string
 }
 
+const DATA_DIR = '/data'
+const DATA_LOG_DIR = '/datalog'
+
 /** A variable, its default and the key it is written as, in the order of the file. */
 export const VARIABLES: readonly (readonly [string, string, string])[] = [
-  ['ZOO_DATA_DIR', '/data', 'dataDir'],
-  ['ZOO_DATA_LOG_DIR', '/datalog', 'dataLogDir'],
+  ['ZOO_DATA_DIR', DATA_DIR, 'dataDir'],
+  ['ZOO_DATA_LOG_DIR', DATA_LOG_DIR, 'dataLogDir'],
   ['ZOO_TICK_TIME', '2000', 'tickTime'],
   ['ZOO_INIT_LIMIT', '5', 'initLimit'],
   ['ZOO_SYNC_LIMIT', '2', 'syncLimit'],
@@ -43,10 +46,6 @@ export const VARIABLES: readonly (readonly [string, string, string])[] = [
   ['ZOO_ADMINSERVER_ENABLED', 'true', 'admin.enableServer'],
 ]
 
-const CONF_DIR = '/conf'
-const LOG_DIR = '/logs'
-const DATA_DIR = '/data'
-const DATA_LOG_DIR = '/datalog'
 const SERVERS = 'server.1=localhost:2888:3888;2181'
 const SERVER_ID = '1'
 const CLIENT_PORT = '2181'
@@ -79,7 +78,8 @@ export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup
   const findings = new Findings()
   const variable = (name: string, otherwise: string): string =>
     input.environment.get(name) || otherwise
-  const path = `${variable('ZOO_CONF_DIR', CONF_DIR)}/zoo.cfg`
+  const confDir = variable('ZOO_CONF_DIR', '/conf')
+  const path = `${confDir}/zoo.cfg`
   const files: NewFile[] = []
   const generated = generate(variable)
   const existing = input.readFile(path)
@@ -93,7 +93,7 @@ export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup
   const dataDir = variable('ZOO_DATA_DIR', DATA_DIR)
   const id = serverId(input, dataDir, findings)
   if (id !== undefined) files.push(id)
-  const config = readConfig(
+  const config = parseZooCfg(
     {
       text,
       path,
@@ -105,17 +105,9 @@ export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup
     },
     findings,
   )
-  findings.throwIfAny()
-  return {
-    config: { ...config, warnings: findings.told },
-    directories: [
-      variable('ZOO_CONF_DIR', CONF_DIR),
-      dataDir,
-      variable('ZOO_DATA_LOG_DIR', DATA_LOG_DIR),
-      variable('ZOO_LOG_DIR', LOG_DIR),
-    ],
-    files,
-  }
+  const dataLogDir = variable('ZOO_DATA_LOG_DIR', DATA_LOG_DIR)
+  const logDir = variable('ZOO_LOG_DIR', '/logs')
+  return { config, directories: [confDir, dataDir, dataLogDir, logDir], files }
 }
 
 function generate(variable: (name: string, otherwise: string) => string): string {

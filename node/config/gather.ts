@@ -8,9 +8,8 @@ import { HIDDEN } from './secret.ts'
 import type { Given } from './settings.ts'
 import { PROPERTY_PREFIX, UnreadKeys } from './unread-keys.ts'
 
-export interface Gathered {
-  /** Values by the name in keys.ts; members of families by their own name. */
-  readonly given: ReadonlyMap<string, Given>
+interface Gathered {
+  readonly given: Given
   /** All system properties that Apache would have now; secrets are hidden. */
   readonly properties: ReadonlyMap<string, string>
   /** The same properties, with their secrets. */
@@ -31,12 +30,12 @@ export function gather(
   systemProperties: ReadonlyMap<string, string>,
   findings: Findings,
 ): Gathered {
-  const given = new Map<string, Given>()
+  const given = new Map<string, string>()
   const properties = new Map(systemProperties)
   const unread = new UnreadKeys()
   for (const [name, value] of systemProperties) {
     const own = nameOfProperty(name, unread, findings)
-    if (own !== undefined) given.set(own, { value, from: 'system property' })
+    if (own !== undefined) given.set(own, value)
   }
   for (const [name, value] of entries) {
     const key = findKey(name)
@@ -50,10 +49,10 @@ export function gather(
     const comment = key.type.kind === 'secret' ? undefined : commentIn(name, value)
     if (comment !== undefined) findings.warn(comment)
     const before = given.get(name)
-    if (before !== undefined && before.value !== value) {
+    if (before !== undefined && before !== value) {
       findings.warn(`${name}: zoo.cfg wins over -D${PROPERTY_PREFIX}${name}`)
     }
-    given.set(name, { value, from: 'zoo.cfg' })
+    given.set(name, value)
   }
   if (unread.more > 0) findings.warn(`${unread.more} more keys in zoo.cfg have no effect`)
   const isSecret = (name: string): boolean => unread.isSecret(name)

@@ -65,12 +65,6 @@ export type Values<Table> = {
   readonly [Field in keyof Table]: Table[Field] extends Key<infer T> ? T : Values<Table[Field]>
 }
 
-/** A key of a family: `1` and `bob` of `superUser.1=bob`. */
-export interface FamilyEntry {
-  readonly suffix: string
-  readonly value: string
-}
-
 interface Range {
   readonly min?: number
   readonly max?: number
@@ -134,8 +128,8 @@ export function secret(): Value<Secret | undefined> {
   return { type: { kind: 'secret' }, default: '', unit: '' }
 }
 
-/** The entries of a family, sorted by suffix. */
-export function family({ type }: Value<unknown>): Value<readonly FamilyEntry[]> {
+/** The values of all keys of a family (`superUser.1`, `superUser.2`), sorted by suffix. */
+export function family({ type }: Value<unknown>): Value<readonly string[]> {
   return { type, default: '', unit: '' }
 }
 
@@ -163,7 +157,7 @@ export function both<T>(name: string, value: Value<T>): Key<T> {
   return keyFrom('both', name, value)
 }
 
-function keyFrom<T>(source: KeySource, name: string, value: Value<T>): Key<T> {
+export function keyFrom<T>(source: KeySource, name: string, value: Value<T>): Key<T> {
   return { name, declaredAs: name, source, ...value, use: 'honoured', reason: '' }
 }
 

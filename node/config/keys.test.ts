@@ -2,8 +2,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { KeySource } from './key.ts'
 import { DOCUMENTED_NAMES, findKey, KEYS, nearestKey } from './keys.ts'
-import { Findings } from './problems.ts'
-import { readConfig } from './zoo-cfg.ts'
+import { parseZooCfg } from './zoo-cfg.ts'
 
 /** Every key that Apache 3.9 reads (client.md "TLS options" has those of TLS). */
 const REFERENCE: Readonly<Record<KeySource, string>> = {
@@ -128,28 +127,24 @@ test('names are unique, and keys without a use have a reason', () => {
 })
 
 test('every default is a value that the key may have', () => {
-  const findings = new Findings()
-  readConfig(
-    {
-      text: `dataDir=/d\nclientPort=1\n${KEYS.filter(
-        key => key.default !== '' && key.source !== 'jvm' && !key.name.endsWith('.N'),
-      )
-        .map(key => `${key.name}=${key.default}`)
-        .filter(line => !/^(initLimit|syncLimit)/.test(line))
-        .join('\n')}`,
-      path: undefined,
-      systemProperties: new Map(
-        KEYS.filter(key => key.source === 'jvm' && key.default !== '').map(key => [
-          key.name,
-          key.default,
-        ]),
-      ),
-      readFile: () => undefined,
-    },
-    findings,
-  )
-  deepEqual(findings.problems, [])
-  deepEqual(findings.warnings, [])
+  // A problem would be thrown.
+  const { warnings } = parseZooCfg({
+    text: `dataDir=/d\nclientPort=1\n${KEYS.filter(
+      key => key.default !== '' && key.source !== 'jvm' && !key.name.endsWith('.N'),
+    )
+      .map(key => `${key.name}=${key.default}`)
+      .filter(line => !/^(initLimit|syncLimit)/.test(line))
+      .join('\n')}`,
+    path: undefined,
+    systemProperties: new Map(
+      KEYS.filter(key => key.source === 'jvm' && key.default !== '').map(key => [
+        key.name,
+        key.default,
+      ]),
+    ),
+    readFile: () => undefined,
+  })
+  deepEqual(warnings, [])
 })
 
 test('a key family accepts any suffix', () => {

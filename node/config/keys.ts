@@ -1,5 +1,5 @@
 /** All configuration keys by topic. `npm run docs` generates docs/user/configuration.md from them. */
-import { familyPrefix, isFamily, type Key, keysOf, prefixed } from './key.ts'
+import { familyPrefix, isFamily, type Key, keysOf, prefixed, type Values } from './key.ts'
 import { AdminKeys, DashboardKeys, MetricsKeys } from './keys/admin.ts'
 import { BasicKeys, ClientKeys, ClientPortKeys, FeatureKeys, SessionKeys } from './keys/basic.ts'
 import { LimitKeys, ThrottleKeys } from './keys/limits.ts'
@@ -10,19 +10,12 @@ import {
   QuorumSectionKeys,
   QuorumTlsKeys,
 } from './keys/quorum.ts'
-import {
-  AuditKeys,
-  AuthKeys,
-  CertReloadKeys,
-  MemberTlsKeys,
-  SchemeKeys,
-  TlsKeys,
-} from './keys/security.ts'
+import { AuditKeys, AuthKeys, CertReloadKeys, MemberTlsKeys, TlsKeys } from './keys/security.ts'
 import { StorageKeys } from './keys/storage.ts'
 import { UNUSED_KEYS } from './keys/unused.ts'
 
 /** The tables that configure a member. */
-export class Tables {
+class Tables {
   basic: BasicKeys = new BasicKeys()
   clientPort: ClientPortKeys = new ClientPortKeys()
   client: ClientKeys = new ClientKeys()
@@ -35,7 +28,6 @@ export class Tables {
   quorumTls: QuorumTlsKeys = new QuorumTlsKeys()
   quorumSasl: QuorumSaslKeys = new QuorumSaslKeys()
   quorumSections: QuorumSectionKeys = new QuorumSectionKeys()
-  schemes: SchemeKeys = new SchemeKeys()
   auth: AuthKeys = new AuthKeys()
   audit: AuditKeys = new AuditKeys()
   certReload: CertReloadKeys = new CertReloadKeys()
@@ -46,6 +38,9 @@ export class Tables {
   metrics: MetricsKeys = new MetricsKeys()
   features: FeatureKeys = new FeatureKeys()
 }
+
+/** The values of all keys as they were read, before build.ts derives the Config from them. */
+export type Read = Values<Tables>
 
 export const TABLES: Tables = new Tables()
 

@@ -1,22 +1,12 @@
 /** The configured values, and how they are read by the tables of keys.ts. */
-import {
-  type FamilyEntry,
-  familyPrefix,
-  isFamily,
-  isKey,
-  type Key,
-  type KeyType,
-  type Unit,
-  type Values,
-} from './key.ts'
-import { findKey, KEYS } from './keys.ts'
+import { isFamily, isKey, type Key, type KeyType, type Unit, type Values } from './key.ts'
+import { UNUSED_KEYS } from './keys/unused.ts'
+import { findKey } from './keys.ts'
 import { type Findings, shown } from './problems.ts'
 import { Secret } from './secret.ts'
 
-export interface Given {
-  readonly value: string
-  readonly from: 'zoo.cfg' | 'system property'
-}
+/** Configured texts by the name in keys.ts; members of families by their own name. */
+export type Given = ReadonlyMap<string, string>
 
 /** What Java makes of an empty address. */
 const LOCAL_HOST = '127.0.0.1'
@@ -36,10 +26,10 @@ const FACTORS: Readonly<Record<Unit, number>> = {
  * that one pass finds all problems.
  */
 export class Settings {
-  readonly #given: ReadonlyMap<string, Given>
+  readonly #given: Given
   readonly #findings: Findings
 
-  constructor(given: ReadonlyMap<string, Given>, findings: Findings) {
+  constructor(given: Given, findings: Findings) {
     this.#given = given
     this.#findings = findings
   }
@@ -145,7 +135,7 @@ export class Settings {
 
   /** Templates may leave an address empty. That must not open the port to other machines. */
   #host(key: Key, text: string): string | undefined {
-    if (this.#given.get(key.name)?.value !== '') return text === '' ? undefined : text
+    if (this.#given.get(key.name) !== '') return text === '' ? undefined : text
     this.#findings.warn(
       `${key.name} is empty, which means ${LOCAL_HOST}: only this machine can connect; without the ` +
         'key all machines can',
@@ -153,22 +143,22 @@ export class Settings {
     return LOCAL_HOST
   }
 
-  #family(key: Key): readonly FamilyEntry[] {
-    const prefix = familyPrefix(key)
-    const found: FamilyEntry[] = []
-    for (const [name, { value: text }] of this.#given) {
+  #family(key: Key): readonly string[] {
+    const found = new Map<string, string>()
+    for (const [name, text] of this.#given) {
       // Templates leave such values empty.
-      if (text === '' || !name.startsWith(prefix) || findKey(name) !== key) continue
-      const value =
-        key.type.kind === 'choice' ? this.#choose(name, text, key, key.type.choices) : text
-      found.push({ suffix: name.slice(prefix.length), value })
+      if (text === '' || findKey(name) !== key) continue
+      found.set(
+        name,
+        key.type.kind === 'choice' ? this.#choose(name, text, key, key.type.choices) : text,
+      )
     }
-    return found.sort((a, b) => (a.suffix < b.suffix ? -1 : 1))
+    return [...found.keys()].sort().map(name => found.get(name)!)
   }
 
   /** An empty property counts as absent, as in Apache; an empty boolean property does not. */
   #text(key: Key): string {
-    const value = this.#given.get(key.name)?.value ?? key.default
+    const value = this.#given.get(key.name) ?? key.default
     return value === '' && isProperty(key) && key.type.kind !== 'boolean' ? key.default : value
   }
 }
@@ -200,14 +190,14 @@ function decode(text: string): number | undefined {
 }
 
 /** Warns about configured keys that have no effect here, and refuses those that must not be set. */
-export function judgeUse(given: ReadonlyMap<string, Given>, findings: Findings): void {
-  for (const key of KEYS) {
-    const value = given.get(key.name)?.value
+export function judgeUse(given: Given, findings: Findings): void {
+  for (const key of UNUSED_KEYS) {
+    const value = given.get(key.name)
     if (!value || value.toLowerCase() === key.default.toLowerCase()) continue
     const valid = key.default === '' ? 'leaving it out' : key.default
     if (key.use === 'refused') {
       findings.problem(`${shown(key.name, value)}: ${key.reason} Valid is ${valid}`)
-    } else if (key.use === 'warned') {
+    } else {
       findings.warn(`${shown(key.name, value)} changes nothing here. ${key.reason}`)
     }
   }

@@ -1,11 +1,13 @@
 /** Rules between keys about authentication, permissions and TLS. */
 import type { DigestAlgorithm } from '../../base/ports.ts'
-import type { Config, QuorumConfig } from './config.ts'
+import { hasProvider } from './build-security.ts'
+import type { Config } from './config.ts'
+import type { Read } from './keys.ts'
 import type { Findings } from './problems.ts'
 import { JAAS_KEY } from './sasl-users.ts'
 
-export function validateSecurity(config: Config, quorum: QuorumConfig, findings: Findings): void {
-  quorumSaslFlags(quorum, findings)
+export function validateSecurity(config: Config, read: Read, findings: Findings): void {
+  quorumSaslFlags(read, findings)
   fipsMode(config, findings)
   keyStores(config, findings)
   adminStores(config, findings)
@@ -13,8 +15,9 @@ export function validateSecurity(config: Config, quorum: QuorumConfig, findings:
   openDoors(config, findings)
 }
 
-function quorumSaslFlags(quorum: QuorumConfig, findings: Findings): void {
-  const { enabled, serverRequired, learnerRequired } = quorum.sasl
+/** Also for a standalone member, whose Config has no quorum. */
+function quorumSaslFlags({ quorumSasl }: Read, findings: Findings): void {
+  const { enabled, serverRequired, learnerRequired } = quorumSasl
   if (serverRequired && !(learnerRequired && enabled)) {
     findings.problem(
       'quorum.auth.serverRequireSasl=true: valid only with ' +
@@ -50,25 +53,28 @@ function fipsMode(config: Config, findings: Findings): void {
 
 /** A TLS port without a key would refuse every client. */
 function keyStores(config: Config, findings: Findings): void {
-  const { client, quorum: peer } = config.tls
-  const needsClient: [boolean, string][] = [
-    [config.client.secure !== undefined, 'secureClientPort'],
-    [config.client.portUnification, 'client.portUnification=true'],
-  ]
-  const needsPeer: [boolean, string][] = [
-    [config.quorum?.tls.enabled === true, 'sslQuorum=true'],
-    [config.quorum?.tls.portUnification === true, 'portUnification=true'],
-  ]
-  if (config.client.tlsRequired && !needsClient.some(([needed]) => needed)) {
+  const { client, quorum, tls } = config
+  if (client.tlsRequired && client.secure === undefined && !client.portUnification) {
     findings.problem(
       'client.tlsRequired=true: valid only with secureClientPort or client.portUnification=true',
     )
   }
-  for (const [needed, why] of needsClient) {
-    if (needed) requireStores(client, 'ssl.', why, findings)
-  }
-  for (const [needed, why] of needsPeer) {
-    if (needed) requireStores(peer, 'ssl.quorum.', why, findings)
+  for (const [isNeeded, why, prefix, stores] of [
+    [client.secure !== undefined, 'secureClientPort', 'ssl.', tls.client],
+    [client.portUnification, 'client.portUnification=true', 'ssl.', tls.client],
+    [quorum?.tls.enabled, 'sslQuorum=true', 'ssl.quorum.', tls.quorum],
+    [quorum?.tls.portUnification, 'portUnification=true', 'ssl.quorum.', tls.quorum],
+  ] as const) {
+    if (!isNeeded) continue
+    if (stores.keyStore === undefined) {
+      findings.problem(`${why}: valid only with ${prefix}keyStore.location`)
+    }
+    if (stores.trustStore === undefined && stores.clientAuth !== 'none') {
+      const outcome = stores.trustsPublicAuthorities
+        ? 'certificates of all authorities that the runtime trusts are accepted'
+        : 'every certificate is refused'
+      findings.warn(`${why} without ${prefix}trustStore.location: ${outcome}`)
+    }
   }
 }
 
@@ -89,38 +95,13 @@ function adminStores({ admin, tls }: Config, findings: Findings): void {
   }
 }
 
-function requireStores(
-  tls: Config['tls']['client'],
-  prefix: string,
-  why: string,
-  findings: Findings,
-): void {
-  if (tls.keyStore === undefined) {
-    findings.problem(`${why}: valid only with ${prefix}keyStore.location`)
-  }
-  if (tls.trustStore === undefined && tls.clientAuth !== 'none') {
-    const outcome = tls.trustsPublicAuthorities
-      ? 'certificates of all authorities that the runtime trusts are accepted'
-      : 'every certificate is refused'
-    findings.warn(`${why} without ${prefix}trustStore.location: ${outcome}`)
-  }
-}
-
-const PROVIDER_SCHEMES: readonly (readonly [string, string])[] = [
-  ['EnsembleAuthenticationProvider', 'ensemble'],
-]
-
 /** Schemes that a provider of this configuration implements. */
 function availableSchemes(config: Config): ReadonlySet<string> {
   const schemes = new Set(['ip'])
   if (config.auth.digest.enabled) schemes.add('digest')
   if (config.auth.x509.isServed) schemes.add('x509')
   if (config.auth.sasl.users !== undefined) schemes.add('sasl')
-  for (const { className } of config.auth.providers) {
-    for (const [ending, scheme] of PROVIDER_SCHEMES) {
-      if (className.endsWith(`.${ending}`)) schemes.add(scheme)
-    }
-  }
+  if (hasProvider(config.auth, 'Ensemble')) schemes.add('ensemble')
   return schemes
 }
 

@@ -7,24 +7,18 @@ import {
   printHostPort,
   votersOf,
 } from '../../wire/config-string.ts'
-import type { Config, QuorumConfig } from './config.ts'
+import type { Config } from './config.ts'
 import { type Ensemble, myIdPath } from './ensemble.ts'
-import type { Values } from './key.ts'
-import type { Tables } from './keys.ts'
+import type { Read } from './keys.ts'
 import type { Findings } from './problems.ts'
 import type { Given } from './settings.ts'
 import { validateSecurity } from './validate-security.ts'
 
 interface Facts {
   readonly config: Config
-  /**
-   * Present even if the member is standalone and Config has none, for rules that apply to any
-   * member.
-   */
-  readonly quorum: QuorumConfig
   readonly ensemble: Ensemble
-  readonly read: Values<Tables>
-  readonly given: ReadonlyMap<string, Given>
+  readonly read: Read
+  readonly given: Given
   readonly findings: Findings
 }
 
@@ -57,7 +51,7 @@ const RULES: readonly Rule[] = [
 
 export function validate(facts: Facts): void {
   for (const rule of RULES) rule(facts)
-  validateSecurity(facts.config, facts.quorum, facts.findings)
+  validateSecurity(facts.config, facts.read, facts.findings)
 }
 
 function dataDirIsSet({ config, findings }: Facts): void {
@@ -113,7 +107,7 @@ const KEYS_OF_ENSEMBLES: readonly string[] = [
 
 function keysOfEnsemblesCount({ config, given, findings }: Facts): void {
   if (config.quorum !== undefined) return
-  const idle = KEYS_OF_ENSEMBLES.filter(key => given.get(key)?.value.toLowerCase() === 'true')
+  const idle = KEYS_OF_ENSEMBLES.filter(key => given.get(key)?.toLowerCase() === 'true')
   if (idle.length === 0) return
   findings.warn(`${idle.join(', ')}: without effect here, since this member is in no ensemble`)
 }
@@ -144,7 +138,7 @@ function quorumLimitsAreSet({ config, given, findings }: Facts): void {
     ['syncLimit', config.quorum.syncLimitTicks],
   ] as const) {
     if (ticks !== 0) continue
-    const text = given.get(key)?.value
+    const text = given.get(key)
     const valid = 'valid is a number of ticks, 1 or more'
     if (text === undefined) findings.problem(`${key} is missing: ${valid}`)
     // Any other text could not be read, which has been reported.
@@ -276,7 +270,15 @@ function intervalsAreOrdered({ config, findings }: Facts): void {
 function portsAreDistinct({ config, findings }: Facts): void {
   const listeners: { what: string; address: HostPort }[] = []
   const add = (what: string, address: HostPort | undefined): void => {
-    if (address !== undefined) listeners.push({ what, address })
+    if (address === undefined) return
+    const other = listeners.find(before => overlap(before.address, address))
+    if (other !== undefined) {
+      findings.problem(
+        `${what} ${printHostPort(address)} is the address of ${other.what} too: valid are ` +
+          'different ports',
+      )
+    }
+    listeners.push({ what, address })
   }
   add('the client port', config.client.plain)
   add('secureClientPort', config.client.secure)
@@ -285,24 +287,7 @@ function portsAreDistinct({ config, findings }: Facts): void {
   }
   const { dashboard, address } = config.admin
   if (dashboard?.port !== undefined) add('dashboard.port', { ...address, port: dashboard.port })
-  for (const [i, { what, address }] of listeners.entries()) {
-    const other = listeners.slice(0, i).find(before => overlap(before.address, address))
-    if (other !== undefined) {
-      findings.problem(
-        `${what} ${printHostPort(address)} is the address of ${other.what} too: valid are ` +
-          'different ports',
-      )
-    }
-  }
-  quorumPortsAreFree(config, listeners, findings)
-}
-
-/** The ports in this member's server line are opened on its hosts or on all addresses. */
-function quorumPortsAreFree(
-  config: Config,
-  listeners: readonly { readonly what: string; readonly address: HostPort }[],
-  findings: Findings,
-): void {
+  // The ports in this member's server line are opened on its hosts or on all addresses.
   if (config.quorum === undefined) return
   const own = memberOf(config.quorum.membership, config.quorum.serverId)
   for (const { host, quorumPort, electionPort } of own?.addresses ?? []) {

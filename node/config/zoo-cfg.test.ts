@@ -308,11 +308,8 @@ test('secrets appear in the Config and nowhere else', () => {
 })
 
 test('the whitelist of four-letter words', () => {
-  const properties = { 'readonlymode.enabled': 'true' }
-  deepEqual(
-    parse(`${BASE}4lw.commands.whitelist=ruok , *`, { properties }).client.fourLetterWords,
-    ['srvr', 'isro', 'ruok', '*'],
-  )
+  const { client } = parse(`${BASE}4lw.commands.whitelist=ruok , *`)
+  deepEqual(client.fourLetterWords, ['ruok', '*'])
 })
 
 test('the standalone form of the arguments', () => {

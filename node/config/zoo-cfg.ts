@@ -7,15 +7,13 @@ import {
   buildQuorum,
   buildSessions,
   buildStorage,
-  fourLetterWords,
 } from './build.ts'
 import { buildAuth, buildTls } from './build-security.ts'
-import type { Config, QuorumConfig } from './config.ts'
+import type { Config } from './config.ts'
 import { type Ensemble, type ReadFile, readEnsemble } from './ensemble.ts'
-import { type Gathered, gather } from './gather.ts'
-import type { Values } from './key.ts'
-import { TABLES, type Tables } from './keys.ts'
-import { Findings } from './problems.ts'
+import { gather } from './gather.ts'
+import { TABLES } from './keys.ts'
+import { ConfigError, Findings } from './problems.ts'
 import { parseProperties, redactProperties } from './properties.ts'
 import { SaslSections } from './sasl-users.ts'
 import { HIDDEN } from './secret.ts'
@@ -36,55 +34,28 @@ export interface ConfigInput {
 /**
  * Reads a configuration by the rules of Apache's `QuorumPeerConfig`. Throws only ConfigError,
  * which lists all problems at once. Unusual settings that work are in `warnings` of the result.
+ * `findings` may hold what the caller has found before.
  */
-export function parseZooCfg(input: ConfigInput): Config {
-  const findings = new Findings()
-  const config = readConfig(input, findings)
-  findings.throwIfAny()
-  return { ...config, warnings: findings.told }
-}
-
-/** As `parseZooCfg`, but the findings stay with the caller. */
-export function readConfig(input: ConfigInput, findings: Findings): Config {
+export function parseZooCfg(input: ConfigInput, findings: Findings = new Findings()): Config {
   const file = parseProperties(input.text)
   for (const problem of file.problems) findings.problem(`${input.path ?? 'zoo.cfg'}: ${problem}`)
   // The text was not read at all, so no missing keys are reported.
   if (file.entries.size === 0) findings.throwIfAny()
   for (const key of file.duplicates)
     findings.warn(`${key} occurs more than once; the last one wins`)
-  const gathered = gather(file.entries, input.systemProperties, findings)
-  const { given } = gathered
-  judgeUse(given, findings)
-  const read = new Settings(given, findings).read(TABLES)
-  const ensemble = readEnsemble(
-    {
-      entries: file.entries,
-      configPath: input.path,
-      dataDir: read.basic.dataDir ?? '',
-      dynamicConfigPath: read.quorum.dynamicConfigPath,
-      multiAddress: read.quorum.multiAddress.enabled,
-      reconfigEnabled: read.features.reconfigEnabled,
-      readFile: input.readFile,
-    },
+  const { given, properties, propertyOf, isSecret } = gather(
+    file.entries,
+    input.systemProperties,
     findings,
   )
-  const built = build(input, read, ensemble, gathered, findings)
-  validate({ ...built, ensemble, read, given, findings })
-  return built.config
-}
-
-function build(
-  input: ConfigInput,
-  read: Values<Tables>,
-  ensemble: Ensemble,
-  { given, properties, propertyOf, isSecret }: Gathered,
-  findings: Findings,
-): { config: Config; quorum: QuorumConfig } {
+  judgeUse(given, findings)
+  const read = new Settings(given, findings).read(TABLES)
+  const ensemble = readEnsemble({ ...input, entries: file.entries, read }, findings)
   const { features, basic, clientPort } = read
   const { dataDir = '' } = basic
-  const sections = new SaslSections(read.schemes.jaasPath, input.readFile, propertyOf, findings)
+  const sections = new SaslSections(read.auth.sasl.path, input.readFile, propertyOf, findings)
   const hasOthers = isDistributed(ensemble, features.standaloneEnabled)
-  const quorum = buildQuorum(read, given, ensemble, sections, hasOthers)
+  const quorum = hasOthers ? buildQuorum(read, given, ensemble, sections) : undefined
   const { port, host, securePort, secureHost } = clientPort
   const config: Config = {
     configPath: input.path,
@@ -94,7 +65,6 @@ function build(
     tickTimeMs: basic.tickTimeMs,
     client: {
       ...read.client,
-      fourLetterWords: fourLetterWords(read),
       plain: plainAddress(listenAddress('clientPort', port, host, findings), ensemble, findings),
       secure: listenAddress('secureClientPort', securePort, secureHost, findings),
     },
@@ -111,11 +81,13 @@ function build(
       quorum: buildTls(read, 'quorum', given, findings),
     },
     features,
-    quorum: hasOthers ? quorum : undefined,
+    quorum,
     properties,
     warnings: [],
   }
-  return { config, quorum }
+  validate({ config, ensemble, read, given, findings })
+  findings.throwIfAny()
+  return { ...config, warnings: findings.told }
 }
 
 /** True with more than one voter, or with one voter if standalone mode is disabled. */
@@ -164,13 +136,11 @@ export function parseStartArguments(
   args: readonly string[],
   input: Pick<ConfigInput, 'systemProperties' | 'readFile'>,
 ): Config {
-  const findings = new Findings()
   if (args.length < 2 || args.length > 4) {
-    findings.problem(
+    throw new ConfigError([
       `${args.length} arguments: valid are <zoo.cfg> or <clientPort> <dataDir> [tickTime] ` +
         '[maxClientCnxns]',
-    )
-    findings.throwIfAny()
+    ])
   }
   const names = ['clientPort', 'dataDir', 'tickTime', 'maxClientCnxns']
   const text = args.map((value, i) => `${names[i]}=${value.replaceAll('\\', '\\\\')}`).join('\n')

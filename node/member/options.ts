@@ -24,35 +24,27 @@ export function newDatabase(config: Config, hashSeed: number, crc32: Crc32 | und
  * `passwordOf`: passwords of SASL users, if they can change; absent: those of the configuration.
  */
 export function schemesOf(config: Config, hash: Hash, passwordOf?: PasswordOf): Schemes {
-  const { sasl, x509 } = config.auth
+  const { digest, sasl, x509, ensembleNames, hasEnsembleScheme, skipAcl, fipsMode } = config.auth
+  const { users } = sasl
   const schemes = new Schemes({
     hash,
-    digestEnabled: config.auth.digest.enabled,
-    digestAlgorithm: config.auth.digest.algorithm,
-    superDigest: config.auth.digest.superDigest?.reveal(),
-    ensembleNames: config.auth.ensembleNames,
-    skipAcl: config.auth.skipAcl,
-    sasl: clientSaslOf(config, hash, passwordOf),
+    digestEnabled: digest.enabled,
+    digestAlgorithm: digest.algorithm,
+    superDigest: digest.superDigest?.reveal(),
+    ensembleNames: hasEnsembleScheme ? ensembleNames : undefined,
+    skipAcl,
+    sasl:
+      users &&
+      new ClientSasl({
+        ...sasl,
+        hash,
+        isFipsMode: fipsMode,
+        passwordOf: passwordOf ?? (user => users.get(user)?.reveal()),
+      }),
   })
   if (sasl.isInAcls) schemes.add(saslScheme(sasl.letAnySaslUserDoX))
   if (x509.isServed) schemes.add(x509Scheme(x509.superUser))
   return schemes
-}
-
-function clientSaslOf(
-  { auth: { sasl, fipsMode } }: Config,
-  hash: Hash,
-  passwordOf: PasswordOf | undefined,
-): ClientSasl | undefined {
-  const { users, superUsers, allowFailedClients } = sasl
-  if (users === undefined) return undefined
-  return new ClientSasl({
-    hash,
-    passwordOf: passwordOf ?? (user => users.get(user)?.reveal()),
-    isFipsMode: fipsMode,
-    superUsers,
-    allowFailedClients,
-  })
 }
 
 const HASH_SEED_BELOW: number = 2 ** 31 - 1

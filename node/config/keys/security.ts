@@ -1,7 +1,6 @@
 import type { DigestAlgorithm } from '../../../base/ports.ts'
 import {
   choice,
-  type FamilyEntry,
   family,
   jvm,
   type Key,
@@ -53,8 +52,67 @@ export const DIGEST_NAMES: Readonly<Record<string, DigestAlgorithm>> = {
   MD5: 'MD5',
 }
 
-/** Settings that the member uses as they are written. */
+class DigestKeys {
+  /** The scheme digest. */
+  enabled: Key<boolean> = property('DigestAuthenticationProvider.enabled', truth(true))
+  /** `super:<digest>`, the digest of the super user's password. */
+  superDigest: Key<Secret | undefined> = property(
+    'DigestAuthenticationProvider.superDigest',
+    secret(),
+  )
+  /** Digest of the scheme digest; the same on all members. */
+  algorithm: Key<string> = property(
+    'DigestAuthenticationProvider.digestAlg',
+    choice('SHA1', Object.keys(DIGEST_NAMES)),
+  )
+}
+
+class X509Keys {
+  /** Distinguished name of the super user. */
+  superUser: Key<string | undefined> = property(
+    'X509AuthenticationProvider.superUser',
+    optional('text'),
+  )
+}
+
+class ClientSaslKeys {
+  /** SASL user that is the super user. */
+  superUser: Key<string | undefined> = property('superUser', optional('text'))
+  /** Additional super users; any suffix. */
+  superUsers: Key<readonly string[]> = property('superUser.N', family(text('')))
+  /** Password of SASL user super. */
+  superPassword: Key<Secret | undefined> = property(
+    'SASLAuthenticationProvider.superPassword',
+    secret(),
+  )
+  /** Additional user name that ACL checks accept for every SASL user. */
+  letAnySaslUserDoX: Key<string | undefined> = property('letAnySaslUserDoX', optional('text'))
+  /** Section of the JAAS file for clients. */
+  section: Key<string> = property('sasl.serverconfig', text('Server'))
+  /** JAAS file with SASL users; absent: no SASL. */
+  path: Key<string | undefined> = jvm('java.security.auth.login.config', optional('path'))
+  /** Clients may continue after failed SASL authentication. */
+  allowFailedClients: Key<boolean> = property('allowSaslFailedClients', truth(false))
+  /** Sessions must authenticate with SASL. */
+  isRequired: Key<boolean> = property('sessionRequireClientSASLAuth', truth(false))
+}
+
+class EnforceKeys {
+  /** Sessions must authenticate. */
+  enabled: Key<boolean> = property('enforce.auth.enabled', truth(false))
+  /** Schemes that are sufficient for `enforce.auth.enabled`. */
+  schemes: Key<readonly string[]> = property('enforce.auth.schemes', list())
+}
+
 export class AuthKeys {
+  /** A provider by class name; any suffix. */
+  providers: Key<readonly string[]> = property('authProvider.N', family(choice('', AUTH_PROVIDERS)))
+  digest: DigestKeys = new DigestKeys()
+  x509: X509Keys = new X509Keys()
+  sasl: ClientSaslKeys = new ClientSaslKeys()
+  enforce: EnforceKeys = new EnforceKeys()
+  /** Names of this ensemble, which clients check with the scheme `ensemble`; absent: none. */
+  ensembleNames: Key<readonly string[]> = property('ensembleAuthName', list())
   /** The AdminServer uses X-Forwarded-For for the scheme ip. */
   ipUsesForwardedFor: Key<boolean> = property(
     'IPAuthenticationProvider.usexforwardedfor',
@@ -66,57 +124,6 @@ export class AuthKeys {
   eagerAclCheck: Key<boolean> = property('enableEagerACLCheck', truth(false))
   /** DIGEST-MD5 is refused. */
   fipsMode: Key<boolean> = property('fips-mode', truth(true))
-}
-
-/** Settings that build-security.ts combines. */
-export class SchemeKeys {
-  /** A provider by class name; any suffix. */
-  providers: Key<readonly FamilyEntry[]> = property(
-    'authProvider.N',
-    family(choice('', AUTH_PROVIDERS)),
-  )
-  /** The scheme digest. */
-  digestEnabled: Key<boolean> = property('DigestAuthenticationProvider.enabled', truth(true))
-  /** `super:<digest>`, the digest of the super user's password. */
-  superDigest: Key<Secret | undefined> = property(
-    'DigestAuthenticationProvider.superDigest',
-    secret(),
-  )
-  /** Digest of the scheme digest; the same on all members. */
-  digestAlgorithm: Key<string> = property(
-    'DigestAuthenticationProvider.digestAlg',
-    choice('SHA1', Object.keys(DIGEST_NAMES)),
-  )
-  /** Distinguished name of the super user. */
-  x509SuperUser: Key<string | undefined> = property(
-    'X509AuthenticationProvider.superUser',
-    optional('text'),
-  )
-  /** SASL user that is the super user. */
-  superUser: Key<string | undefined> = property('superUser', optional('text'))
-  /** Additional super users; any suffix. */
-  superUsers: Key<readonly FamilyEntry[]> = property('superUser.N', family(text('')))
-  /** Password of SASL user super. */
-  superPassword: Key<Secret | undefined> = property(
-    'SASLAuthenticationProvider.superPassword',
-    secret(),
-  )
-  /** Additional user name that ACL checks accept for every SASL user. */
-  letAnySaslUserDoX: Key<string | undefined> = property('letAnySaslUserDoX', optional('text'))
-  /** Section of the JAAS file for clients. */
-  saslSection: Key<string> = property('sasl.serverconfig', text('Server'))
-  /** JAAS file with SASL users; absent: no SASL. */
-  jaasPath: Key<string | undefined> = jvm('java.security.auth.login.config', optional('path'))
-  /** Clients may continue after failed SASL authentication. */
-  allowFailedClients: Key<boolean> = property('allowSaslFailedClients', truth(false))
-  /** Sessions must authenticate with SASL. */
-  saslRequired: Key<boolean> = property('sessionRequireClientSASLAuth', truth(false))
-  /** Sessions must authenticate. */
-  enforced: Key<boolean> = property('enforce.auth.enabled', truth(false))
-  /** Schemes that are sufficient for `enforce.auth.enabled`. */
-  enforcedSchemes: Key<readonly string[]> = property('enforce.auth.schemes', list())
-  /** Names of this ensemble, which clients check with the scheme `ensemble`; absent: none. */
-  ensembleNames: Key<readonly string[]> = property('ensembleAuthName', list())
 }
 
 export class AuditKeys {

@@ -1,5 +1,5 @@
 /** Keys of Apache that do nothing here, with the reason and their defaults in Apache. */
-import type { Key, KeySource, KeyUse } from '../key.ts'
+import { type Key, type KeySource, type KeyUse, keyFrom, text } from '../key.ts'
 
 /** A warning tells the administrator about any other value than the default. */
 const WITHOUT_EFFECT = `
@@ -77,10 +77,10 @@ export const UNUSED_KEYS: readonly Key[] = [
   ...parse(REFUSED, 'refused'),
 ]
 
-function parse(text: string, use: KeyUse): readonly Key[] {
+function parse(list: string, use: KeyUse): readonly Key[] {
   const keys: Key[] = []
   let reason = ''
-  for (const line of text.split('\n')) {
+  for (const line of list.split('\n')) {
     if (!line.startsWith(' ')) {
       reason = line
       continue
@@ -88,18 +88,7 @@ function parse(text: string, use: KeyUse): readonly Key[] {
     const [source, ...settings] = line.trim().split(' ')
     for (const setting of settings) {
       const [name = '', value = ''] = setting.split('=')
-      const from = source as KeySource
-      const type = { kind: 'text' } as const
-      keys.push({
-        name,
-        source: from,
-        type,
-        default: value,
-        unit: '',
-        use,
-        reason,
-        declaredAs: name,
-      })
+      keys.push({ ...keyFrom(source as KeySource, name, text(value)), use, reason })
     }
   }
   return keys
