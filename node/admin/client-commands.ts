@@ -3,8 +3,9 @@
 import { hostAndPort } from '../../base/java-format.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { type Command, change, command } from './command.ts'
-import { JsonEntries, JsonItems, type JsonValue, jsonObject } from './json.ts'
-import type { AdminView, ConnectionView, ExpiryBucket, Groups } from './view.ts'
+import { mapped } from './groups.ts'
+import { JsonEntries, type JsonObject, type JsonValue } from './json.ts'
+import type { AdminView, ConnectionView, Groups } from './view.ts'
 
 export const CLIENT_COMMANDS: readonly Command[] = [
   change(
@@ -16,13 +17,13 @@ export const CLIENT_COMMANDS: readonly Command[] = [
   command('connections', ['cons'], view => connectionLists(view, false)),
   command('dump', [], view => ({
     expiry_time_to_session_ids: expiryTimes(view),
-    session_id_to_ephemeral_paths: keyed(view.ephemerals(), String),
+    session_id_to_ephemeral_paths: keyed(view.ephemerals()),
   })),
   command('watches', ['wchc'], view => ({
-    session_id_to_watched_paths: keyed(view.watchesBySession(), String),
+    session_id_to_watched_paths: keyed(view.watchesBySession()),
   })),
   command('watches_by_path', ['wchp'], view => ({
-    path_to_session_ids: keyed(view.watchesByPath(), path => path),
+    path_to_session_ids: keyed(view.watchesByPath()),
   })),
   command('watch_summary', ['wchs'], view => {
     const { connectionCount, pathCount, watchCount } = view.watchSummary()
@@ -34,52 +35,32 @@ export const CLIENT_COMMANDS: readonly Command[] = [
   }),
 ]
 
-function keyed<K, V extends JsonValue>(
-  groups: Groups<K, V>,
-  text: (key: K) => string,
-): JsonEntries {
-  return new JsonEntries(entriesOf(groups, text))
-}
-
-function* entriesOf<K, V extends JsonValue>(
-  groups: Groups<K, V>,
-  text: (key: K) => string,
-): Iterable<readonly [string, JsonValue]> {
-  for (const [key, values] of groups) yield [text(key), new JsonItems(values)]
+function keyed(groups: Groups<string | bigint, JsonValue>): JsonEntries {
+  return new JsonEntries(mapped(groups, ([key, values]) => [String(key), values]))
 }
 
 /** Empty on learners, which do not expire sessions; local sessions are not listed. */
-function expiryTimes(view: AdminView): Map<string, JsonValue> {
+function expiryTimes(view: AdminView): JsonValue {
   const sessions = view.sessions()
-  const buckets: readonly ExpiryBucket[] = sessions.kind === 'expiring' ? sessions.global : []
+  const buckets = sessions.kind === 'expiring' ? sessions.global : []
   return new Map(
     buckets
       .toSorted((a, b) => a.expiresAtMonotonicMs - b.expiresAtMonotonicMs)
       .map(bucket => [
         String(Math.floor(bucket.expiresAtMonotonicMs)),
-        new JsonItems(idsOf(bucket)),
+        mapped(bucket.sessions, ({ id }) => id),
       ]),
   )
 }
 
-function* idsOf({ sessions }: ExpiryBucket): Iterable<JsonValue> {
-  for (const { id } of sessions) yield id
-}
-
 /** The connections of both ports; `isBrief` leaves out the fields of the session. */
-export function connectionLists(view: AdminView, isBrief: boolean): Record<string, JsonValue> {
+export function connectionLists(view: AdminView, isBrief: boolean): JsonObject {
   const list = (isSecure: boolean): JsonValue =>
-    new JsonItems(connectionsOf(view, isSecure, isBrief))
+    mapped(view.connections(isSecure), connection => connectionFields(connection, isBrief))
   return { connections: list(false), secure_connections: list(true) }
 }
 
-function* connectionsOf(view: AdminView, isSecure: boolean, isBrief: boolean): Iterable<JsonValue> {
-  for (const connection of view.connections(isSecure)) {
-    yield jsonObject(connectionFields(connection, isBrief))
-  }
-}
-
-function connectionFields(connection: ConnectionView, isBrief: boolean): Record<string, JsonValue> {
+function connectionFields(connection: ConnectionView, isBrief: boolean): JsonObject {
   const brief = {
     remote_socket_address: hostAndPort(connection.remote.address, connection.remote.port),
     interest_ops: connection.interestOps,

@@ -44,7 +44,9 @@ export function runCommand(name: string, view: AdminView, query: Query): Pieces 
   if (found === undefined) return commandAnswer(name, [], `Unknown command: ${name}`)
   // As Apache: the answer gives the primary name only if the command has run.
   if (found.needsServer && !view.isServing()) return commandAnswer(name, [], NOT_SERVING)
-  return commandAnswer(found.name, found.run(view, query), null)
+  const fields = found.run(view, query)
+  const entries = fields instanceof JsonEntries ? fields.entries : Object.entries(fields)
+  return commandAnswer(found.name, entries, null)
 }
 
 type Entries = Iterable<readonly [string, JsonValue]>

@@ -2,29 +2,22 @@
 
 import { fourDecimals, javaDate, javaDouble, javaSocketAddress } from '../../base/java-format.ts'
 import { type Pieces, sorted } from '../../base/slices.ts'
-import { hex, hexDigits, type SessionId } from '../../wire/ids.ts'
+import { hex, hexDigits } from '../../wire/ids.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { ARGUMENT_MISSING } from '../pipeline/ports.ts'
+import { NOT_SERVING } from './commands.ts'
 import { resetServerStats } from './gauges.ts'
 import { mntrText } from './mntr.ts'
-import type { AdminView, ConnectionView, ExpiryBucket, HostAndPort } from './view.ts'
+import type { AdminView, ConnectionView, ExpiryBucket, Groups, HostAndPort } from './view.ts'
 
 interface Word {
   /** The answer while the member does not serve; undefined: the normal answer. */
   readonly whenNotServing: string | undefined
-  readonly answer: (view: AdminView, argument: bigint) => Pieces
+  /** In pieces if clients can make it long. */
+  readonly answer: (view: AdminView, argument: bigint) => string | Pieces
   /** A number follows the word. */
   readonly hasArgument?: boolean
 }
-
-/** An answer that clients cannot make long. */
-function short(answer: (view: AdminView, argument: bigint) => string): Word['answer'] {
-  return function* (view, argument) {
-    yield answer(view, argument)
-  }
-}
-
-const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests'
 
 function serving(answer: Word['answer']): Word {
   return { whenNotServing: `${NOT_SERVING}\n`, answer }
@@ -35,27 +28,25 @@ function always(answer: Word['answer']): Word {
 }
 
 const WORDS: ReadonlyMap<string, Word> = new Map<string, Word>([
-  ['conf', serving(short(confText))],
+  ['conf', serving(confText)],
   ['cons', serving(consText)],
-  ['crst', serving(short(resetConnections))],
-  ['dirs', serving(short(dirsText))],
+  ['crst', serving(resetConnections)],
+  ['dirs', serving(dirsText)],
   ['dump', serving(dumpText)],
-  ['envi', always(short(environmentText))],
-  ['gtmk', always(short(view => String(view.traceMask())))],
-  ['hash', serving(short(hashText))],
-  ['isro', { whenNotServing: 'null', answer: short(view => (isReadOnly(view) ? 'ro' : 'rw')) }],
+  ['envi', always(environmentText)],
+  ['gtmk', always(view => String(view.traceMask()))],
+  ['hash', serving(hashText)],
+  ['isro', { whenNotServing: 'null', answer: view => (isReadOnly(view) ? 'ro' : 'rw') }],
   ['mntr', serving(mntrText)],
-  ['ruok', always(short(() => 'imok'))],
-  ['srst', serving(short(resetStats))],
-  ['srvr', serving(short(view => `${versionLine(view)}${serverText(view)}`))],
+  ['ruok', always(() => 'imok')],
+  ['srst', serving(resetStats)],
+  ['srvr', serving(view => `${versionLine(view)}${serverText(view)}`)],
   ['stat', serving(statText)],
-  ['stmk', { ...always(short(setTraceMask)), hasArgument: true }],
-  ['wchc', serving(watchesBySessionText)],
-  ['wchp', serving(watchesByPathText)],
-  ['wchs', serving(short(watchSummaryText))],
+  ['stmk', { ...always(setTraceMask), hasArgument: true }],
+  ['wchc', serving(view => watchesText(view.watchesBySession(), hex, String))],
+  ['wchp', serving(view => watchesText(view.watchesByPath(), String, hex))],
+  ['wchs', serving(watchSummaryText)],
 ])
-
-type Expiring = Pick<ExpiryBucket, 'expiresAtMs'>
 
 /** Whether the word exists. Anything else in its place is the length of a frame. */
 export function isFourLetterWord(text: string): boolean {
@@ -99,7 +90,13 @@ export function handleFourLetterWord(
   }
   if (known.whenNotServing !== undefined && !view.isServing()) return [known.whenNotServing]
   if (known.hasArgument === true && argument === undefined) return ARGUMENT_MISSING
-  return known.answer(view, argument ?? 0n)
+  return piecesOf(known, view, argument ?? 0n)
+}
+
+/** The word is executed when the caller reads the first piece. */
+function* piecesOf({ answer }: Word, view: AdminView, argument: bigint): Pieces {
+  const text = answer(view, argument)
+  yield* typeof text === 'string' ? [text] : text
 }
 
 function isReadOnly(view: AdminView): boolean {
@@ -196,22 +193,21 @@ function dirsText(view: AdminView): string {
 function confText(view: AdminView): string {
   const conf = view.configuration()
   const sizes = view.directorySizes()
-  const entries: (readonly [string, string | number])[] = [
-    ['clientPort', conf.clientPort],
-    ['secureClientPort', conf.secureClientPort],
-    ['dataDir', conf.dataDir],
-    ['dataDirSize', sizes.dataDirBytes],
-    ['dataLogDir', conf.dataLogDir],
-    ['dataLogSize', sizes.logDirBytes],
-    ['tickTime', conf.tickTimeMs],
-    ['maxClientCnxns', conf.maxClientConnections],
-    ['minSessionTimeout', conf.minSessionTimeoutMs],
-    ['maxSessionTimeout', conf.maxSessionTimeoutMs],
-    ['clientPortListenBacklog', conf.clientPortListenBacklog],
-    ['serverId', conf.serverId],
+  const lines = [
+    `clientPort=${conf.clientPort}`,
+    `secureClientPort=${conf.secureClientPort}`,
+    `dataDir=${conf.dataDir}`,
+    `dataDirSize=${sizes.dataDirBytes}`,
+    `dataLogDir=${conf.dataLogDir}`,
+    `dataLogSize=${sizes.logDirBytes}`,
+    `tickTime=${conf.tickTimeMs}`,
+    `maxClientCnxns=${conf.maxClientConnections}`,
+    `minSessionTimeout=${conf.minSessionTimeoutMs}`,
+    `maxSessionTimeout=${conf.maxSessionTimeoutMs}`,
+    `clientPortListenBacklog=${conf.clientPortListenBacklog}`,
+    `serverId=${conf.serverId}`,
   ]
-  const lines = entries.map(([key, value]) => `${key}=${value}\n`).join('')
-  return lines + quorumConfText(view)
+  return `${lines.join('\n')}\n${quorumConfText(view)}`
 }
 
 /** Has no line break at the end, like the text of the configuration. */
@@ -224,7 +220,7 @@ function quorumConfText(view: AdminView): string {
   return [
     `initLimit=${quorum.initLimit}`,
     `syncLimit=${quorum.syncLimit}`,
-    `electionAlg=${quorum.electionAlgorithm}`,
+    'electionAlg=3',
     `electionPort=${portsOf(self?.electionAddresses)}`,
     `quorumPort=${portsOf(self?.quorumAddresses)}`,
     `peerType=${quorum.isObserverByConfiguration ? 1 : 0}`,
@@ -252,15 +248,21 @@ function* sessionsText(view: AdminView): Pieces {
     yield* sessionSets(sessions.global)
     return
   }
-  const all: (readonly [SessionId, number])[] = []
-  for (const session of sessions.global) {
-    all.push(session)
-    yield ''
-  }
+  const all = yield* collected(sessions.global)
   yield `Global Sessions(${all.length}):\n`
   for (const [id, timeoutMs] of yield* sorted(all, ([a], [b]) => (a < b ? -1 : 1))) {
     yield `${hex(id)}\t${timeoutMs}ms\n`
   }
+}
+
+/** Copies a long list, and lets the member do other work in between. */
+function* collected<T>(items: Iterable<T>): Generator<string, T[]> {
+  const all: T[] = []
+  for (const item of items) {
+    all.push(item)
+    yield ''
+  }
+  return all
 }
 
 function* sessionSets(buckets: readonly ExpiryBucket[]): Pieces {
@@ -272,7 +274,7 @@ function* sessionSets(buckets: readonly ExpiryBucket[]): Pieces {
   }
 }
 
-function byExpiry(a: Expiring, b: Expiring): number {
+function byExpiry(a: { expiresAtMs: number }, b: { expiresAtMs: number }): number {
   return a.expiresAtMs - b.expiresAtMs
 }
 
@@ -286,12 +288,7 @@ function* ephemeralsText(view: AdminView): Pieces {
 }
 
 function* expiryText(view: AdminView): Pieces {
-  const all: ConnectionView[] = []
-  for (const connection of view.connections()) {
-    all.push(connection)
-    yield ''
-  }
-  const connections = yield* sorted(all, byExpiry)
+  const connections = yield* sorted(yield* collected(view.connections()), byExpiry)
   const counts = new Map<number, number>()
   for (const { expiresAtMs } of connections) {
     counts.set(expiresAtMs, (counts.get(expiresAtMs) ?? 0) + 1)
@@ -327,18 +324,14 @@ function setTraceMask(view: AdminView, argument: bigint): string {
   return String(mask)
 }
 
-function* watchesBySessionText(view: AdminView): Pieces {
-  for (const [session, paths] of view.watchesBySession()) {
-    yield `${hex(session)}\n`
-    for (const path of paths) yield `\t${path}\n`
-  }
-  yield '\n'
-}
-
-function* watchesByPathText(view: AdminView): Pieces {
-  for (const [path, sessions] of view.watchesByPath()) {
-    yield `${path}\n`
-    for (const session of sessions) yield `\t${hex(session)}\n`
+function* watchesText<K, V>(
+  watches: Groups<K, V>,
+  keyText: (key: K) => string,
+  valueText: (value: V) => string,
+): Pieces {
+  for (const [key, values] of watches) {
+    yield `${keyText(key)}\n`
+    for (const value of values) yield `\t${valueText(value)}\n`
   }
   yield '\n'
 }

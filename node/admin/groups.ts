@@ -14,7 +14,7 @@ export function groups<A, B, K, V>(
   return {
     size: map.size,
     *[Symbol.iterator]() {
-      for (const [key, values] of firstOf(map)) yield [keyOf(key), mapped(values, valueOf)]
+      for (const [key, values] of firstOf(map)) yield [keyOf(key), mapped(firstOf(values), valueOf)]
     },
   }
 }
@@ -31,6 +31,7 @@ export function* firstOf<T>(items: Sized<T>): Generator<T> {
   }
 }
 
-function* mapped<T, V>(items: Sized<T>, valueOf: (item: T) => V): Generator<V> {
-  for (const item of firstOf(items)) yield valueOf(item)
+/** As `Array.map`, but each item is converted only when it is read. */
+export function* mapped<T, V>(items: Iterable<T>, valueOf: (item: T) => V): Generator<V> {
+  for (const item of items) yield valueOf(item)
 }

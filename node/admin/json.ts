@@ -12,16 +12,7 @@ export class JsonDouble {
   }
 }
 
-/** An array that clients can make long: it is printed while it is read. */
-export class JsonItems {
-  readonly items: Iterable<JsonValue>
-
-  constructor(items: Iterable<JsonValue>) {
-    this.items = items
-  }
-}
-
-/** The same for an object. */
+/** An object that clients can make long: it is printed while it is read. */
 export class JsonEntries {
   readonly entries: Iterable<readonly [string, JsonValue]>
 
@@ -30,27 +21,13 @@ export class JsonEntries {
   }
 }
 
-export type JsonValue =
-  | string
-  | number
-  | bigint
-  | boolean
-  | null
-  | JsonDouble
-  | JsonItems
-  | JsonEntries
-  | readonly JsonValue[]
-  | JsonMap
+/** A Map is an object. Any other iterable is an array, and is printed while it is read. */
+export type JsonValue = JsonLeaf | JsonEntries | JsonObject | Iterable<JsonValue>
 
-/** Entries in the order in which they are printed; a key may look like an integer. */
-export type JsonMap = ReadonlyMap<string, JsonValue>
+type JsonLeaf = string | number | bigint | boolean | null | JsonDouble
 
-/**
- * An object with the keys of a literal, in the order written. If the keys are data, build a Map.
- */
-export function jsonObject(fields: Readonly<Record<string, JsonValue>>): JsonMap {
-  return new Map(Object.entries(fields))
-}
+/** Its keys are printed in the order written. If the keys are data, build a Map. */
+export type JsonObject = { readonly [key: string]: JsonValue }
 
 /**
  * Prints two spaces per level, `"key" : value`, and arrays on one line with blanks inside the
@@ -60,8 +37,9 @@ export function jsonObject(fields: Readonly<Record<string, JsonValue>>): JsonMap
 export function* printJson(value: JsonValue, indent: string = ''): Pieces {
   if (isLeaf(value)) yield printLeaf(value)
   else if (value instanceof JsonEntries) yield* printEntries(value.entries, indent)
-  else if (value instanceof Map) yield* printEntries(value as JsonMap, indent)
-  else yield* printItems(value instanceof JsonItems ? value.items : (value as JsonValue[]), indent)
+  else if (value instanceof Map) yield* printEntries(value, indent)
+  else if (Symbol.iterator in value) yield* printItems(value, indent)
+  else yield* printEntries(Object.entries(value), indent)
 }
 
 function* printItems(items: Iterable<JsonValue>, indent: string): Pieces {
@@ -88,8 +66,6 @@ function* printEntries(entries: Iterable<readonly [string, JsonValue]>, indent: 
   }
   yield isFirst ? '{ }' : `\n${indent}}`
 }
-
-type JsonLeaf = string | number | bigint | boolean | null | JsonDouble
 
 function isLeaf(value: JsonValue): value is JsonLeaf {
   return typeof value !== 'object' || value === null || value instanceof JsonDouble

@@ -5,7 +5,6 @@ import type { ServerStats } from '../../base/server-stats.ts'
 import type { PeerId, SessionId, Zxid } from '../../wire/ids.ts'
 import { Perms } from '../../wire/opcodes.ts'
 import { topNamespace } from '../../wire/paths.ts'
-import { DIGEST_VERSION } from '../../wire/records/txn.ts'
 import { utf8Bytes } from '../../wire/utf8.ts'
 import { mayAccess } from '../auth/acl.ts'
 import { isProven } from '../auth/proof.ts'
@@ -19,7 +18,7 @@ import type { DataDirs } from '../storage/file-names.ts'
 import type { VolumeRoom } from '../storage/room.ts'
 import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import { ROOT } from '../tree/data-tree.ts'
-import type { Watcher, WatchTable } from '../tree/watches.ts'
+import type { Watcher } from '../tree/watches.ts'
 import { firstOf, groups } from './groups.ts'
 import { whyNoHandOver } from './hand-over.ts'
 import { NOT_LEADING } from './own-commands.ts'
@@ -208,11 +207,7 @@ export class MemberView implements AdminView {
   }
 
   digests(): readonly DigestView[] {
-    return this.#pipeline.digests.recorded.map(({ zxid, digest }) => ({
-      zxid,
-      digestVersion: DIGEST_VERSION,
-      digest,
-    }))
+    return this.#pipeline.digests.recorded
   }
 
   sessions(): SessionsView {
@@ -249,19 +244,19 @@ export class MemberView implements AdminView {
   }
 
   watchesBySession(): Groups<SessionId, string> {
-    return groups(this.#dataWatches.byWatcher, sessionOf, path => path)
+    return groups(this.#pipeline.watches.data.byWatcher, sessionOf, path => path)
   }
 
   watchesByPath(): Groups<string, SessionId> {
     return groups(
-      this.#dataWatches.byPath,
+      this.#pipeline.watches.data.byPath,
       path => path,
       ([watcher]) => sessionOf(watcher),
     )
   }
 
   watchSummary(): WatchSummary {
-    const table = this.#dataWatches
+    const table = this.#pipeline.watches.data
     return {
       connectionCount: table.watcherCount,
       pathCount: table.pathCount,
@@ -346,9 +341,9 @@ export class MemberView implements AdminView {
 
   lastSnapshot(): SnapshotView | undefined {
     const { last, txnsSinceLast: txnsSince } = this.#keeper
-    const takenAtMs = last === null ? undefined : this.#ports.system.fileTimeMs(last.path)
-    if (last === null || takenAtMs === undefined) return undefined
-    return { zxid: last.zxid, takenAtMs, txnsSince }
+    if (last === null) return undefined
+    const takenAtMs = this.#ports.system.fileTimeMs(last.path)
+    return takenAtMs === undefined ? undefined : { zxid: last.zxid, takenAtMs, txnsSince }
   }
 
   environment(): readonly (readonly [key: string, value: string])[] {
@@ -409,10 +404,6 @@ export class MemberView implements AdminView {
 
   setLogLevel(level: LogLevel): void {
     this.#ports.system.setLogLevel(level)
-  }
-
-  get #dataWatches(): WatchTable {
-    return this.#pipeline.watches.data
   }
 }
 

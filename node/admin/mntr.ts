@@ -15,7 +15,7 @@ import {
 } from '../../base/metrics.ts'
 import type { Pieces } from '../../base/slices.ts'
 import { JsonDouble, type JsonValue } from './json.ts'
-import type { AdminView, PrometheusSample, PrometheusView, QuorumView } from './view.ts'
+import type { AdminView, PrometheusSample } from './view.ts'
 
 /** `isDouble`: whether Java would print the value with a point. */
 interface Sample {
@@ -39,12 +39,8 @@ type QuantileReader = (summary: Summary, q: number) => number
 const BASIC_QUANTILES: readonly number[] = [0.5]
 const PROMETHEUS_QUANTILES: readonly number[] = [0.5, 0.9, 0.99]
 
-/** Samples of the default provider, without the prefix `zk_`. */
-function* defaultSamples(metrics: readonly Metric[]): Generator<Sample> {
-  for (const metric of metrics) yield* samplesOf(metric)
-}
-
-function* samplesOf(metric: Metric): Generator<Sample> {
+/** Samples of one metric for the default provider, without the prefix `zk_`. */
+function* defaultSamples(metric: Metric): Generator<Sample> {
   const { name } = metric
   if (metric instanceof Counter) yield whole(name, metric.value)
   else if (metric instanceof Gauge) {
@@ -130,42 +126,30 @@ function stateEntries(view: AdminView): readonly (readonly [string, string | num
   ]
   const quorum = view.quorum()
   if (quorum === undefined) return entries
-  entries.push(['peer_state', peerState(quorum)])
+  entries.push(['peer_state', `${quorum.role} - ${quorum.phase}`])
   if (quorum.observerMasterId !== undefined) {
     entries.push(['observer_master_id', quorum.observerMasterId])
   }
   return entries
 }
 
-/** `leading - broadcast`, `following - synchronization`, `looking - election` … */
-function peerState(quorum: QuorumView): string {
-  return `${quorum.role} - ${quorum.phase}`
-}
-
 /** All samples of the configured provider: keys without `zk_`, labels without a trailing comma. */
 function* providerSamples(view: AdminView): Generator<Sample> {
   const { prometheus } = view
   if (prometheus === undefined) {
-    yield* defaultSamples(view.metrics.all)
+    for (const metric of view.metrics.all) yield* defaultSamples(metric)
     return
   }
-  for (const { name, labels, value } of allPrometheusSamples(view.metrics.all, prometheus)) {
-    yield { key: `${name}${labelText(labels)}`, value, isDouble: true }
-  }
-}
-
-function* allPrometheusSamples(
-  metrics: readonly Metric[],
-  prometheus: PrometheusView,
-): Generator<PrometheusSample> {
   const quantile: QuantileReader = (summary, q) => prometheus.quantile(summary, q)
-  for (const metric of metrics) yield* prometheusSamples(metric, quantile)
-  yield* prometheus.processSamples()
+  for (const metric of view.metrics.all) yield* labelled(prometheusSamples(metric, quantile))
+  yield* labelled(prometheus.processSamples())
 }
 
-function labelText(labels: PrometheusSample['labels']): string {
-  if (labels.length === 0) return ''
-  return `{${labels.map(([name, value]) => `${name}="${escapeLabel(value)}"`).join(',')}}`
+function* labelled(samples: Iterable<PrometheusSample>): Generator<Sample> {
+  for (const { name, labels, value } of samples) {
+    const text = labels.map(([label, each]) => `${label}="${escapeLabel(each)}"`).join(',')
+    yield { key: text === '' ? name : `${name}{${text}}`, value, isDouble: true }
+  }
 }
 
 /** The text of `mntr`. */

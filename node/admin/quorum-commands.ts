@@ -2,9 +2,10 @@
 
 import { hostAndPort } from '../../base/java-format.ts'
 import { counterOf, epochOf, hex } from '../../wire/ids.ts'
-import { addressText, type Command, change, command } from './command.ts'
-import { type JsonMap, type JsonValue, jsonObject } from './json.ts'
-import type { AdminView, HostAndPort, LearnerView, MemberView } from './view.ts'
+import type { ObserverLink } from '../member/ports.ts'
+import { type Command, change, command } from './command.ts'
+import type { JsonObject } from './json.ts'
+import type { AdminView, HostAndPort, MemberView } from './view.ts'
 
 export const QUORUM_COMMANDS: readonly Command[] = [
   command('leader', ['lead'], view => {
@@ -26,7 +27,7 @@ export const QUORUM_COMMANDS: readonly Command[] = [
     const observers = view.quorum()?.observers ?? []
     return {
       synced_observers: observers.length,
-      observers: observers.map(observer => jsonObject(observerFields(observer))),
+      observers: observers.map(observerFields),
     }
   }),
   command('voting_view', [], view => ({
@@ -39,34 +40,39 @@ export const QUORUM_COMMANDS: readonly Command[] = [
   command('zabstate', [], zabState, false),
 ]
 
-function observerFields(observer: LearnerView): Record<string, JsonValue> {
+function observerFields({ id, traffic }: ObserverLink): JsonObject {
   return {
-    remote_socket_address: hostAndPort(observer.remote.address, observer.remote.port),
-    sid: observer.sid,
-    established: Math.floor(observer.establishedAtMs),
-    queued_packets: observer.queuedPackets,
-    queued_packets_size: observer.queuedPacketsBytes,
-    packets_received: observer.packetsReceived,
-    packets_sent: observer.packetsSent,
-    requests: observer.requests,
-    last_zxid: observer.lastZxid,
+    remote_socket_address: hostAndPort(traffic.address, traffic.port),
+    sid: id,
+    established: Math.floor(traffic.establishedAtMs),
+    queued_packets: traffic.queuedPackets,
+    queued_packets_size: traffic.queuedBytes,
+    packets_received: traffic.packetsReceived,
+    packets_sent: traffic.packetsSent,
+    requests: traffic.requests,
+    last_zxid: traffic.lastZxid,
   }
 }
 
-function memberFields(member: MemberView): JsonMap {
-  return jsonObject({
+function memberFields(member: MemberView): JsonObject {
+  return {
     server_addresses: member.quorumAddresses.map(addressText),
     election_addresses: member.electionAddresses.map(addressText),
     client_address: clientAddressText(member),
     learner_type: member.isParticipant ? 'participant' : 'observer',
-  })
+  }
+}
+
+/** `host:port`, the host as it was configured. */
+function addressText({ host, port }: HostAndPort): string {
+  return hostAndPort(host, port)
 }
 
 function clientAddressText(member: MemberView | undefined): string {
   return member?.clientAddress === undefined ? '' : addressText(member.clientAddress)
 }
 
-function zabState(view: AdminView): Record<string, JsonValue> {
+function zabState(view: AdminView): JsonObject {
   const quorum = view.quorum()
   if (quorum === undefined || !view.isServing()) {
     const refusal = quorum?.refusal
@@ -80,7 +86,7 @@ function zabState(view: AdminView): Record<string, JsonValue> {
     quorum_address: addressesObject(self?.quorumAddresses ?? []),
     election_address: addressesObject(self?.electionAddresses ?? []),
     client_address: clientAddressText(self),
-    voting: quorum.isVoting,
+    voting: self?.isParticipant === true,
     last_zxid: hex(zxid),
     zab_epoch: epochOf(zxid),
     zab_counter: counterOf(zxid),
@@ -91,11 +97,11 @@ function zabState(view: AdminView): Record<string, JsonValue> {
 }
 
 /** The member's own addresses. They are not probed, so all of them are reported as reachable. */
-function addressesObject(addresses: readonly HostAndPort[]): JsonMap {
+function addressesObject(addresses: readonly HostAndPort[]): JsonObject {
   const all = addresses.map(addressText)
   const ports = [...new Set(addresses.map(address => address.port))]
   const one = all[0] ?? null
-  return jsonObject({
+  return {
     empty: all.length === 0,
     all_addresses: all,
     wildcard_addresses: ports.map(port => `0.0.0.0:${port}`),
@@ -106,5 +112,5 @@ function addressesObject(addresses: readonly HostAndPort[]): JsonMap {
     all_reachable_addresses_or_all: all,
     reachable_or_one: one,
     one,
-  })
+  }
 }

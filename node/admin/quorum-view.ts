@@ -1,13 +1,10 @@
 /** What administrators and monitoring see of the ensemble, from the state of consensus. */
-import { type Member, printMembership } from '../../wire/config-string.ts'
+import { type Member, memberOf, printMembership } from '../../wire/config-string.ts'
 import type { QuorumConfig } from '../config/config.ts'
 import type { Ensemble } from '../member/ensemble.ts'
-import type { ObserverLink } from '../member/ports.ts'
 import type { PeerDescription } from '../zab/peer.ts'
-import type { LeaderView, LearnerView, MemberView, QuorumView, ZabPhase } from './view.ts'
-
-/** The only election algorithm that is supported. */
-const ELECTION_ALGORITHM = 3
+import { successorsOf } from './hand-over.ts'
+import type { LeaderView, MemberView, QuorumView, ZabPhase } from './view.ts'
 
 export function quorumView(
   quorum: QuorumConfig,
@@ -18,16 +15,13 @@ export function quorumView(
   const peer = ensemble.describe()
   const roleForMs = nowMs - ensemble.roleSinceMs
   const { committedConfig } = peer
-  const leader = committedConfig.members.find(member => member.id === peer.leader)
-  const own = committedConfig.members.find(member => member.id === peer.id)
+  const leader = peer.leader === undefined ? undefined : memberOf(committedConfig, peer.leader)
   return {
     peerId: peer.id,
     role: peer.role,
     phase: zabPhase(peer),
-    isVoting: own?.role === 'participant',
     initLimit: quorum.initLimitTicks,
     syncLimit: quorum.syncLimitTicks,
-    electionAlgorithm: ELECTION_ALGORITHM,
     isObserverByConfiguration: quorum.role === 'observer',
     membership: printMembership(committedConfig),
     lastSeenVersion: peer.lastSeenConfig.version,
@@ -39,7 +33,7 @@ export function quorumView(
     observerMasterId: peer.role === 'observing' ? (peer.observerMaster ?? peer.leader) : undefined,
     refusal: peer.refusal,
     leader: peer.role === 'leading' ? leaderView(peer, pendingSyncs, roleForMs) : undefined,
-    observers: ensemble.observers()?.map(observerView),
+    observers: ensemble.observers(),
   }
 }
 
@@ -56,34 +50,14 @@ function memberView(member: Member): MemberView {
   }
 }
 
-function observerView({ id, traffic }: ObserverLink): LearnerView {
-  const { address, port, establishedAtMs, queuedPackets, queuedBytes } = traffic
-  const { packetsReceived, packetsSent, requests, lastZxid } = traffic
-  return {
-    remote: { address, port },
-    sid: id,
-    establishedAtMs,
-    queuedPackets,
-    queuedPacketsBytes: queuedBytes,
-    packetsReceived,
-    packetsSent,
-    requests,
-    lastZxid,
-  }
-}
-
 function leaderView(peer: PeerDescription, pendingSyncs: number, roleForMs: number): LeaderView {
   const synced = peer.learners.filter(learner => learner.isSynced)
-  const voters = new Set(
-    peer.committedConfig.members
-      .filter(member => member.role === 'participant')
-      .map(member => member.id),
-  )
   const followers = synced.filter(learner => !learner.isObserver)
+  const voters = successorsOf(peer)
   return {
     learners: peer.learners.length,
-    syncedFollowers: followers.filter(learner => voters.has(learner.id)).length,
-    syncedNonVotingFollowers: followers.filter(learner => !voters.has(learner.id)).length,
+    syncedFollowers: voters.length,
+    syncedNonVotingFollowers: followers.length - voters.length,
     syncedObservers: synced.length - followers.length,
     pendingSyncs,
     uptimeMs: Math.floor(roleForMs),

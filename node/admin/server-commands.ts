@@ -3,24 +3,13 @@
 import { fourDecimals } from '../../base/java-format.ts'
 import type { SizeStats } from '../../base/server-stats.ts'
 import { hexDigits } from '../../wire/ids.ts'
+import { DIGEST_VERSION } from '../../wire/records/txn.ts'
 import { connectionLists } from './client-commands.ts'
-import { type Command, change, command, done } from './command.ts'
+import { type Command, change, command, type Query } from './command.ts'
 import { resetServerStats } from './gauges.ts'
-import { JsonDouble, type JsonMap, type JsonValue, jsonObject } from './json.ts'
+import { JsonDouble, JsonEntries, type JsonObject } from './json.ts'
 import { monitorEntries } from './mntr.ts'
 import type { AdminView } from './view.ts'
-
-const TRACE_COMMANDS: readonly Command[] = [
-  command('get_trace_mask', ['gtmk'], view => ({ tracemask: view.traceMask() }), false),
-  change(
-    command(
-      'set_trace_mask',
-      ['stmk'],
-      (view, query) => setTraceMask(view, query.get('traceMask')),
-      false,
-    ),
-  ),
-]
 
 export const SERVER_COMMANDS: readonly Command[] = [
   command('configuration', ['conf', 'config'], view => {
@@ -38,11 +27,11 @@ export const SERVER_COMMANDS: readonly Command[] = [
     }
   }),
   command('hash', [], view => ({
-    digests: view
-      .digests()
-      .map(({ zxid, digestVersion, digest }) =>
-        jsonObject({ zxid, digest: BigInt.asIntN(64, digest), digest_version: digestVersion }),
-      ),
+    digests: view.digests().map(({ zxid, digest }) => ({
+      zxid,
+      digest: BigInt.asIntN(64, digest),
+      digest_version: DIGEST_VERSION,
+    })),
   })),
   command('dirs', [], view => {
     const sizes = view.directorySizes()
@@ -52,7 +41,8 @@ export const SERVER_COMMANDS: readonly Command[] = [
   // reason.
   command('disk', [], diskFields, false),
   command('environment', ['env', 'envi'], view => Object.fromEntries(view.environment()), false),
-  ...TRACE_COMMANDS,
+  command('get_trace_mask', ['gtmk'], view => ({ tracemask: view.traceMask() }), false),
+  change(command('set_trace_mask', ['stmk'], setTraceMask, false)),
   command('initial_configuration', ['icfg'], view => ({
     initial_configuration: view.initialConfiguration(),
   })),
@@ -64,13 +54,8 @@ export const SERVER_COMMANDS: readonly Command[] = [
       timestamp: last === undefined ? -1 : Math.floor(last.takenAtMs / 1000),
     }
   }),
-  {
-    name: 'monitor',
-    aliases: ['mntr'],
-    needsServer: true,
-    run: monitorEntries,
-  },
-  command('ruok', [], done),
+  command('monitor', ['mntr'], view => new JsonEntries(monitorEntries(view))),
+  command('ruok', [], () => ({})),
   command('server_stats', ['srvr'], serverStats),
   command('stats', ['stat'], view => ({ ...serverStats(view), ...connectionLists(view, true) })),
   change(
@@ -79,16 +64,15 @@ export const SERVER_COMMANDS: readonly Command[] = [
       return {}
     }),
   ),
-  {
-    name: 'system_properties',
-    aliases: ['sysp'],
-    needsServer: false,
-    run: view => [...view.systemProperties()].sort(([a], [b]) => (a < b ? -1 : 1)),
-  },
+  command('system_properties', ['sysp'], sortedProperties, false),
 ]
 
+function sortedProperties(view: AdminView): JsonEntries {
+  return new JsonEntries([...view.systemProperties()].sort(([a], [b]) => (a < b ? -1 : 1)))
+}
+
 /** The id tells members of one machine apart. */
-function diskFields(view: AdminView): Record<string, JsonValue> {
+function diskFields(view: AdminView): JsonObject {
   const volume = view.volume()
   return {
     server_id: view.configuration().serverId,
@@ -99,7 +83,8 @@ function diskFields(view: AdminView): Record<string, JsonValue> {
 
 const LONG = /^[+-]?\d{1,19}$/
 
-function setTraceMask(view: AdminView, text: string | undefined): Record<string, JsonValue> {
+function setTraceMask(view: AdminView, query: Query): JsonObject {
+  const text = query.get('traceMask')
   const mask = text !== undefined && LONG.test(text) ? BigInt(text.replace('+', '')) : undefined
   if (mask === undefined || BigInt.asIntN(64, mask) !== mask) {
     return { error: 'setTraceMask requires long traceMask argument' }
@@ -108,15 +93,15 @@ function setTraceMask(view: AdminView, text: string | undefined): Record<string,
   return { tracemask: mask }
 }
 
-function sizes(stats: SizeStats): JsonMap {
-  return jsonObject({
+function sizes(stats: SizeStats): JsonObject {
+  return {
     last_buffer_size: stats.lastBytes,
     min_buffer_size: stats.minBytes,
     max_buffer_size: stats.maxBytes,
-  })
+  }
 }
 
-function serverStats(view: AdminView): Record<string, JsonValue> {
+function serverStats(view: AdminView): JsonObject {
   const { stats } = view
   return {
     version: view.version,
@@ -128,10 +113,10 @@ function serverStats(view: AdminView): Record<string, JsonValue> {
   }
 }
 
-function statsObject(view: AdminView): JsonMap {
+function statsObject(view: AdminView): JsonObject {
   const { stats } = view
   const directories = view.directorySizes()
-  return jsonObject({
+  return {
     packets_sent: stats.packetsSent,
     packets_received: stats.packetsReceived,
     fsync_threshold_exceed_count: stats.fsyncThresholdExceedCount,
@@ -146,10 +131,10 @@ function statsObject(view: AdminView): JsonMap {
     max_latency: stats.latencyMaxMs,
     min_latency: stats.latencyMinMs,
     num_alive_client_connections: view.connectionCounts().alive,
-    uptime: Math.floor(view.uptimeMs()),
+    uptime: view.uptimeMs(),
     auth_failed_count: stats.authFailedCount,
     // Jackson splits the name MTLSRemote like this.
     non_mtlsremote_conn_count: stats.nonMtlsRemoteConnectionCount,
     non_mtlslocal_conn_count: stats.nonMtlsLocalConnectionCount,
-  })
+  }
 }

@@ -21,35 +21,20 @@ type StateGauge = keyof typeof STATE_GAUGES
 
 /** The current values. A gauge without a value is left out. */
 export function readStateGauges(view: AdminView): readonly (readonly [StateGauge, number])[] {
-  const version = /^version=([0-9a-f]+)$/m.exec(view.quorum()?.membership ?? '')?.[1]
   const quorum = view.quorum()
+  const version = /^version=([0-9a-f]+)$/m.exec(quorum?.membership ?? '')?.[1]
   const snapshot = view.lastSnapshot()
   const certificate = view.certificate()
-  return [
-    ['zkcluster_last_zxid', Number(view.lastProcessedZxid())],
-    ...(version === undefined
-      ? []
-      : [['zkcluster_config_version', Number(`0x${version}`)] as const]),
-    ...(quorum === undefined
-      ? []
-      : [['zkcluster_refused', quorum.refusal === undefined ? 0 : 1] as const]),
-    ...(snapshot === undefined
-      ? []
-      : [
-          ['zkcluster_snapshot_timestamp_seconds', snapshot.takenAtMs / 1000] as const,
-          ['zkcluster_transactions_since_snapshot', snapshot.txnsSince] as const,
-        ]),
-    ...(certificate === undefined
-      ? []
-      : [
-          [
-            'zkcluster_certificate_not_before_timestamp_seconds',
-            certificate.fromMs / 1000,
-          ] as const,
-          [
-            'zkcluster_certificate_not_after_timestamp_seconds',
-            certificate.untilMs / 1000,
-          ] as const,
-        ]),
-  ]
+  const values: Record<StateGauge, number | undefined> = {
+    zkcluster_last_zxid: Number(view.lastProcessedZxid()),
+    zkcluster_config_version: version === undefined ? undefined : Number(`0x${version}`),
+    zkcluster_refused: quorum && Number(quorum.refusal !== undefined),
+    zkcluster_snapshot_timestamp_seconds: snapshot && snapshot.takenAtMs / 1000,
+    zkcluster_transactions_since_snapshot: snapshot?.txnsSince,
+    zkcluster_certificate_not_before_timestamp_seconds: certificate && certificate.fromMs / 1000,
+    zkcluster_certificate_not_after_timestamp_seconds: certificate && certificate.untilMs / 1000,
+  }
+  return Object.entries(values).filter(
+    (each): each is [StateGauge, number] => each[1] !== undefined,
+  )
 }

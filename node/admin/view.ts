@@ -7,6 +7,7 @@ import type { Metrics, Summary } from '../../base/metrics.ts'
 import type { LogLevel } from '../../base/ports.ts'
 import type { ServerStats } from '../../base/server-stats.ts'
 import type { PeerId, SessionId, Zxid } from '../../wire/ids.ts'
+import type { ObserverLink } from '../member/ports.ts'
 import type { VolumeRoom } from '../storage/room.ts'
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only'
@@ -119,7 +120,6 @@ export interface QuotaCounts {
 
 export interface DigestView {
   readonly zxid: Zxid
-  readonly digestVersion: number
   readonly digest: bigint
 }
 
@@ -172,8 +172,6 @@ interface RemoteView {
   readonly port: number
   /** Subject of the client's certificate. */
   readonly subject?: string | undefined
-  /** Subject of the client's certificate in Java's form; undefined without mutual TLS. */
-  readonly certificateSubject?: string | undefined
 }
 
 /** The sender of a request that changes something. */
@@ -257,10 +255,8 @@ export interface QuorumView {
   readonly peerId: PeerId
   readonly role: 'looking' | 'leading' | 'following' | 'observing'
   readonly phase: ZabPhase
-  readonly isVoting: boolean
   readonly initLimit: number
   readonly syncLimit: number
-  readonly electionAlgorithm: number
   readonly isObserverByConfiguration: boolean
   /** All `server.N=`, group, weight and `version=` lines, joined by newlines. */
   readonly membership: string
@@ -281,7 +277,7 @@ export interface QuorumView {
   /** Undefined unless this member is the leader. */
   readonly leader: LeaderView | undefined
   /** Non-voting learners that are attached here; undefined if this member accepts none. */
-  readonly observers: readonly LearnerView[] | undefined
+  readonly observers: readonly ObserverLink[] | undefined
 }
 
 export interface HostAndPort {
@@ -305,19 +301,6 @@ export interface LeaderView {
   readonly syncedObservers: number
   readonly pendingSyncs: number
   readonly uptimeMs: number
-}
-
-export interface LearnerView {
-  readonly remote: RemoteView
-  readonly sid: PeerId
-  /** Wall clock. */
-  readonly establishedAtMs: number
-  readonly queuedPackets: number
-  readonly queuedPacketsBytes: number
-  readonly packetsReceived: number
-  readonly packetsSent: number
-  readonly requests: number
-  readonly lastZxid: Zxid
 }
 
 /**

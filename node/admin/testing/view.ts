@@ -64,10 +64,8 @@ export const FAKE_QUORUM: QuorumView = {
   peerId: 1,
   role: 'leading',
   phase: 'broadcast',
-  isVoting: true,
   initLimit: 10,
   syncLimit: 5,
-  electionAlgorithm: 3,
   isObserverByConfiguration: false,
   membership:
     'server.1=127.0.0.1:32881:33881:participant;127.0.0.1:31821\n' +
@@ -106,15 +104,19 @@ export const FAKE_QUORUM: QuorumView = {
   },
   observers: [
     {
-      remote: { address: '127.0.0.1', port: 40111 },
-      sid: 4,
-      establishedAtMs: ESTABLISHED_AT_MS,
-      queuedPackets: 0,
-      queuedPacketsBytes: 0,
-      packetsReceived: 9,
-      packetsSent: 12,
-      requests: 2,
-      lastZxid: zxid(0x600000019n),
+      id: 4,
+      link: 1,
+      traffic: {
+        address: '127.0.0.1',
+        port: 40111,
+        establishedAtMs: ESTABLISHED_AT_MS,
+        queuedPackets: 0,
+        queuedBytes: 0,
+        packetsReceived: 9,
+        packetsSent: 12,
+        requests: 2,
+        lastZxid: zxid(0x600000019n),
+      },
     },
   ],
 }
@@ -188,7 +190,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
       approximateDataSizeBytes: 44,
     }),
     quotas: () => FAKE_QUOTAS,
-    digests: () => [{ zxid: zxid(0x80n), digestVersion: 2, digest: 0xffff_ffff_ffff_ffffn }],
+    digests: () => [{ zxid: zxid(0x80n), digest: 0xffff_ffff_ffff_ffffn }],
     sessions: () => ({
       kind: 'expiring',
       global: [
