@@ -1,6 +1,6 @@
 /** The dashboard part of the ZkCluster spec. */
 import { SERVICE } from './fields.ts'
-import type { Field } from './schema.ts'
+import { type Field, OBJECT_NAME } from './schema.ts'
 
 export const DASHBOARD: Field = {
   kind: 'object',
@@ -10,10 +10,9 @@ export const DASHBOARD: Field = {
     'Service `<name>-dashboard`. Absent: no dashboard.',
   fields: {
     secretName: {
-      kind: 'string',
+      ...OBJECT_NAME,
       required: true,
-      maxLength: 253,
-      pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$',
+
       description:
         'Secret of the type `kubernetes.io/basic-auth` with the `username` and ' +
         '`password` for the page. Changes need no restart.',

@@ -1,6 +1,6 @@
 /** Parts of the schema that several places share. */
 import { MEMBER_RESOURCES } from './resource-fields.ts'
-import type { Field, ListSchema, ObjectSchema } from './schema.ts'
+import { type Field, integer, type ListSchema, type ObjectSchema } from './schema.ts'
 
 export const STORAGE_CLASS: Field = {
   kind: 'string',
@@ -83,9 +83,7 @@ export const SERVICE: ObjectSchema = {
       description: 'Annotations, for external-dns or a cloud.',
     },
     nodePort: {
-      kind: 'integer',
-      minimum: 1,
-      maximum: 65535,
+      ...integer(1, 65535),
       description: 'Port on the nodes. Absent: Kubernetes chooses one.',
     },
     loadBalancerSourceRanges: {
@@ -146,9 +144,7 @@ export const MEMBER_SERVICES: ObjectSchema = {
       description: 'Annotations, for external-dns or a cloud, with $(POD) and $(ID) as in `host`.',
     },
     firstNodePort: {
-      kind: 'integer',
-      minimum: 1,
-      maximum: 65_535,
+      ...integer(1, 65_535),
       description:
         'Port on the nodes for the first member. The next members have the next ports. ' +
         'Absent: Kubernetes chooses them.',
@@ -210,37 +206,19 @@ const AUTOSCALING: ObjectSchema = {
     'The operator sets `replicas` according to connections and read latency. Do not ' +
     'combine it with a HorizontalPodAutoscaler.',
   fields: {
-    minReplicas: {
-      kind: 'integer',
-      minimum: 1,
-      maximum: 20,
-      default: 1,
-      description: 'Minimum number of observers.',
-    },
-    maxReplicas: {
-      kind: 'integer',
-      minimum: 1,
-      maximum: 20,
-      required: true,
-      description: 'Maximum number of observers.',
-    },
+    minReplicas: { ...integer(1, 20), default: 1, description: 'Minimum number of observers.' },
+    maxReplicas: { ...integer(1, 20), required: true, description: 'Maximum number of observers.' },
     connectionsPerObserver: {
-      kind: 'integer',
-      minimum: 1,
-      maximum: 100_000,
+      ...integer(1, 100_000),
       default: 500,
       description: 'Client connections for which one observer is enough.',
     },
     readLatencyMs: {
-      kind: 'integer',
-      minimum: 1,
-      maximum: 60_000,
+      ...integer(1, 60_000),
       description: 'Above this 99th percentile of read latency, the operator adds one observer.',
     },
     scaleDownAfterSeconds: {
-      kind: 'integer',
-      minimum: 30,
-      maximum: 86_400,
+      ...integer(30, 86_400),
       default: 300,
       description:
         'An observer is removed after it has not been needed for this time. Use at ' +
@@ -330,9 +308,7 @@ export const CONDITIONS: ListSchema = {
         description: 'Last change of `status`.',
       },
       observedGeneration: {
-        kind: 'integer',
-        minimum: 0,
-        maximum: Number.MAX_SAFE_INTEGER,
+        ...integer(0),
         required: true,
         description: 'The generation of the spec that was observed.',
       },
@@ -341,8 +317,6 @@ export const CONDITIONS: ListSchema = {
 }
 
 export const OBSERVED_GENERATION: Field = {
-  kind: 'integer',
-  minimum: 0,
-  maximum: Number.MAX_SAFE_INTEGER,
+  ...integer(0),
   description: 'The generation of the spec that this status describes.',
 }

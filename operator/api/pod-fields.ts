@@ -1,7 +1,7 @@
 /** Parts of the ZkCluster spec: pods, probes, restarts and network access. */
 import { CONTAINER, OWN_VARIABLES, OWN_VOLUMES } from './limits.ts'
 import { RESOURCES } from './resource-fields.ts'
-import type { Field, Guard, ListSchema } from './schema.ts'
+import { type Field, type Guard, integer, type ListSchema } from './schema.ts'
 
 function probe(period: number, failures: number, what: string): Field {
   return {
@@ -11,23 +11,13 @@ function probe(period: number, failures: number, what: string): Field {
     default: {},
     fields: {
       periodSeconds: {
-        kind: 'integer',
-        minimum: 1,
-        maximum: 300,
+        ...integer(1, 300),
         default: period,
         description: 'Time between two probes.',
       },
-      timeoutSeconds: {
-        kind: 'integer',
-        minimum: 1,
-        maximum: 60,
-        default: 5,
-        description: 'Time limit for an answer.',
-      },
+      timeoutSeconds: { ...integer(1, 60), default: 5, description: 'Time limit for an answer.' },
       failureThreshold: {
-        kind: 'integer',
-        minimum: 1,
-        maximum: 10_000,
+        ...integer(1, 10_000),
         default: failures,
         description: 'Number of failures in a row after which the probe has failed.',
       },
@@ -197,9 +187,7 @@ export const POD: Field = {
       default: POD_SECURITY,
     },
     terminationGracePeriodSeconds: {
-      kind: 'integer',
-      minimum: 5,
-      maximum: 3600,
+      ...integer(5, 3600),
       default: 60,
       description:
         'Time for a member to hand over leadership, close client connections and flush the log.',
@@ -275,25 +263,19 @@ export const UPDATE: Field = {
         'Cancelling an upgrade is always allowed.',
     },
     minReadySeconds: {
-      kind: 'integer',
-      minimum: 0,
-      maximum: 3600,
+      ...integer(0, 3600),
       default: 5,
       description: 'How long a member must have been ready before the next one restarts.',
     },
     canarySeconds: {
-      kind: 'integer',
-      minimum: 0,
-      maximum: 86_400,
+      ...integer(0, 86_400),
       default: 0,
       description:
         'How long the first voter runs with a new template before the second one ' +
         'restarts. Until then you can revert the change.',
     },
     progressDeadlineSeconds: {
-      kind: 'integer',
-      minimum: 10,
-      maximum: 86_400,
+      ...integer(10, 86_400),
       default: 600,
       description: 'If a member is not ready after this time, the cluster is `Degraded`.',
     },

@@ -55,6 +55,21 @@ interface IntegerSchema extends Common {
   readonly default?: number
 }
 
+/** A whole number from `minimum` to `maximum`, as the beginning of a field. */
+export function integer(
+  minimum: number,
+  maximum: number = Number.MAX_SAFE_INTEGER,
+): Omit<IntegerSchema, 'description'> {
+  return { kind: 'integer', minimum, maximum }
+}
+
+/** The name of another Kubernetes object, such as a Secret. */
+export const OBJECT_NAME = {
+  kind: 'string',
+  maxLength: 253,
+  pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$',
+} as const
+
 interface BooleanSchema extends Common {
   readonly kind: 'boolean'
   readonly default?: boolean
@@ -133,6 +148,16 @@ interface PrinterColumn {
   readonly description: string
   /** 1: shown only with `-o wide`. */
   readonly priority?: 1
+}
+
+/** A column of `kubectl get`. */
+export function column(
+  name: string,
+  type: PrinterColumn['type'],
+  jsonPath: string,
+  description: string,
+): PrinterColumn {
+  return { name, type, jsonPath, description }
 }
 
 interface Scale {

@@ -1,6 +1,6 @@
 /** The part of the spec that says where members keep their data: spec.storage. */
 import { STORAGE_CLASS } from './fields.ts'
-import type { ObjectSchema, Rule } from './schema.ts'
+import { OBJECT_NAME, type ObjectSchema, type Rule } from './schema.ts'
 
 /** For volumes of a new cluster whose spec gives no size. */
 export const DEFAULT_SIZE = '8Gi'
@@ -19,9 +19,7 @@ function volume(name: string, description: string): ObjectSchema {
       },
       storageClassName: STORAGE_CLASS,
       restoreFrom: {
-        kind: 'string',
-        maxLength: 253,
-        pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$',
+        ...OBJECT_NAME,
         description:
           'Name of a VolumeSnapshot of this volume, taken from any voter. A new ensemble starts ' +
           'with its data. It is read once, for the first voter. You can remove the field later.',

@@ -1,15 +1,14 @@
 /** The TLS part of the ZkCluster spec. */
-import type { Field, Rule } from './schema.ts'
+import { type Field, OBJECT_NAME, type Rule } from './schema.ts'
 
 /** Whether clients must present a certificate. */
 export const CLIENT_AUTHS = ['need', 'want', 'none'] as const
 
 function secretName(description: string, rules: readonly Rule[] = []): Field {
   return {
-    kind: 'string',
+    ...OBJECT_NAME,
     required: true,
-    maxLength: 253,
-    pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$',
+
     description,
     rules,
   }

@@ -12,11 +12,19 @@ import {
 import { DEFAULT_TIMES, NAME_MAX, REFUSED_CONFIG_KEYS, VOTERS_MAX } from './limits.ts'
 import { foreignList, NETWORK_POLICY, OPTIONAL_VOLUMES, POD, PROBES, UPDATE } from './pod-fields.ts'
 import { MEMBER_RESOURCES } from './resource-fields.ts'
-import type { Guard, ObjectSchema, Resource, Rule } from './schema.ts'
+import {
+  column,
+  type Guard,
+  integer,
+  type ObjectSchema,
+  type Resource,
+  type Rule,
+} from './schema.ts'
 import { SIZE_RULES, STORAGE } from './storage-fields.ts'
 import { TLS } from './tls-fields.ts'
 
-const NAME_RULES: readonly Rule[] = [
+/** Pools have the same rules. */
+export const NAME_RULES: readonly Rule[] = [
   {
     rule: `self.metadata.name.size() <= ${NAME_MAX}`,
     message: `metadata.name: at most ${NAME_MAX} characters`,
@@ -98,9 +106,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
   default: {},
   fields: {
     voters: {
-      kind: 'integer',
-      minimum: 1,
-      maximum: VOTERS_MAX,
+      ...integer(1, VOTERS_MAX),
       default: 3,
       description:
         'Number of voters. 3 voters survive the loss of one, 5 voters the loss of two. The ' +
@@ -119,9 +125,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         'A pool of observers. The operator creates a ZkObservers of the same name for it.',
       fields: {
         replicas: {
-          kind: 'integer',
-          minimum: 0,
-          maximum: 20,
+          ...integer(0, 20),
           description:
             'Number of observers. Absent: kubectl scale, a HorizontalPodAutoscaler or ' +
             '`autoscaling` sets it in the ZkObservers.',
@@ -218,13 +222,7 @@ const STATUS_MEMBER: ObjectSchema = {
   name: 'MemberStatus',
   description: 'The state of a member, as it reports it.',
   fields: {
-    id: {
-      kind: 'integer',
-      minimum: 0,
-      maximum: 255,
-      required: true,
-      description: 'Id in the ensemble.',
-    },
+    id: { ...integer(0, 255), required: true, description: 'Id in the ensemble.' },
     pod: { kind: 'string', required: true, maxLength: 253, description: 'Name of the pod.' },
     role: {
       kind: 'string',
@@ -245,9 +243,7 @@ const STATUS_MEMBER: ObjectSchema = {
     },
     zxid: { kind: 'string', maxLength: 18, description: 'Last transaction.' },
     lag: {
-      kind: 'integer',
-      minimum: 0,
-      maximum: Number.MAX_SAFE_INTEGER,
+      ...integer(0),
       description: 'Number of transactions behind the leader, in the same epoch.',
     },
     version: { kind: 'string', maxLength: 128, description: 'Version of the member.' },
@@ -259,7 +255,7 @@ const STATUS_MEMBER: ObjectSchema = {
   },
 }
 
-const COUNT = { kind: 'integer', minimum: 0, maximum: 1000 } as const
+const COUNT = integer(0, 1000)
 
 const ZK_CLUSTER_STATUS: ObjectSchema = {
   kind: 'object',
@@ -321,53 +317,20 @@ export const ZK_CLUSTER: Resource = {
   status: ZK_CLUSTER_STATUS,
   rules: [...NAME_RULES, ...SIZE_RULES],
   columns: [
+    column(
+      'Ready',
+      'string',
+      ".status.conditions[?(@.type=='Ready')].status",
+      'The ensemble matches its spec.',
+    ),
+    column('Voters', 'string', '.status.readyVoters', 'Voters that are ready.'),
+    column('Observers', 'integer', '.status.observers', 'Number of observers that are ready.'),
+    column('Leader', 'string', '.status.leader', 'Pod of the leader.'),
+    column('Version', 'string', '.status.version', 'Version that all members run.'),
+    column('Status', 'string', '.status.summary', 'The current state.'),
+    column('Age', 'date', '.metadata.creationTimestamp', 'Time of creation.'),
     {
-      name: 'Ready',
-      type: 'string',
-      jsonPath: ".status.conditions[?(@.type=='Ready')].status",
-      description: 'The ensemble matches its spec.',
-    },
-    {
-      name: 'Voters',
-      type: 'string',
-      jsonPath: '.status.readyVoters',
-      description: 'Voters that are ready.',
-    },
-    {
-      name: 'Observers',
-      type: 'integer',
-      jsonPath: '.status.observers',
-      description: 'Number of observers that are ready.',
-    },
-    {
-      name: 'Leader',
-      type: 'string',
-      jsonPath: '.status.leader',
-      description: 'Pod of the leader.',
-    },
-    {
-      name: 'Version',
-      type: 'string',
-      jsonPath: '.status.version',
-      description: 'Version that all members run.',
-    },
-    {
-      name: 'Status',
-      type: 'string',
-      jsonPath: '.status.summary',
-      description: 'The current state.',
-    },
-    {
-      name: 'Age',
-      type: 'date',
-      jsonPath: '.metadata.creationTimestamp',
-      description: 'Time of creation.',
-    },
-    {
-      name: 'Endpoint',
-      type: 'string',
-      jsonPath: '.status.clientEndpoint',
-      description: 'Connect string for clients.',
+      ...column('Endpoint', 'string', '.status.clientEndpoint', 'Connect string for clients.'),
       priority: 1,
     },
   ],
@@ -377,6 +340,3 @@ export const ZK_CLUSTER: Resource = {
     labelSelectorPath: '.status.selector',
   },
 }
-
-/** Rules for names, which pools share. */
-export const POOL_NAME_RULES: readonly Rule[] = NAME_RULES

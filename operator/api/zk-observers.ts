@@ -1,7 +1,7 @@
 /** The kind ZkObservers. */
 import { CONDITIONS, EXTERNAL_ENDPOINT, OBSERVED_GENERATION, POOL_FIELDS } from './fields.ts'
-import type { Resource } from './schema.ts'
-import { POOL_NAME_RULES } from './zk-cluster.ts'
+import { column, integer, type Resource } from './schema.ts'
+import { NAME_RULES } from './zk-cluster.ts'
 
 export const ZK_OBSERVERS: Resource = {
   kind: 'ZkObservers',
@@ -11,7 +11,7 @@ export const ZK_OBSERVERS: Resource = {
   description:
     'A pool of observers of a ZkCluster in the same namespace. `kubectl scale` and ' +
     'autoscalers can change its size.',
-  rules: POOL_NAME_RULES,
+  rules: NAME_RULES,
   spec: {
     kind: 'object',
     name: 'ZkObserversSpec',
@@ -28,9 +28,7 @@ export const ZK_OBSERVERS: Resource = {
         rules: [{ rule: 'self == oldSelf', message: 'cluster: cannot be changed' }],
       },
       replicas: {
-        kind: 'integer',
-        minimum: 0,
-        maximum: 20,
+        ...integer(0, 20),
         default: 1,
         description: 'Number of observers. Autoscalers set it through the scale subresource.',
       },
@@ -44,39 +42,22 @@ export const ZK_OBSERVERS: Resource = {
     fields: {
       observedGeneration: OBSERVED_GENERATION,
       conditions: CONDITIONS,
-      replicas: {
-        kind: 'integer',
-        minimum: 0,
-        maximum: 1000,
-        description: 'Number of observers with a pod.',
-      },
-      readyReplicas: {
-        kind: 'integer',
-        minimum: 0,
-        maximum: 1000,
-        description: 'Number of observers that are ready.',
-      },
+      replicas: { ...integer(0, 1000), description: 'Number of observers with a pod.' },
+      readyReplicas: { ...integer(0, 1000), description: 'Number of observers that are ready.' },
       selector: {
         kind: 'string',
         maxLength: 1024,
         description: "Label selector for the pool's pods.",
       },
       externalEndpoint: EXTERNAL_ENDPOINT,
-      firstId: {
-        kind: 'integer',
-        minimum: 0,
-        maximum: 255,
-        description: 'Id of the first observer; the others follow.',
-      },
+      firstId: { ...integer(0, 255), description: 'Id of the first observer; the others follow.' },
       autoscaling: {
         kind: 'object',
         name: 'AutoscalingStatus',
         description: "The figures of the operator's autoscaler.",
         fields: {
           wantedReplicas: {
-            kind: 'integer',
-            minimum: 0,
-            maximum: 20,
+            ...integer(0, 20),
             required: true,
             description: 'Number of observers that the current load needs.',
           },
@@ -86,16 +67,12 @@ export const ZK_OBSERVERS: Resource = {
             description: 'Since when fewer observers have been enough.',
           },
           connections: {
-            kind: 'integer',
-            minimum: 0,
-            maximum: Number.MAX_SAFE_INTEGER,
+            ...integer(0),
             required: true,
             description: 'Client connections of the pool.',
           },
           readLatencyMs: {
-            kind: 'integer',
-            minimum: 0,
-            maximum: Number.MAX_SAFE_INTEGER,
+            ...integer(0),
             description: 'Highest 99th percentile of read latency among the observers.',
           },
         },
@@ -103,36 +80,16 @@ export const ZK_OBSERVERS: Resource = {
     },
   },
   columns: [
-    {
-      name: 'Cluster',
-      type: 'string',
-      jsonPath: '.spec.cluster',
-      description: 'The ZkCluster.',
-    },
-    {
-      name: 'Ready',
-      type: 'integer',
-      jsonPath: '.status.readyReplicas',
-      description: 'Number of observers that are ready.',
-    },
-    {
-      name: 'Desired',
-      type: 'integer',
-      jsonPath: '.spec.replicas',
-      description: 'Desired number of observers.',
-    },
-    {
-      name: 'Membership',
-      type: 'string',
-      jsonPath: '.spec.membership',
-      description: 'Whether the configuration names the observers.',
-    },
-    {
-      name: 'Age',
-      type: 'date',
-      jsonPath: '.metadata.creationTimestamp',
-      description: 'Time of creation.',
-    },
+    column('Cluster', 'string', '.spec.cluster', 'The ZkCluster.'),
+    column('Ready', 'integer', '.status.readyReplicas', 'Number of observers that are ready.'),
+    column('Desired', 'integer', '.spec.replicas', 'Desired number of observers.'),
+    column(
+      'Membership',
+      'string',
+      '.spec.membership',
+      'Whether the configuration names the observers.',
+    ),
+    column('Age', 'date', '.metadata.creationTimestamp', 'Time of creation.'),
   ],
   scale: {
     specReplicasPath: '.spec.replicas',
