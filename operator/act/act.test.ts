@@ -2,12 +2,13 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import { TestRandom } from '../../base/testing/random.ts'
+import { base64 } from '../../wire/digest-id.ts'
 import { TestKube } from '../controller/testing/kube.ts'
 import { testCluster } from '../desired/testing/input.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import { KubeError, type LiveObject } from '../ports/kube-api.ts'
 import { type ActPorts, act } from './act.ts'
-import { base64, credentialsManifest, newPassword, readCredentials } from './credentials.ts'
+import { credentialsManifest, newPassword, readCredentials } from './credentials.ts'
 
 const CLUSTER = testCluster().meta
 const HASH = {
@@ -29,7 +30,7 @@ async function withCredentials(
   ensemble: Partial<EnsembleApi> = {},
 ): Promise<ReturnType<typeof ports>> {
   const made = ports(ensemble)
-  await act(made, { step: 'createCredentials', name: 'zk-operator', why: '' }, CLUSTER)
+  await act(made, { step: 'createCredentials', why: '' }, CLUSTER)
   return made
 }
 

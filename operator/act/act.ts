@@ -1,15 +1,15 @@
 /** Turns a step into API calls. Every step can be repeated, and fails if its object has changed. */
 import { unreachable } from '../../base/invariant.ts'
 import type { Hash, Random } from '../../base/ports.ts'
+import { KINDS } from '../api/kinds.ts'
 import type { ObjectKey } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
-import { API_VERSION } from '../api/schema.ts'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
-import { type GrowingClaim, isChange, type PodRef, type Step } from '../plan/steps.ts'
+import { type Change, type GrowingClaim, isChange, type PodRef, type Step } from '../plan/steps.ts'
 import type { Credentials, EnsembleApi } from '../ports/ensemble-api.ts'
-import { annotate, type KubeApi, KubeError } from '../ports/kube-api.ts'
+import { annotate, type KubeApi, type RemoveOptions, unless } from '../ports/kube-api.ts'
 import { applyAll } from './apply.ts'
 import { credentialsManifest, newPassword, passwordOf, readCredentials } from './credentials.ts'
 
@@ -31,10 +31,6 @@ export class StepError extends Error {
   }
 }
 
-const POD = { apiVersion: 'v1', kind: 'Pod' } as const
-const CLAIM = { apiVersion: 'v1', kind: 'PersistentVolumeClaim' } as const
-const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet' } as const
-
 /** Rejects with KubeError or StepError. */
 export async function act(ports: ActPorts, step: Step, cluster: ObjectMeta): Promise<void> {
   if (!isChange(step)) return
@@ -42,7 +38,7 @@ export async function act(ports: ActPorts, step: Step, cluster: ObjectMeta): Pro
   await recordEvents(ports.kube, step, cluster)
 }
 
-async function carryOut(ports: ActPorts, step: Step, cluster: ObjectMeta): Promise<void> {
+async function carryOut(ports: ActPorts, step: Change, cluster: ObjectMeta): Promise<void> {
   const { kube } = ports
   const { namespace } = cluster
   switch (step.step) {
@@ -51,7 +47,7 @@ async function carryOut(ports: ActPorts, step: Step, cluster: ObjectMeta): Promi
     case 'apply':
       return applyAll(kube, step)
     case 'remove':
-      return ignoringGone(kube.remove({ ...step.object, namespace }, { uid: step.object.uid }))
+      return remove(kube, { ...step.object, namespace }, step.object.uid)
     case 'markInitialized':
       for (const { name, uid, id } of step.claims) {
         const marks = {
@@ -59,11 +55,11 @@ async function carryOut(ports: ActPorts, step: Step, cluster: ObjectMeta): Promi
           [Annotation.id]: String(id),
           [Annotation.leftAt]: null,
         }
-        await annotate(kube, { ...CLAIM, namespace, name, uid }, marks)
+        await annotate(kube, { ...KINDS.claim, namespace, name, uid }, marks)
       }
       if (step.set !== undefined) {
         const marks = { [Annotation.initialized]: cluster.uid }
-        await annotate(kube, { ...SET, namespace, ...step.set }, marks)
+        await annotate(kube, { ...KINDS.set, namespace, ...step.set }, marks)
       }
       return
     case 'markLeft':
@@ -72,7 +68,7 @@ async function carryOut(ports: ActPorts, step: Step, cluster: ObjectMeta): Promi
           [Annotation.leftAt]: `0x${step.version.toString(16)}`,
           [Annotation.initialized]: null,
         }
-        await annotate(kube, { ...CLAIM, namespace, name, uid }, marks)
+        await annotate(kube, { ...KINDS.claim, namespace, name, uid }, marks)
       }
       return
     case 'restartPod':
@@ -83,24 +79,20 @@ async function carryOut(ports: ActPorts, step: Step, cluster: ObjectMeta): Promi
       return reconfigure(ports, step, cluster)
     case 'deleteClaim': {
       const { name, uid } = step.claim
-      return ignoringGone(kube.remove({ ...CLAIM, namespace, name }, { uid }))
+      return remove(kube, { ...KINDS.claim, namespace, name }, uid)
     }
     case 'growClaim':
       return growClaim(kube, step, namespace)
     case 'releasePods': {
       const { name, uid } = step.set
       await kube.apply(step.present)
-      return ignoringGone(kube.remove({ ...SET, namespace, name }, { uid }, { orphan: true }))
+      return remove(kube, { ...KINDS.set, namespace, name }, uid, { orphan: true })
     }
     case 'scalePool': {
-      const key = { apiVersion: API_VERSION, kind: 'ZkObservers', namespace, name: step.pool }
+      const key = { ...KINDS.pool, namespace, name: step.pool }
       const { uid, resourceVersion, replicas } = step
       return kube.patch(key, { spec: { replicas } }, { uid, resourceVersion })
     }
-    case 'wait':
-    case 'refused':
-    case 'settled':
-      return
     default:
       return unreachable(step)
   }
@@ -115,16 +107,17 @@ function growClaim(
     metadata: { annotations: { [Annotation.askedFor]: `${size} ${formatTime(atMs)}` } },
     spec: { resources: { requests: { storage: size } } },
   }
-  return kube.patch({ ...CLAIM, namespace, name }, patch, { uid })
+  return kube.patch({ ...KINDS.claim, namespace, name }, patch, { uid })
 }
 
 /** An object that is already gone counts as removed. */
-async function ignoringGone(removal: Promise<void>): Promise<void> {
-  try {
-    await removal
-  } catch (error) {
-    if (!(error instanceof KubeError) || error.reason !== 'NotFound') throw error
-  }
+function remove(
+  kube: KubeApi,
+  key: ObjectKey,
+  uid: string,
+  options?: RemoveOptions,
+): Promise<void> {
+  return unless('NotFound', kube.remove(key, { uid }, options))
 }
 
 /**
@@ -138,11 +131,11 @@ async function restart(
   growing: readonly GrowingClaim[] | undefined,
   namespace: string,
 ): Promise<void> {
-  for (const { name, uid, size } of growing ?? []) {
-    const marks = { [Annotation.restartedFor]: `${size} ${pod.uid}` }
-    await ignoringGone(annotate(kube, { ...CLAIM, namespace, name, uid }, marks))
+  for (const { name, uid, requested } of growing ?? []) {
+    const marks = { [Annotation.restartedFor]: `${requested} ${pod.uid}` }
+    await unless('NotFound', annotate(kube, { ...KINDS.claim, namespace, name, uid }, marks))
   }
-  await ignoringGone(kube.remove({ ...POD, namespace, name: pod.name }, { uid: pod.uid }))
+  await remove(kube, { ...KINDS.pod, namespace, name: pod.name }, pod.uid)
 }
 
 async function passLead(
@@ -163,10 +156,8 @@ async function reconfigure(
   cluster: ObjectMeta,
 ): Promise<void> {
   const as = await credentialsOf(ports.kube, cluster)
-  const { joining, leaving, ifVersion } = step
-  const change = { joining, leaving, ifVersion }
   const outcome = await ports.ensemble
-    .reconfig(step.leader.address, as, change)
+    .reconfig(step.leader.address, as, step)
     .catch(
       (error: unknown) => ({ ok: false, reason: `outcome unknown, ${String(error)}` }) as const,
     )
@@ -183,7 +174,7 @@ async function createCredentials(ports: ActPorts, cluster: ObjectMeta): Promise<
 }
 
 function secretKey({ name, namespace }: ObjectMeta): ObjectKey {
-  return { apiVersion: 'v1', kind: 'Secret', namespace, name: names.secret(name) }
+  return { ...KINDS.secret, namespace, name: names.secret(name) }
 }
 
 async function credentialsOf(kube: KubeApi, cluster: ObjectMeta): Promise<Credentials> {
@@ -208,9 +199,9 @@ const EVENTS: Readonly<Partial<Record<Step['step'], string>>> = {
   scalePool: 'ObserversScaled',
 }
 
-async function recordEvents(kube: KubeApi, step: Step, cluster: ObjectMeta): Promise<void> {
+async function recordEvents(kube: KubeApi, step: Change, cluster: ObjectMeta): Promise<void> {
   const { name, namespace, uid } = cluster
-  const about = { apiVersion: API_VERSION, kind: 'ZkCluster', namespace, name, uid }
+  const about = { ...KINDS.cluster, namespace, name, uid }
   if (step.step === 'apply') {
     const edited = step.edited ?? []
     const event = { type: 'Warning', reason: 'EditUndone', message: step.why } as const
@@ -222,7 +213,7 @@ async function recordEvents(kube: KubeApi, step: Step, cluster: ObjectMeta): Pro
     return
   }
   const reason = EVENTS[step.step]
-  if (reason === undefined || !('why' in step)) return
+  if (reason === undefined) return
   await kube.record({
     about,
     type: 'Normal',

@@ -1,10 +1,11 @@
 /** Applies manifests to the API server. */
 import { isObject } from '../api/defaults.ts'
 import { type JsonObject, keyOf, type Manifest, shortKey } from '../api/manifest.ts'
+import { numberAt, objectAt } from '../api/read.ts'
 import { Annotation, COUNTED_KINDS } from '../desired/labels.ts'
 import { littleMemory } from '../desired/memory-limits.ts'
 import type { Step } from '../plan/steps.ts'
-import { annotate, type KubeApi, KubeError, REFUSALS } from '../ports/kube-api.ts'
+import { annotate, hasReason, type KubeApi, KubeError, REFUSALS } from '../ports/kube-api.ts'
 
 /** A refused object does not hold up the others. The first refusal is thrown at the end. */
 export async function applyAll(
@@ -19,7 +20,7 @@ export async function applyAll(
       if (edited.some(each => shortKey(each) === shortKey(keyOf(object)))) await clean(kube, object)
       await count(kube, object)
     } catch (error) {
-      if (!(error instanceof KubeError) || !REFUSALS.includes(error.reason)) throw error
+      if (!hasReason(error, ...REFUSALS)) throw error
       refusal ??= error
     }
   }
@@ -42,25 +43,19 @@ async function clean(kube: KubeApi, object: Manifest): Promise<void> {
   const key = keyOf(object)
   const found = await kube.get(key)
   if (found === undefined) return
-  const [now, wanted] = [inside(found, 'spec'), inside(object, 'spec')]
+  const [now, wanted] = [objectAt(found, 'spec'), objectAt(object, 'spec')]
   const spec =
     object.kind === 'StatefulSet'
-      ? { template: only(inside(now, 'template'), inside(wanted, 'template')) }
+      ? { template: only(objectAt(now, 'template'), objectAt(wanted, 'template')) }
       : only(now, wanted)
   await kube.patch(key, { spec }, { uid: found.metadata.uid })
-}
-
-/** The object under a key, or an empty object. */
-function inside(from: object, key: string): JsonObject {
-  const value = (from as JsonObject)[key]
-  return isObject(value) ? value : {}
 }
 
 /** A merge patch that removes every field not in `wanted`. The API server restores its defaults. */
 function only(now: JsonObject, wanted: JsonObject): JsonObject {
   const gone = Object.keys(now).filter(key => wanted[key] === undefined)
   const kept = Object.entries(wanted).map(([key, value]) => {
-    return [key, isObject(value) ? only(inside(now, key), value) : value] as const
+    return [key, isObject(value) ? only(objectAt(now, key), value) : value] as const
   })
   return Object.fromEntries([...gone.map(key => [key, null] as const), ...kept])
 }
@@ -81,14 +76,10 @@ async function count(kube: KubeApi, object: Manifest): Promise<void> {
  * otherwise the API server would fill in its default and remove observers at once.
  */
 async function keepReplicas(kube: KubeApi, pool: Manifest): Promise<void> {
-  if (replicasOf(pool) !== undefined) return
+  if (numberAt(pool, 'spec', 'replicas') !== undefined) return
   const key = keyOf(pool)
-  const replicas = replicasOf(await kube.get(key))
+  const replicas = numberAt(await kube.get(key), 'spec', 'replicas')
   if (replicas === undefined) return
   const { apiVersion, kind, name, namespace } = key
   await kube.keep({ apiVersion, kind, metadata: { name, namespace }, spec: { replicas } })
-}
-
-function replicasOf(pool: Manifest | undefined): number | undefined {
-  return (pool?.['spec'] as { readonly replicas?: number } | undefined)?.replicas
 }

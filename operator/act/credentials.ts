@@ -3,9 +3,12 @@
  * password is created once and kept in a Secret beside the cluster. Members get only its digest.
  */
 import type { Hash, Random } from '../../base/ports.ts'
+import { base64, digestId } from '../../wire/digest-id.ts'
 import { utf8Bytes } from '../../wire/utf8.ts'
+import { KINDS } from '../api/kinds.ts'
 import type { Manifest } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
+import { textAt } from '../api/read.ts'
 import { commonLabels } from '../desired/labels.ts'
 import { ownerOf } from '../desired/manifest.ts'
 import { names } from '../desired/names.ts'
@@ -25,33 +28,25 @@ export function newPassword(random: Random): string {
 }
 
 export function credentialsManifest(cluster: ObjectMeta, password: string, hash: Hash): Manifest {
-  const digest = `${USER}:${password}`
-  const hidden = base64(hash.digest('SHA1', utf8Bytes(digest)))
+  const digest = utf8Bytes(`${USER}:${password}`)
+  const flag = `-Dzookeeper.DigestAuthenticationProvider.superDigest=${digestId(hash, 'SHA1', digest)}`
   return {
-    apiVersion: 'v1',
-    kind: 'Secret',
+    ...KINDS.secret,
     metadata: {
       name: names.secret(cluster.name),
       namespace: cluster.namespace,
-      labels: { ...commonLabels(cluster.name) },
+      labels: commonLabels(cluster.name),
       ownerReferences: [ownerOf('ZkCluster', cluster)],
     },
     type: 'Opaque',
-    data: {
-      digest: base64(utf8Bytes(digest)),
-      'server-jvmflags': base64(
-        utf8Bytes(`-Dzookeeper.DigestAuthenticationProvider.superDigest=${USER}:${hidden}`),
-      ),
-    },
+    data: { digest: base64(digest), 'server-jvmflags': base64(utf8Bytes(flag)) },
   }
 }
 
 /** Undefined if there is no Secret, or if it holds no digest. */
 export function readCredentials(secret: LiveObject | undefined): Credentials | undefined {
-  const data = secret?.['data'] as Readonly<Record<string, unknown>> | undefined
-  const digest = data?.['digest']
-  if (typeof digest !== 'string') return undefined
-  return { digest: textOfBase64(digest) }
+  const digest = textAt(secret, 'data', 'digest')
+  return digest === undefined ? undefined : { digest: textOfBase64(digest) }
 }
 
 export function passwordOf({ digest }: Credentials): string {
@@ -59,18 +54,6 @@ export function passwordOf({ digest }: Credentials): string {
 }
 
 const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
-
-/** RFC 4648, with padding. Pure code must not use Buffer. */
-export function base64(bytes: Uint8Array): string {
-  let text = ''
-  for (let i = 0; i < bytes.length; i += 3) {
-    const word = ((bytes[i] ?? 0) << 16) | ((bytes[i + 1] ?? 0) << 8) | (bytes[i + 2] ?? 0)
-    const digits = [word >> 18, (word >> 12) & 63, (word >> 6) & 63, word & 63]
-    const used = Math.min(bytes.length - i, 3) + 1
-    text += digits.map((digit, at) => (at < used ? DIGITS[digit] : '=')).join('')
-  }
-  return text
-}
 
 /** Decodes base64 to ASCII text, and ignores characters outside the alphabet. */
 function textOfBase64(text: string): string {

@@ -1,4 +1,5 @@
 /** Renders the schema as CustomResourceDefinitions. */
+import { defined } from './defined.ts'
 import { guardsOf } from './guards.ts'
 import { type Field, GROUP, type Resource, type Schema, VERSION } from './schema.ts'
 
@@ -145,10 +146,4 @@ function properties(fields: Readonly<Record<string, Field>>): JsonObject {
       Object.entries(fields).map(([name, field]) => [name, openApi(field)]),
     ),
   }
-}
-
-function defined(entries: Readonly<Record<string, Json | undefined>>): JsonObject {
-  const found: Record<string, Json> = {}
-  for (const [key, value] of Object.entries(entries)) if (value !== undefined) found[key] = value
-  return found
 }

@@ -14,8 +14,8 @@ export interface OwnerReference {
 interface Metadata {
   readonly name: string
   readonly namespace: string
-  readonly labels?: Readonly<Record<string, string>>
-  readonly annotations?: Readonly<Record<string, string>>
+  readonly labels?: Labels
+  readonly annotations?: Labels
   readonly ownerReferences?: readonly OwnerReference[]
   /** If it is set, the API server refuses the manifest once the object has changed. */
   readonly resourceVersion?: string
@@ -35,6 +35,17 @@ export interface ObjectKey {
   readonly namespace: string
   readonly name: string
 }
+
+/** Exactly this object, and no later one with its name. */
+export interface ObjectRef extends ObjectKey {
+  readonly uid: string
+}
+
+/** Labels, annotations or a selector. */
+export type Labels = Readonly<Record<string, string>>
+
+/** A part of a manifest. */
+export type Part = Readonly<Record<string, unknown>>
 
 const NOTHING: ReadonlySet<string> = new Set()
 

@@ -1,7 +1,7 @@
 /** Claims that a StatefulSet of Apache ZooKeeper used before. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textAt } from '../observe/read.ts'
+import { textAt } from '../api/read.ts'
 import { assertHealthy, settled, steps, voters } from './testing/story.ts'
 import type { TestWorld } from './testing/world.ts'
 

@@ -1,7 +1,6 @@
 /** Events for changed conditions, for users who watch events only. */
-import type { ObjectKey } from '../api/manifest.ts'
 import type { Condition } from '../api/types.ts'
-import type { KubeApi } from '../ports/kube-api.ts'
+import type { EventRecord } from '../ports/kube-api.ts'
 
 /** Conditions that are reported as events, and the status that means trouble. */
 const REPORTED: Readonly<Record<string, Condition['status']>> = {
@@ -19,11 +18,7 @@ const REPORTED_FOR_POOLS: Readonly<Record<string, Condition['status']>> = { Read
 /** Reasons why the operator cannot manage a pool. A pool that is merely not ready gets no event. */
 const POOL_REFUSALS: readonly string[] = ['ClusterNotFound', 'NoFreeIds']
 
-interface Announcement {
-  readonly type: 'Normal' | 'Warning'
-  readonly reason: string
-  readonly message: string
-}
+export type Announcement = Omit<EventRecord, 'about'>
 
 /** Conditions that have turned bad, are bad for another reason, or have recovered. */
 export function announcements(
@@ -53,12 +48,4 @@ export function poolAnnouncements(
   return announcements(now, before, REPORTED_FOR_POOLS).filter(each =>
     POOL_REFUSALS.includes(each.reason),
   )
-}
-
-export async function announce(
-  kube: KubeApi,
-  about: ObjectKey & { readonly uid: string },
-  news: readonly Announcement[],
-): Promise<void> {
-  for (const each of news) await kube.record({ about, ...each })
 }

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestRandom } from '../../base/testing/random.ts'
-import { textAt } from '../observe/read.ts'
+import { textAt } from '../api/read.ts'
 import { KubeError } from '../ports/kube-api.ts'
 import { Lease } from './lease.ts'
 import { TestKube } from './testing/kube.ts'

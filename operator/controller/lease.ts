@@ -4,9 +4,10 @@
  * compared: each operator measures the time since the object last changed.
  */
 import type { Alarm, Clock, Log, Timers } from '../../base/ports.ts'
+import { KINDS } from '../api/kinds.ts'
+import { numberAt, textAt } from '../api/read.ts'
 import { formatTime } from '../api/time.ts'
-import { numberAt, textAt } from '../observe/read.ts'
-import { type KubeApi, KubeError, type LiveObject } from '../ports/kube-api.ts'
+import { hasReason, type KubeApi, type LiveObject } from '../ports/kube-api.ts'
 
 interface LeaseOptions {
   readonly kube: KubeApi
@@ -23,8 +24,6 @@ interface LeaseOptions {
   /** This operator may no longer act. The process should end. */
   readonly onLost: () => void
 }
-
-const LEASE = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease' } as const
 
 export class Lease {
   readonly #options: LeaseOptions
@@ -96,7 +95,7 @@ export class Lease {
     const askedMs = clock.monotonicMs()
     const found = await this.#read()
     if (found === undefined) {
-      await kube.apply({ ...LEASE, metadata: { name, namespace } })
+      await kube.apply({ ...KINDS.lease, metadata: { name, namespace } })
       return
     }
     const owner = textAt(found, 'spec', 'holderIdentity') ?? ''
@@ -108,7 +107,7 @@ export class Lease {
     try {
       await this.#write(found, holder)
     } catch (error) {
-      if (error instanceof KubeError && error.reason === 'Conflict') return
+      if (hasReason(error, 'Conflict')) return
       throw error
     }
     if (this.#isStopped) return
@@ -133,7 +132,7 @@ export class Lease {
 
   #read(): Promise<LiveObject | undefined> {
     const { kube, namespace, name } = this.#options
-    return kube.get({ ...LEASE, namespace, name })
+    return kube.get({ ...KINDS.lease, namespace, name })
   }
 
   #write(found: LiveObject, holder: string): Promise<void> {
@@ -144,6 +143,6 @@ export class Lease {
       leaseDurationSeconds: Math.ceil(durationMs / 1000),
       renewTime: formatTime(clock.wallMs()).replace('Z', '.000000Z'),
     }
-    return kube.patch({ ...LEASE, namespace, name }, { spec }, { uid, resourceVersion })
+    return kube.patch({ ...KINDS.lease, namespace, name }, { spec }, { uid, resourceVersion })
   }
 }

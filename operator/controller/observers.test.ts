@@ -1,7 +1,7 @@
 /** Pools of observers: what decides their size, and which clients they serve. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { listAt, numberAt, objectAt, textAt } from '../observe/read.ts'
+import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { assertHealthy, settled } from './testing/story.ts'
 import type { TestWorld } from './testing/world.ts'
 

@@ -1,15 +1,12 @@
 /** What remains when a ZkCluster does not exist: pools of observers, and pods without an owner. */
-import { API_VERSION } from '../api/schema.ts'
+import { KINDS } from '../api/kinds.ts'
+import { controllerUid, numberAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
 import { FIELD_MANAGER, names } from '../desired/names.ts'
-import { controllerUid, numberAt } from '../observe/read.ts'
 import { readPool } from '../observe/resources.ts'
 import { orphanStatus } from '../plan/status.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import { writePoolStatus } from './write-status.ts'
-
-const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet' } as const
-const POD = { apiVersion: 'v1', kind: 'Pod' } as const
 
 /**
  * Observers without an ensemble serve no clients. They are stopped, and start again with the next
@@ -22,16 +19,16 @@ export async function stopOrphans(
   cluster: string,
   nowMs: number,
 ): Promise<boolean> {
-  const voters = await kube.get({ ...SET, namespace, name: names.voters(cluster) })
+  const voters = await kube.get({ ...KINDS.set, namespace, name: names.voters(cluster) })
   if (voters === undefined) await removePods(kube, namespace, cluster)
-  const objects = await kube.list({ apiVersion: API_VERSION, kind: 'ZkObservers' }, namespace, '')
+  const objects = await kube.list(KINDS.pool, namespace, '')
   const pools = objects
     .map(readPool)
     .filter(pool => pool.spec.cluster === cluster && !pool.meta.isDeleting)
   if (pools.length === 0) return true
   const hasEnsemble = voters !== undefined
   for (const pool of pools) {
-    const key = { ...SET, namespace, name: names.pool(pool.meta.name) }
+    const key = { ...KINDS.set, namespace, name: names.pool(pool.meta.name) }
     const set = hasEnsemble ? undefined : await kube.get(key)
     const isOurs = set !== undefined && controllerUid(set) === pool.meta.uid
     if (isOurs && numberAt(set, 'spec', 'replicas') !== 0) {
@@ -57,13 +54,13 @@ export async function stopOrphans(
  */
 async function removePods(kube: KubeApi, namespace: string, cluster: string): Promise<void> {
   const selector = `${Label.cluster}=${cluster},${Label.managedBy}=${FIELD_MANAGER}`
-  const found = await kube.list(POD, namespace, selector)
+  const found = await kube.list(KINDS.pod, namespace, selector)
   const pods = found.filter(pod => controllerUid(pod) === undefined)
   if (pods.length === 0) return
-  const key = { apiVersion: 'v1', kind: 'ConfigMap', namespace, name: names.ensemble(cluster) }
+  const key = { ...KINDS.configMap, namespace, name: names.ensemble(cluster) }
   const kept = await kube.get(key)
   if (kept !== undefined && controllerUid(kept) === undefined) return
   for (const { metadata } of pods) {
-    await kube.remove({ ...POD, namespace, name: metadata.name }, { uid: metadata.uid })
+    await kube.remove({ ...KINDS.pod, namespace, name: metadata.name }, { uid: metadata.uid })
   }
 }

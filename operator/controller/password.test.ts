@@ -1,7 +1,7 @@
 /** The Secret with the operator's password is deleted. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { textAt } from '../observe/read.ts'
+import { textAt } from '../api/read.ts'
 import { assertHealthy, settled, steps, voters } from './testing/story.ts'
 
 test('a deleted Secret is created again, and members restart for it', async () => {

@@ -12,9 +12,9 @@ import { desiredInput } from '../plan/facts.ts'
 import { allObjects, neededKeys } from '../plan/name-taken.ts'
 import { isSkippedWhenRefused, type Plan, plan } from '../plan/plan.ts'
 import { clusterStatus } from '../plan/status.ts'
-import { isChange, whyOf } from '../plan/steps.ts'
+import { isChange } from '../plan/steps.ts'
 import { applicable, outdated } from '../plan/world.ts'
-import { KubeError, REFUSALS } from '../ports/kube-api.ts'
+import { hasReason, KubeError, REFUSALS } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 import { NUDGE_MS, nudge } from './nudge.ts'
 import { stopOrphans } from './orphans.ts'
@@ -56,7 +56,7 @@ export async function reconcile(
   const beganMs = clock.monotonicMs()
   const seen = await observe({ ...ports, clock }, namespace, name).catch(async (error: unknown) => {
     // Missing permissions do not fix themselves, and users do not read the operator's log.
-    if (error instanceof KubeError && REFUSALS.includes(error.reason)) {
+    if (hasReason(error, ...REFUSALS)) {
       const what = `the operator cannot observe the cluster: ${error.message}`
       await reportUnobservable(ports.kube, namespace, name, error, what, clock.wallMs()).catch(
         () => undefined,
@@ -73,14 +73,9 @@ export async function reconcile(
   }
   const desired = desire(desiredInput(seen, settings))
   const observed = await readNamesakes(ports.kube, seen, neededKeys(seen, desired))
-  const {
-    decided,
-    trouble: own,
-    failed,
-  } = await decideAndAct(controller, observed, desired, beganMs)
+  let { decided, trouble, failed } = await decideAndAct(controller, observed, desired, beganMs)
   // After a refusal, applying everything would only be refused again.
-  const isIdle = !isChange(decided.step) && own === undefined
-  let trouble = own
+  const isIdle = !isChange(decided.step) && trouble === undefined
   const isCurrent = await unlessConflict(async () => {
     if (isIdle) trouble = await refresh(controller, observed, decided)
   })
@@ -108,7 +103,7 @@ async function writeAllStatuses(
   try {
     await writeStatuses(controller, observed, decided, status)
   } catch (error) {
-    if (!(error instanceof KubeError) || error.reason !== 'Invalid') throw error
+    if (!hasReason(error, 'Invalid')) throw error
     const { namespace, name } = observed.cluster.meta
     const way = 'valid are the CustomResourceDefinitions that came with the operator'
     const what = `the status cannot be written, ${way}: ${error.message}`
@@ -160,8 +155,7 @@ async function unlessConflict(work: () => Promise<void>): Promise<boolean> {
     await work()
     return true
   } catch (error) {
-    if (!(error instanceof KubeError)) throw error
-    if (error.reason !== 'Conflict' && error.reason !== 'NotFound') throw error
+    if (!hasReason(error, 'Conflict', 'NotFound')) throw error
     return false
   }
 }
@@ -192,7 +186,7 @@ async function tryToAct(
   const { meta } = observed.cluster
   const facts = { namespace: meta.namespace, cluster: meta.name, rule, step: step.step }
   try {
-    if (isChange(step)) log.info('step', { ...facts, why: whyOf(step) })
+    if (isChange(step)) log.info('step', { ...facts, why: step.why })
     const seconds = Math.round((clock.monotonicMs() - beganMs) / 1000)
     if (seconds > LOOK_SECONDS_MAX && (step.step === 'restartPod' || step.step === 'passLead')) {
       throw new StepError(
@@ -209,7 +203,7 @@ async function tryToAct(
     if (error instanceof KubeError && error.reason === 'Conflict') return undefined
     return {
       reason: error instanceof KubeError ? `Kubernetes${error.reason}` : error.reason,
-      message: `${whyOf(step)}: ${error.message}`,
+      message: `${step.why}: ${error.message}`,
     }
   }
 }
@@ -238,7 +232,7 @@ async function refresh(
   try {
     await applyAll(controller.ports.kube, { objects })
   } catch (error) {
-    if (!(error instanceof KubeError) || !REFUSALS.includes(error.reason)) throw error
+    if (!hasReason(error, ...REFUSALS)) throw error
     const message = `existing objects cannot be applied again: ${error.message}`
     return { reason: `Kubernetes${error.reason}`, message, isSkipped: true }
   }

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
-import { listAt, textAt } from '../observe/read.ts'
+import { listAt, textAt } from '../api/read.ts'
 import { KubeError } from '../ports/kube-api.ts'
 import { voters } from './testing/story.ts'
 import { TestWorld } from './testing/world.ts'

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
-import { textAt } from '../observe/read.ts'
+import { textAt } from '../api/read.ts'
 import { TestWorld } from './testing/world.ts'
 
 const SEEDS = 20

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
-import { listAt, objectAt, textAt } from '../observe/read.ts'
+import { listAt, objectAt, textAt } from '../api/read.ts'
 import { TestWorld } from './testing/world.ts'
 
 const SEED = 7

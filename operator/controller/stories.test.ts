@@ -3,7 +3,7 @@
  */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { listAt, numberAt, objectAt, textAt, truthAt } from '../observe/read.ts'
+import { listAt, numberAt, objectAt, textAt, truthAt } from '../api/read.ts'
 import { assertHealthy, SEED, settled, steps, voters } from './testing/story.ts'
 import { TestWorld } from './testing/world.ts'
 

@@ -1,7 +1,7 @@
 /** Stories about claims and their sizes. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { listAt, textAt } from '../observe/read.ts'
+import { listAt, textAt } from '../api/read.ts'
 import { assertHealthy, SEED, settled, steps, voters } from './testing/story.ts'
 import { TestWorld } from './testing/world.ts'
 

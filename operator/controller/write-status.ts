@@ -1,9 +1,9 @@
 /** Writes statuses and events. */
 import type { Clock } from '../../base/ports.ts'
+import { KINDS, type Kind } from '../api/kinds.ts'
 import { POOLS_MAX } from '../api/limits.ts'
-import { canonical, type Manifest, type ObjectKey } from '../api/manifest.ts'
+import { canonical, type Manifest } from '../api/manifest.ts'
 import type { ObjectMeta, ZkObservers } from '../api/objects.ts'
-import { API_VERSION } from '../api/schema.ts'
 import type { ZkClusterStatus, ZkObserversStatus } from '../api/types.ts'
 import { readCluster } from '../observe/resources.ts'
 import { conditions, type Finding } from '../plan/conditions.ts'
@@ -11,7 +11,7 @@ import type { Plan } from '../plan/plan.ts'
 import { orphanStatus, poolStatus } from '../plan/status.ts'
 import type { KubeApi, KubeError } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
-import { announce, announcements, poolAnnouncements } from './announce.ts'
+import { type Announcement, announcements, poolAnnouncements } from './announce.ts'
 
 export interface StatusWriter {
   readonly ports: { readonly kube: KubeApi }
@@ -41,7 +41,7 @@ export async function writeStatuses(
   const nowMs = clock.monotonicMs()
   const isDue = nowMs - (figures.get(key) ?? Number.NEGATIVE_INFINITY) >= FIGURES_MS
   const isNews = isDue ? isDifferent : isDifferentBesideFigures
-  for (const { resource } of observed.pools) {
+  for (const resource of observed.pools) {
     if (decided.desired.pools.some(({ pool }) => pool.resource === resource)) continue
     if (resource.meta.isDeleting) continue
     const message = `a cluster has at most ${POOLS_MAX} pools of observers`
@@ -58,7 +58,7 @@ export async function writeStatuses(
   if (isNews(status, cluster.status)) {
     await kube.applyStatus(clusterStatusOf(cluster.meta, status))
     const news = announcements(status.conditions ?? [], cluster.status.conditions ?? [])
-    await announce(kube, aboutOf('ZkCluster', cluster.meta), news)
+    await announce(kube, KINDS.cluster, cluster.meta, news)
   }
   if (isDue) figures.set(key, nowMs)
 }
@@ -75,7 +75,7 @@ export async function reportUnobservable(
   what: string,
   nowMs: number,
 ): Promise<void> {
-  const found = await kube.get({ apiVersion: API_VERSION, kind: 'ZkCluster', namespace, name })
+  const found = await kube.get({ ...KINDS.cluster, namespace, name })
   if (found === undefined) return
   const { meta, status: before } = readCluster(found)
   const finding = { reason: `Kubernetes${reason}`, message: what }
@@ -89,7 +89,7 @@ export async function reportUnobservable(
   const status = { ...before, summary: finding.message, conditions: [...changed, ...others] }
   if (!isDifferent(status, before)) return
   await kube.applyStatus(clusterStatusOf(meta, status))
-  await announce(kube, aboutOf('ZkCluster', meta), announcements(changed, old))
+  await announce(kube, KINDS.cluster, meta, announcements(changed, old))
 }
 
 export async function writePoolStatus(
@@ -99,20 +99,19 @@ export async function writePoolStatus(
   isNews: (now: object, before: object) => boolean = isDifferentBesideFigures,
 ): Promise<void> {
   if (!isNews(status, before)) return
-  await kube.applyStatus(statusOf('ZkObservers', meta, status))
+  const { name, namespace } = meta
+  await kube.applyStatus({ ...KINDS.pool, metadata: { name, namespace }, status })
   const news = poolAnnouncements(status.conditions ?? [], before.conditions ?? [])
-  await announce(kube, aboutOf('ZkObservers', meta), news)
+  await announce(kube, KINDS.pool, meta, news)
 }
 
-function aboutOf(
-  kind: string,
+async function announce(
+  kube: KubeApi,
+  kind: Kind,
   { name, namespace, uid }: ObjectMeta,
-): ObjectKey & { readonly uid: string } {
-  return { apiVersion: API_VERSION, kind, namespace, name, uid }
-}
-
-function statusOf(kind: string, { name, namespace }: ObjectMeta, status: object): Manifest {
-  return { apiVersion: API_VERSION, kind, metadata: { name, namespace }, status }
+  news: readonly Announcement[],
+): Promise<void> {
+  for (const each of news) await kube.record({ about: { ...kind, namespace, name, uid }, ...each })
 }
 
 /**
@@ -121,9 +120,8 @@ function statusOf(kind: string, { name, namespace }: ObjectMeta, status: object)
  * server ignores a uid in a status, but not the version.
  */
 function clusterStatusOf(meta: ObjectMeta, status: ZkClusterStatus): Manifest {
-  const manifest = statusOf('ZkCluster', meta, status)
-  const { resourceVersion } = meta
-  return { ...manifest, metadata: { ...manifest.metadata, resourceVersion } }
+  const { name, namespace, resourceVersion } = meta
+  return { ...KINDS.cluster, metadata: { name, namespace, resourceVersion }, status }
 }
 
 function isDifferent(now: object, before: object): boolean {

@@ -1,5 +1,6 @@
 /** The ConfigMaps: an immutable one with zoo.cfg, and others that follow the cluster's state. */
 import { textHash } from '../../base/text-hash.ts'
+import { KINDS } from '../api/kinds.ts'
 import { PORTS, VOTER_ID_OFFSET } from '../api/limits.ts'
 import { contentHash, type Manifest } from '../api/manifest.ts'
 import { isSameConfig, isSameFrame, whyNoStart } from './config-keys.ts'
@@ -22,7 +23,7 @@ export function configMap(input: DesiredInput): Manifest {
     isSameConfig(running, text) ||
     (isSameFrame(running, text) && whyNoStart(text, input) !== undefined)
   const data = { 'zoo.cfg': isKept ? running : text }
-  return manifest(input, 'v1', 'ConfigMap', names.config(cluster.meta.name, contentHash(data)), {
+  return manifest(input, KINDS.configMap, names.config(cluster.meta.name, contentHash(data)), {
     immutable: true,
     data,
   })
@@ -35,7 +36,7 @@ export function configMap(input: DesiredInput): Manifest {
  */
 export function ensembleMap(input: DesiredInput): Manifest {
   const { cluster, facts } = input
-  return manifest(input, 'v1', 'ConfigMap', names.ensemble(cluster.meta.name), {
+  return manifest(input, KINDS.configMap, names.ensemble(cluster.meta.name), {
     data: {
       members: `${facts.startList}\n`,
       'first-start-until': facts.firstStartUntil === undefined ? '' : `${facts.firstStartUntil}\n`,
@@ -65,7 +66,7 @@ export function discoveryMap(input: DesiredInput): Manifest {
     const pod = podName(names.voters(meta.name), id - VOTER_ID_OFFSET)
     return `${pod}.${memberDomain(input)}:${port}`
   })
-  return manifest(input, 'v1', 'ConfigMap', names.discovery(meta.name), {
+  return manifest(input, KINDS.configMap, names.discovery(meta.name), {
     data: {
       ZOOKEEPER: `${host}:${port}`,
       ZOOKEEPER_HOSTS: `${host}:${port}`,

@@ -1,6 +1,8 @@
 /** The dashboard of the members: their configuration, the Secret with its password, its Service. */
+import { defined } from '../api/defined.ts'
+import { KINDS } from '../api/kinds.ts'
 import { PORTS } from '../api/limits.ts'
-import type { Manifest } from '../api/manifest.ts'
+import type { Manifest, Part } from '../api/manifest.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
 import { clusterSelector } from './labels.ts'
 import { manifest } from './manifest.ts'
@@ -10,8 +12,6 @@ import type { DesiredInput } from './settings.ts'
 const VOLUME = 'dashboard'
 const MOUNT = '/etc/zkcluster/dashboard'
 const SERVICE_PORT = 80
-
-type Part = Readonly<Record<string, unknown>>
 
 /** Keys of zoo.cfg; none without a dashboard, so that `spec.config` may ask for one by itself. */
 export function dashboardConfig({ dashboard }: ZkClusterSpec): Readonly<Record<string, string>> {
@@ -38,23 +38,15 @@ export function dashboardMounts({ dashboard }: ZkClusterSpec): readonly Part[] {
 export function dashboardService(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster
   if (spec.dashboard === undefined) return undefined
-  const { type, annotations = {}, nodePort, ...rest } = spec.dashboard.service
+  const { type, annotations, nodePort, ...rest } = spec.dashboard.service
   const port = { name: 'http', port: SERVICE_PORT, targetPort: 'dashboard', protocol: 'TCP' }
-  return manifest(
-    input,
-    'v1',
-    'Service',
-    names.dashboard(meta.name),
-    {
-      spec: {
-        type,
-        selector: clusterSelector(meta.name),
-        // Without a quorum no member is ready, and that is when people look.
-        publishNotReadyAddresses: true,
-        ...rest,
-        ports: [nodePort === undefined ? port : { ...port, nodePort }],
-      },
-    },
-    { annotations },
-  )
+  const body = {
+    type,
+    selector: clusterSelector(meta.name),
+    // Without a quorum no member is ready, and that is when people look.
+    publishNotReadyAddresses: true,
+    ...rest,
+    ports: [{ ...port, ...defined({ nodePort }) }],
+  }
+  return manifest(input, KINDS.service, names.dashboard(meta.name), { spec: body }, { annotations })
 }

@@ -1,14 +1,20 @@
 /** All objects that should exist, computed from the spec and a few facts. */
+import { KINDS } from '../api/kinds.ts'
 import type { Manifest, ObjectKey } from '../api/manifest.ts'
-import { API_VERSION } from '../api/schema.ts'
-import type { ObserversSpec } from '../api/types.ts'
 import { configMap, discoveryMap, ensembleMap, settingsHash } from './config-map.ts'
 import { dashboardService } from './dashboard.ts'
 import { poolBudget, voterBudget } from './disruption-budget.ts'
-import { manifest, ownerOf } from './manifest.ts'
-import { names, voterId } from './names.ts'
+import { manifest } from './manifest.ts'
+import { names } from './names.ts'
 import { networkPolicy } from './network-policy.ts'
-import { clientService, headlessService, memberService, poolService } from './services.ts'
+import {
+  clientService,
+  headlessService,
+  observerServices,
+  poolService,
+  type ServiceOf,
+  voterServices,
+} from './services.ts'
 import type { DesiredInput, Pool } from './settings.ts'
 import { poolSet, voterSet } from './stateful-set.ts'
 
@@ -16,7 +22,7 @@ export interface DesiredPool {
   readonly pool: Pool
   readonly objects: readonly Manifest[]
   readonly set: (replicas: number) => Manifest
-  readonly memberService: ((ordinal: number) => Manifest) | undefined
+  readonly memberService: ServiceOf | undefined
 }
 
 export interface Desired {
@@ -34,7 +40,7 @@ export interface Desired {
   readonly unwanted: readonly Omit<ObjectKey, 'namespace'>[]
   readonly voterSet: (replicas: number, sizes?: ReadonlyMap<string, string>) => Manifest
   /** Undefined: the spec asks for none. */
-  readonly memberService: ((ordinal: number) => Manifest) | undefined
+  readonly memberService: ServiceOf | undefined
   readonly pools: readonly DesiredPool[]
   readonly configName: string
   readonly settingsHash: string
@@ -47,19 +53,14 @@ export function desire(input: DesiredInput): Desired {
   const name = names.voters(cluster)
   const config = configMap(input)
   const configName = config.metadata.name
-  const account = manifest(input, 'v1', 'ServiceAccount', name, {
+  const account = manifest(input, KINDS.account, name, {
     automountServiceAccountToken: false,
   })
   const page = names.dashboard(cluster)
   const guards = [
-    { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', name, object: voterBudget(input) },
-    {
-      apiVersion: 'networking.k8s.io/v1',
-      kind: 'NetworkPolicy',
-      name,
-      object: networkPolicy(input),
-    },
-    { apiVersion: 'v1', kind: 'Service', name: page, object: dashboardService(input) },
+    { ...KINDS.budget, name, object: voterBudget(input) },
+    { ...KINDS.networkPolicy, name, object: networkPolicy(input) },
+    { ...KINDS.service, name: page, object: dashboardService(input) },
   ]
   return {
     input,
@@ -73,9 +74,9 @@ export function desire(input: DesiredInput): Desired {
       pool,
       objects: [poolService(input, pool), poolBudget(input, pool)],
       set: replicas => poolSet(input, pool, configName, replicas),
-      memberService: poolMemberService(input, pool),
+      memberService: observerServices(input, pool),
     })),
-    memberService: voterMemberService(input),
+    memberService: voterServices(input),
     configName,
     settingsHash: settingsHash(input),
   }
@@ -94,37 +95,13 @@ function withLast(
   }
 }
 
-function voterMemberService(input: DesiredInput): Desired['memberService'] {
-  const { meta, spec } = input.cluster
-  const services = spec.memberServices
-  if (services === undefined) return undefined
-  const set = names.voters(meta.name)
-  return ordinal => {
-    const member = { set, ordinal, id: voterId(ordinal) }
-    return memberService(input, member, services, undefined)
-  }
-}
-
-function poolMemberService(input: DesiredInput, pool: Pool): DesiredPool['memberService'] {
-  const { meta, spec } = pool.resource
-  const services = spec.memberServices
-  if (services === undefined) return undefined
-  const set = names.pool(meta.name)
-  const owner = ownerOf('ZkObservers', meta)
-  return ordinal => {
-    const member = { set, ordinal, id: pool.firstId + ordinal }
-    return memberService(input, member, services, owner)
-  }
-}
-
 /**
  * The ZkObservers that `spec.observers` is short for. Without `replicas`, an autoscaler owns them.
  */
 function shortFormPool(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster
   if (spec.observers === undefined) return undefined
-  const fields: Partial<ObserversSpec> = spec.observers
-  return manifest(input, API_VERSION, 'ZkObservers', meta.name, {
-    spec: { cluster: meta.name, ...fields },
+  return manifest(input, KINDS.pool, meta.name, {
+    spec: { cluster: meta.name, ...spec.observers },
   })
 }

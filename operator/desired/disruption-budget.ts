@@ -1,4 +1,5 @@
 /** PodDisruptionBudgets, which limit how many pods a drain may evict. */
+import { KINDS } from '../api/kinds.ts'
 import type { Manifest } from '../api/manifest.ts'
 import { poolSelector, voterSelector } from './labels.ts'
 import { manifest, ownerOf } from './manifest.ts'
@@ -15,7 +16,7 @@ export function voterBudget(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster
   const voters = Math.max(spec.voters, presentVoters(input.facts).length)
   if (!spec.disruptionBudget || voters === 1) return undefined
-  return manifest(input, 'policy/v1', 'PodDisruptionBudget', names.voters(meta.name), {
+  return manifest(input, KINDS.budget, names.voters(meta.name), {
     spec: {
       maxUnavailable: 1,
       unhealthyPodEvictionPolicy: 'IfHealthyBudget',
@@ -34,21 +35,13 @@ export function allowedAway(maxUnavailable: string, observers: number): number {
 
 export function poolBudget(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
-  return manifest(
-    input,
-    'policy/v1',
-    'PodDisruptionBudget',
-    names.pool(meta.name),
-    {
-      spec: {
-        // A number, because Kubernetes rounds percentages up and the operator's
-        // restarts round down.
-        maxUnavailable: allowedAway(spec.maxUnavailable, spec.replicas),
-        // Observers hold no data that other members lack.
-        unhealthyPodEvictionPolicy: 'AlwaysAllow',
-        selector: { matchLabels: poolSelector(spec.cluster, meta.name) },
-      },
-    },
-    { owner: ownerOf('ZkObservers', meta) },
-  )
+  const body = {
+    // A number, because Kubernetes rounds percentages up and the operator's restarts round down.
+    maxUnavailable: allowedAway(spec.maxUnavailable, spec.replicas),
+    // Observers hold no data that other members lack.
+    unhealthyPodEvictionPolicy: 'AlwaysAllow',
+    selector: { matchLabels: poolSelector(spec.cluster, meta.name) },
+  }
+  const owner = ownerOf('ZkObservers', meta)
+  return manifest(input, KINDS.budget, names.pool(meta.name), { spec: body }, { owner })
 }

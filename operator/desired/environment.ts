@@ -1,5 +1,6 @@
 /** The environment of a member: variables for node/io/pod.ts, and those of the spec. */
 import { OWN_VARIABLES } from '../api/limits.ts'
+import type { Part } from '../api/manifest.ts'
 import { memberDomain, names } from './names.ts'
 import type { DesiredInput } from './settings.ts'
 
@@ -9,8 +10,6 @@ interface EnvironmentInput {
   readonly isVoter: boolean
   readonly isPinned: boolean
 }
-
-type Part = Readonly<Record<string, unknown>>
 
 /** In the order in which members read them. The last of several equal flags wins. */
 const FLAGS: readonly string[] = ['SERVER_JVMFLAGS', 'JVMFLAGS']

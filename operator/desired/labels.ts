@@ -2,6 +2,7 @@
  * Labels and annotations. They are API: the selector of a StatefulSet cannot change, and claims
  * keep the labels that they were created with.
  */
+import type { Labels } from '../api/manifest.ts'
 import { FIELD_MANAGER } from './names.ts'
 
 export const Label = {
@@ -60,20 +61,20 @@ export const COUNTED_KINDS: readonly string[] = [
 export const Role = { voter: 'voter', observer: 'observer' } as const
 
 /** Selects all pods of a cluster. */
-export function clusterSelector(cluster: string): Readonly<Record<string, string>> {
+export function clusterSelector(cluster: string): Labels {
   return { [Label.cluster]: cluster }
 }
 
-export function voterSelector(cluster: string): Readonly<Record<string, string>> {
+export function voterSelector(cluster: string): Labels {
   return { [Label.cluster]: cluster, [Label.role]: Role.voter }
 }
 
-export function poolSelector(cluster: string, pool: string): Readonly<Record<string, string>> {
+export function poolSelector(cluster: string, pool: string): Labels {
   return { [Label.cluster]: cluster, [Label.role]: Role.observer, [Label.pool]: pool }
 }
 
 /** Labels of all objects, for people and tools. No selector uses them. */
-export function commonLabels(cluster: string): Readonly<Record<string, string>> {
+export function commonLabels(cluster: string): Labels {
   return {
     'app.kubernetes.io/name': 'zookeeper',
     'app.kubernetes.io/instance': cluster,
@@ -83,10 +84,10 @@ export function commonLabels(cluster: string): Readonly<Record<string, string>> 
 }
 
 /** Labels of pods that serve clients of the whole cluster, not only of their pool. */
-export const SERVES_ALL: Readonly<Record<string, string>> = { [Label.serves]: 'cluster' }
+export const SERVES_ALL: Labels = { [Label.serves]: 'cluster' }
 
 /** `a=b,c=d`. */
-export function selectorText(labels: Readonly<Record<string, string>>): string {
+export function selectorText(labels: Labels): string {
   return Object.entries(labels)
     .map(([key, value]) => `${key}=${value}`)
     .join(',')

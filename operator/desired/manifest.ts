@@ -1,6 +1,13 @@
 /** Common metadata of all objects. */
 
-import { contentHash, type Manifest, type OwnerReference } from '../api/manifest.ts'
+import type { Kind } from '../api/kinds.ts'
+import {
+  contentHash,
+  type Labels,
+  type Manifest,
+  type OwnerReference,
+  type Part,
+} from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import { API_VERSION } from '../api/schema.ts'
 import { Annotation, commonLabels } from './labels.ts'
@@ -18,9 +25,9 @@ export function ownerOf(kind: 'ZkCluster' | 'ZkObservers', meta: ObjectMeta): Ow
 }
 
 export interface Extra {
-  readonly labels?: Readonly<Record<string, string>>
-  readonly annotations?: Readonly<Record<string, string>>
-  readonly owner?: OwnerReference
+  readonly labels?: Labels
+  readonly annotations?: Labels | undefined
+  readonly owner?: OwnerReference | undefined
 }
 
 /**
@@ -29,16 +36,14 @@ export interface Extra {
  */
 export function manifest(
   input: DesiredInput,
-  apiVersion: string,
-  kind: string,
+  kind: Kind,
   name: string,
-  body: Readonly<Record<string, unknown>>,
+  body: Part,
   extra: Extra = {},
 ): Manifest {
   const { meta } = input.cluster
   const draft: Manifest = {
-    apiVersion,
-    kind,
+    ...kind,
     metadata: {
       name,
       namespace: meta.namespace,

@@ -5,8 +5,6 @@
 import { POOL_FIRST_ID, type PORTS, VOTER_ID_OFFSET } from '../api/limits.ts'
 import type { DesiredInput } from './settings.ts'
 
-export { CONTAINER } from '../api/limits.ts'
-
 export const FIELD_MANAGER = 'zkcluster-operator'
 
 /** Owns fields that the operator has given up, until another client writes them. */

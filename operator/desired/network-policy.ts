@@ -1,6 +1,7 @@
 /** NetworkPolicy: which pods may reach which port of a member. */
+import { KINDS } from '../api/kinds.ts'
 import { PORTS } from '../api/limits.ts'
-import type { Manifest } from '../api/manifest.ts'
+import type { Labels, Manifest, Part } from '../api/manifest.ts'
 import { clusterSelector, Label } from './labels.ts'
 import { manifest } from './manifest.ts'
 import { names } from './names.ts'
@@ -8,11 +9,11 @@ import type { DesiredInput } from './settings.ts'
 import { clientPorts } from './tls.ts'
 
 /** Labels of the operator's own pods, as its chart writes them. */
-const OPERATOR_LABELS: Readonly<Record<string, string>> = {
+const OPERATOR_LABELS: Labels = {
   'app.kubernetes.io/name': 'zkcluster-operator',
 }
 
-function tcp(port: number): Readonly<Record<string, unknown>> {
+function tcp(port: number): Part {
   return { protocol: 'TCP', port }
 }
 
@@ -39,7 +40,7 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
   // Observers may synchronise with followers, on a port that the user chose.
   const observerMaster = Number(spec.config['observerMasterPort'] ?? 0)
   const peers = [PORTS.quorum, PORTS.election, ...(observerMaster > 0 ? [observerMaster] : [])]
-  return manifest(input, 'networking.k8s.io/v1', 'NetworkPolicy', names.voters(meta.name), {
+  return manifest(input, KINDS.networkPolicy, names.voters(meta.name), {
     spec: {
       podSelector: { matchLabels: clusterSelector(meta.name) },
       policyTypes: ['Ingress'],

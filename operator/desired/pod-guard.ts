@@ -5,6 +5,7 @@
 import type { Json } from '../api/crd.ts'
 import { isObject } from '../api/defaults.ts'
 import type { JsonObject } from '../api/manifest.ts'
+import { listAt, objectAt } from '../api/read.ts'
 
 /** Other kinds give access to the node, to foreign servers, or to the disk of another pod. */
 const VOLUMES: readonly string[] = [
@@ -18,22 +19,12 @@ const VOLUMES: readonly string[] = [
 
 /** Undefined if these pods are allowed. Access to their Secrets is checked separately. */
 export function whyForbidden(pod: JsonObject): string | undefined {
-  return (
-    whyRoot('the pod', pod['securityContext']) ??
-    first(listOf(pod['volumes']), whyForeignVolume) ??
-    first([...listOf(pod['initContainers']), ...listOf(pod['containers'])], whyPowerful)
-  )
-}
-
-function first(
-  items: readonly JsonObject[],
-  judge: (item: JsonObject) => string | undefined,
-): string | undefined {
-  for (const item of items) {
-    const why = judge(item)
-    if (why !== undefined) return why
-  }
-  return undefined
+  const containers = [...objectsAt(pod, 'initContainers'), ...objectsAt(pod, 'containers')]
+  return [
+    whyRoot('the pod', objectAt(pod, 'securityContext')),
+    ...objectsAt(pod, 'volumes').map(whyForeignVolume),
+    ...containers.map(whyPowerful),
+  ].find(why => why !== undefined)
 }
 
 /** Fields of a claim template that give access to an existing disk. */
@@ -44,29 +35,26 @@ function whyForeignVolume({ name, ...source }: JsonObject): string | undefined {
   if (kind !== undefined) {
     return `volume ${text(name)} is a ${kind}; valid are ${VOLUMES.join(', ')}`
   }
-  const claim = objectIn(objectIn(source['ephemeral'])['volumeClaimTemplate'])['spec']
-  const field = SOURCES.find(key => objectIn(claim)[key] !== undefined)
+  const claim = objectAt(source, 'ephemeral', 'volumeClaimTemplate', 'spec')
+  const field = SOURCES.find(key => claim[key] !== undefined)
   return field && `volume ${text(name)} has a ${field}; valid are new, empty volumes`
 }
 
-function whyPowerful({ name, securityContext, ports }: JsonObject): string | undefined {
-  const what = `container ${text(name)}`
-  const port = listOf(ports).find(each => (each['hostPort'] ?? 0) !== 0)
+function whyPowerful(container: JsonObject): string | undefined {
+  const what = `container ${text(container['name'])}`
+  const port = objectsAt(container, 'ports').find(each => (each['hostPort'] ?? 0) !== 0)
   if (port !== undefined) return `${what} has hostPort ${text(port['hostPort'])}; valid is none`
-  const context = objectIn(securityContext)
+  const context = objectAt(container, 'securityContext')
   for (const key of ['privileged', 'allowPrivilegeEscalation']) {
     if (context[key] === true) return `${what} has ${key}: true; valid is false`
   }
-  const { add } = objectIn(context['capabilities'])
-  if (Array.isArray(add) && add.length > 0) {
-    return `${what} has capabilities ${add.join(', ')}; valid are none`
-  }
+  const add = listAt(context, 'capabilities', 'add') as readonly string[]
+  if (add.length > 0) return `${what} has capabilities ${add.join(', ')}; valid are none`
   // Settings that the container omits come from the pod.
   return whyRoot(what, { runAsNonRoot: true, ...context })
 }
 
-function whyRoot(what: string, given: Json | undefined): string | undefined {
-  const context = objectIn(given)
+function whyRoot(what: string, context: JsonObject): string | undefined {
   if (context['runAsUser'] === 0) return `${what} has runAsUser: 0; valid are users above 0`
   return context['runAsNonRoot'] === true
     ? undefined
@@ -94,12 +82,8 @@ function secretName({ secretName, name }: JsonObject): Json | undefined {
   return secretName ?? name
 }
 
-function objectIn(value: Json | undefined): JsonObject {
-  return isObject(value) ? value : {}
-}
-
-function listOf(value: Json | undefined): readonly JsonObject[] {
-  return Array.isArray(value) ? (value as readonly Json[]).filter(isObject) : []
+function objectsAt(from: JsonObject, key: string): readonly JsonObject[] {
+  return listAt(from, key).filter(isObject)
 }
 
 function text(value: Json | undefined): string {

@@ -1,12 +1,15 @@
 /** The pod of a member, voter or observer. */
-import { PORTS } from '../api/limits.ts'
+import { defined } from '../api/defined.ts'
+import { KINDS } from '../api/kinds.ts'
+import { CONTAINER, PORTS } from '../api/limits.ts'
+import type { Labels, Part } from '../api/manifest.ts'
 import { POD_SECURITY } from '../api/pod-fields.ts'
 import { DEFAULT_SIZE } from '../api/storage-fields.ts'
 import type { Placement, Probe, ZkClusterSpec } from '../api/types.ts'
 import { dashboardMounts, dashboardVolumes } from './dashboard.ts'
 import { environment } from './environment.ts'
 import { Annotation } from './labels.ts'
-import { type ClaimVolume, CONTAINER, names, type PortName } from './names.ts'
+import { type ClaimVolume, names, type PortName } from './names.ts'
 import type { DesiredInput } from './settings.ts'
 import { tlsMountPath, tlsSecretsOf } from './tls.ts'
 import { Path } from './zoo-cfg.ts'
@@ -16,38 +19,37 @@ export interface PodInput {
   readonly input: DesiredInput
   /** Name of its StatefulSet. */
   readonly set: string
-  readonly selector: Readonly<Record<string, string>>
-  readonly labels: Readonly<Record<string, string>>
+  readonly selector: Labels
+  readonly labels: Labels
   readonly configName: string
   readonly firstId: number
   readonly isVoter: boolean
   /** It keeps its role without being listed in the configuration. */
   readonly isPinned: boolean
-  readonly resources: Readonly<Record<string, unknown>>
+  readonly resources: Part
   readonly placement: Placement
   /** Names of volumes that come from claims. */
   readonly claimed: readonly string[]
 }
 
-type Part = Readonly<Record<string, unknown>>
-
 export function podTemplate(pod: PodInput): Part {
   const { meta, spec } = pod.input.cluster
   const { memberTls, restartAsked } = pod.input.facts
   const clientTls = spec.tls?.clients
-  // Without this, the pods of a recreated set would look outdated.
-  const rolledAt = pod.input.facts.restartedAt.get(pod.set)
   return {
     metadata: {
       labels: { ...spec.pod.labels, ...pod.labels, ...pod.selector },
       annotations: {
         ...spec.pod.annotations,
         [Annotation.credentials]: pod.input.facts.credentialsUid,
-        ...(memberTls === undefined ? {} : { [Annotation.memberTls]: memberTls.stage }),
-        ...(clientTls === undefined ? {} : { [Annotation.clientTls]: clientTls.clientAuth }),
-        ...(clientTls?.plaintext === false ? { [Annotation.plaintext]: 'false' } : {}),
-        ...(restartAsked === undefined ? {} : { [Annotation.restartAsked]: restartAsked }),
-        ...(rolledAt === undefined ? {} : { [Annotation.restartedAt]: rolledAt }),
+        ...defined({
+          [Annotation.memberTls]: memberTls?.stage,
+          [Annotation.clientTls]: clientTls?.clientAuth,
+          [Annotation.plaintext]: clientTls?.plaintext === false ? 'false' : undefined,
+          [Annotation.restartAsked]: restartAsked,
+          // Without this, the pods of a recreated set would look outdated.
+          [Annotation.restartedAt]: pod.input.facts.restartedAt.get(pod.set),
+        }),
       },
     },
     spec: {
@@ -56,9 +58,9 @@ export function podTemplate(pod: PodInput): Part {
       enableServiceLinks: false,
       terminationGracePeriodSeconds: spec.pod.terminationGracePeriodSeconds,
       securityContext: securityContext(pod.input),
-      ...(spec.imagePullSecrets === undefined ? {} : { imagePullSecrets: spec.imagePullSecrets }),
+      ...defined({ imagePullSecrets: spec.imagePullSecrets }),
       ...scheduling(pod.placement, pod.selector),
-      ...(spec.pod.initContainers === undefined ? {} : { initContainers: spec.pod.initContainers }),
+      ...defined({ initContainers: spec.pod.initContainers }),
       containers: [container(pod), ...(spec.pod.sidecars ?? [])],
       volumes: volumes(pod),
     },
@@ -155,23 +157,18 @@ function volumes(pod: PodInput): readonly Part[] {
 }
 
 /** Spreads the members of a group over nodes and zones. Other pods do not matter. */
-function scheduling(placement: Placement, selector: Readonly<Record<string, string>>): Part {
-  const { nodeSelector, tolerations, priorityClassName } = placement
-  const affinity = placement.affinity ?? antiAffinity(placement, selector)
-  const spread = placement.topologySpreadConstraints ?? zoneSpread(placement, selector)
-  return {
-    ...(nodeSelector === undefined ? {} : { nodeSelector }),
-    ...(tolerations === undefined ? {} : { tolerations }),
-    ...(priorityClassName === undefined ? {} : { priorityClassName }),
-    ...(affinity === undefined ? {} : { affinity }),
-    ...(spread === undefined ? {} : { topologySpreadConstraints: spread }),
-  }
+function scheduling(placement: Placement, selector: Labels): Part {
+  return defined({
+    nodeSelector: placement.nodeSelector,
+    tolerations: placement.tolerations,
+    priorityClassName: placement.priorityClassName,
+    affinity: placement.affinity ?? antiAffinity(placement, selector),
+    topologySpreadConstraints:
+      placement.topologySpreadConstraints ?? zoneSpread(placement, selector),
+  })
 }
 
-function antiAffinity(
-  { separateNodes }: Placement,
-  selector: Readonly<Record<string, string>>,
-): Part | undefined {
+function antiAffinity({ separateNodes }: Placement, selector: Labels): Part | undefined {
   if (separateNodes === 'Off') return undefined
   const term = {
     labelSelector: { matchLabels: selector },
@@ -186,10 +183,7 @@ function antiAffinity(
       }
 }
 
-function zoneSpread(
-  { separateZones }: Placement,
-  selector: Readonly<Record<string, string>>,
-): readonly Part[] | undefined {
+function zoneSpread({ separateZones }: Placement, selector: Labels): readonly Part[] | undefined {
   if (!separateZones) return undefined
   return [
     {
@@ -202,24 +196,15 @@ function zoneSpread(
 }
 
 /** The template of a volume claim. */
-export function claimTemplate(
-  name: string,
-  volume: Omit<ClaimedVolume, 'name'>,
-  selector: Readonly<Record<string, string>>,
-): Part {
-  return {
-    apiVersion: 'v1',
-    kind: 'PersistentVolumeClaim',
-    metadata: { name, labels: selector },
-    spec: claimSpec(volume),
-  }
+export function claimTemplate(volume: ClaimedVolume, labels: Labels): Part {
+  return { ...KINDS.claim, metadata: { name: volume.name, labels }, spec: claimSpec(volume) }
 }
 
-export function claimSpec({ size, storageClassName }: Omit<ClaimedVolume, 'name'>): Part {
+export function claimSpec({ size, storageClassName }: ClaimedVolume): Part {
   return {
     accessModes: ['ReadWriteOnce'],
     resources: { requests: { storage: size } },
-    ...(storageClassName === undefined ? {} : { storageClassName }),
+    ...defined({ storageClassName }),
   }
 }
 

@@ -1,4 +1,5 @@
 /** Claims that are restored from a snapshot. */
+import { KINDS } from '../api/kinds.ts'
 import type { Manifest } from '../api/manifest.ts'
 import { Annotation, voterSelector } from './labels.ts'
 import { names, podName } from './names.ts'
@@ -30,7 +31,7 @@ export function restoredClaims({ cluster }: DesiredInput): readonly RestoredClai
     }
     const dataSource = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: from }
     const spec = { ...claimSpec(volume), dataSource }
-    const manifest = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec }
+    const manifest = { ...KINDS.claim, metadata, spec }
     return [{ from, manifest }]
   })
 }

@@ -1,22 +1,24 @@
 /** Services: one for DNS names, one for clients of the whole cluster, one for each pool. */
+import { defined } from '../api/defined.ts'
+import { KINDS } from '../api/kinds.ts'
 import { PORTS } from '../api/limits.ts'
-import type { Manifest, OwnerReference } from '../api/manifest.ts'
+import type { Labels, Manifest, OwnerReference, Part } from '../api/manifest.ts'
 import type { ClientService, MemberServices, ZkClusterSpec } from '../api/types.ts'
 import { clusterSelector, poolSelector, SERVES_ALL } from './labels.ts'
 import { manifest, ownerOf } from './manifest.ts'
-import { names, podName } from './names.ts'
+import { names, podName, voterId } from './names.ts'
 import { portsOf } from './pod.ts'
 import type { DesiredInput, Pool } from './settings.ts'
 import { clientPorts } from './tls.ts'
 
-function port(name: keyof typeof PORTS): Readonly<Record<string, unknown>> {
+function port(name: keyof typeof PORTS): Part {
   return { name, port: PORTS[name], targetPort: name, protocol: 'TCP' }
 }
 
 /** It includes unready pods, since members must find each other before they can be ready. */
 export function headlessService(input: DesiredInput): Manifest {
   const { cluster } = input
-  return manifest(input, 'v1', 'Service', names.headless(cluster.meta.name), {
+  return manifest(input, KINDS.service, names.headless(cluster.meta.name), {
     spec: {
       clusterIP: 'None',
       publishNotReadyAddresses: true,
@@ -31,28 +33,31 @@ export function clientService(input: DesiredInput): Manifest {
   const { meta, spec } = input.cluster
   const isShared = input.pools.every(pool => !pool.resource.spec.dedicated)
   const selector = { ...clusterSelector(meta.name), ...(isShared ? {} : SERVES_ALL) }
-  return manifest(
-    input,
-    'v1',
-    'Service',
-    names.client(meta.name),
-    { spec: serviceSpec(spec.clientService, selector, spec) },
-    { annotations: spec.clientService.annotations ?? {} },
-  )
+  return serviceFor(input, names.client(meta.name), spec.clientService, selector)
 }
 
 export function poolService(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
-  return manifest(
-    input,
-    'v1',
-    'Service',
-    names.pool(meta.name),
-    {
-      spec: serviceSpec(spec.service, poolSelector(spec.cluster, meta.name), input.cluster.spec),
-    },
-    { annotations: spec.service.annotations ?? {}, owner: ownerOf('ZkObservers', meta) },
-  )
+  const selector = poolSelector(spec.cluster, meta.name)
+  const owner = ownerOf('ZkObservers', meta)
+  return serviceFor(input, names.pool(meta.name), spec.service, selector, owner)
+}
+
+function serviceFor(
+  input: DesiredInput,
+  name: string,
+  service: ClientService,
+  selector: Labels,
+  owner?: OwnerReference,
+): Manifest {
+  const { type, annotations, nodePort, loadBalancerSourceRanges, externalTrafficPolicy } = service
+  const spec = {
+    type,
+    selector,
+    ...defined({ externalTrafficPolicy, loadBalancerSourceRanges }),
+    ports: servicePorts(input.cluster.spec, nodePort),
+  }
+  return manifest(input, KINDS.service, name, { spec }, { annotations, owner })
 }
 
 /** A member that clients outside Kubernetes connect to. */
@@ -68,66 +73,55 @@ export function ofMember(text: string, { set, ordinal, id }: ExternalMember): st
   return text.replaceAll('$(POD)', podName(set, ordinal)).replaceAll('$(ID)', String(id))
 }
 
-/** Unready members receive no clients. */
-export function memberService(
-  input: DesiredInput,
-  member: ExternalMember,
-  { type, firstNodePort, ...service }: MemberServices,
-  owner: OwnerReference | undefined,
-): Manifest {
-  const pod = podName(member.set, member.ordinal)
-  const annotations = Object.entries(service.annotations ?? {}).map(
-    ([key, value]) => [key, ofMember(value, member)] as const,
-  )
-  const { externalTrafficPolicy, loadBalancerClass, loadBalancerSourceRanges } = service
-  return manifest(
-    input,
-    'v1',
-    'Service',
-    names.member(pod),
-    {
-      spec: {
-        type,
-        externalTrafficPolicy,
-        selector: {
-          ...clusterSelector(input.cluster.meta.name),
-          'statefulset.kubernetes.io/pod-name': pod,
-        },
-        ...(loadBalancerClass === undefined ? {} : { loadBalancerClass }),
-        ...(loadBalancerSourceRanges === undefined ? {} : { loadBalancerSourceRanges }),
-        ports: servicePorts(
-          input.cluster.spec,
-          firstNodePort === undefined ? undefined : firstNodePort + member.ordinal,
-        ),
-      },
-    },
-    {
-      annotations: Object.fromEntries(annotations),
-      ...(owner === undefined ? {} : { owner }),
-    },
-  )
+/** The Service of the member with this ordinal. */
+export type ServiceOf = (ordinal: number) => Manifest
+
+/** Undefined: the spec asks for none. */
+export function voterServices(input: DesiredInput): ServiceOf | undefined {
+  const { meta, spec } = input.cluster
+  const services = spec.memberServices
+  return services && memberServices(input, services, names.voters(meta.name), voterId(0))
 }
 
-function serviceSpec(
-  service: ClientService,
-  selector: Readonly<Record<string, string>>,
-  spec: ZkClusterSpec,
-): Readonly<Record<string, unknown>> {
-  const { type, nodePort, loadBalancerSourceRanges, externalTrafficPolicy } = service
-  return {
-    type,
-    selector,
-    ...(externalTrafficPolicy === undefined ? {} : { externalTrafficPolicy }),
-    ...(loadBalancerSourceRanges === undefined ? {} : { loadBalancerSourceRanges }),
-    ports: servicePorts(spec, nodePort),
+export function observerServices(input: DesiredInput, pool: Pool): ServiceOf | undefined {
+  const { meta, spec } = pool.resource
+  const services = spec.memberServices
+  const owner = ownerOf('ZkObservers', meta)
+  return services && memberServices(input, services, names.pool(meta.name), pool.firstId, owner)
+}
+
+/** Unready members receive no clients. */
+function memberServices(
+  input: DesiredInput,
+  { type, firstNodePort, ...service }: MemberServices,
+  set: string,
+  firstId: number,
+  owner?: OwnerReference,
+): ServiceOf {
+  const { externalTrafficPolicy, loadBalancerClass, loadBalancerSourceRanges } = service
+  return ordinal => {
+    const pod = podName(set, ordinal)
+    const member = { set, ordinal, id: firstId + ordinal }
+    const annotations = Object.fromEntries(
+      Object.entries(service.annotations ?? {}).map(([key, text]) => [key, ofMember(text, member)]),
+    )
+    const nodePort = firstNodePort === undefined ? undefined : firstNodePort + ordinal
+    const spec = {
+      type,
+      externalTrafficPolicy,
+      selector: {
+        ...clusterSelector(input.cluster.meta.name),
+        'statefulset.kubernetes.io/pod-name': pod,
+      },
+      ...defined({ loadBalancerClass, loadBalancerSourceRanges }),
+      ports: servicePorts(input.cluster.spec, nodePort),
+    }
+    return manifest(input, KINDS.service, names.member(pod), { spec }, { annotations, owner })
   }
 }
 
 /** `nodePort` applies to the first port. Kubernetes picks the other one. */
-function servicePorts(
-  spec: ZkClusterSpec,
-  nodePort: number | undefined,
-): readonly Readonly<Record<string, unknown>>[] {
+function servicePorts(spec: ZkClusterSpec, nodePort: number | undefined): readonly Part[] {
   const [first, ...others] = clientPorts(spec).map(port)
-  return [nodePort === undefined ? { ...first } : { ...first, nodePort }, ...others]
+  return [{ ...first, ...defined({ nodePort }) }, ...others]
 }

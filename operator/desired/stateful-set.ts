@@ -1,5 +1,6 @@
 /** The StatefulSets of voters and of pools. */
-import type { Manifest } from '../api/manifest.ts'
+import { KINDS } from '../api/kinds.ts'
+import type { Manifest, Part } from '../api/manifest.ts'
 import { Annotation, commonLabels, poolSelector, SERVES_ALL, voterSelector } from './labels.ts'
 import { type Extra, manifest, ownerOf } from './manifest.ts'
 import { names, voterId } from './names.ts'
@@ -45,7 +46,7 @@ export function voterSet(
     placement: spec.placement,
     claimed: claimed.map(volume => volume.name),
   }
-  const templates = claimed.map(volume => claimTemplate(volume.name, volume, selector))
+  const templates = claimed.map(volume => claimTemplate(volume, selector))
   return statefulSet(pod, replicas, {
     // The planner also decides about the claims of removed voters.
     persistentVolumeClaimRetentionPolicy: {
@@ -76,21 +77,14 @@ export function poolSet(
     placement: spec.placement,
     claimed: [],
   }
-  return statefulSet(
-    template,
-    replicas,
-    {},
-    {
-      annotations: { [Annotation.firstId]: String(pool.firstId) },
-      owner: ownerOf('ZkObservers', meta),
-    },
-  )
+  const annotations = { [Annotation.firstId]: String(pool.firstId) }
+  return statefulSet(template, replicas, {}, { annotations, owner: ownerOf('ZkObservers', meta) })
 }
 
 function statefulSet(
   pod: PodInput,
   replicas: number,
-  storage: Readonly<Record<string, unknown>>,
+  storage: Part,
   extra: Omit<Extra, 'labels'> = {},
 ): Manifest {
   const { meta, spec } = pod.input.cluster
@@ -104,5 +98,5 @@ function statefulSet(
     ...storage,
   }
   const more = { ...extra, labels: pod.selector }
-  return manifest(pod.input, 'apps/v1', 'StatefulSet', pod.set, { spec: body }, more)
+  return manifest(pod.input, KINDS.set, pod.set, { spec: body }, more)
 }

@@ -33,20 +33,15 @@ export function tlsSecretsOf({ cluster, facts }: DesiredInput): readonly TlsSecr
 export function tlsSecrets({ clients, members }: TlsSecretNames): readonly TlsSecret[] {
   const own = ['tls.key', 'tls.crt']
   const all = [...own, 'ca.crt']
-  return [
-    ...(clients === undefined
-      ? []
-      : [
-          {
-            volume: TlsVolume.clients,
-            name: clients.secretName,
-            keys: clients.clientAuth === 'none' ? own : all,
-          },
-        ]),
-    ...(members === undefined
-      ? []
-      : [{ volume: TlsVolume.members, name: members.secretName, keys: all }]),
-  ]
+  const secrets: TlsSecret[] = []
+  if (clients !== undefined) {
+    const keys = clients.clientAuth === 'none' ? own : all
+    secrets.push({ volume: TlsVolume.clients, name: clients.secretName, keys })
+  }
+  if (members !== undefined) {
+    secrets.push({ volume: TlsVolume.members, name: members.secretName, keys: all })
+  }
+  return secrets
 }
 
 export function tlsMountPath(volume: TlsVolumeName): string {

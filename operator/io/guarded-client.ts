@@ -1,4 +1,5 @@
 /** Refuses pods as an admission webhook would, so that the operator handles both refusals alike. */
+import { KINDS } from '../api/kinds.ts'
 import type { JsonObject, Manifest } from '../api/manifest.ts'
 import { Label } from '../desired/labels.ts'
 import { secretsOf, whyForbidden } from '../desired/pod-guard.ts'
@@ -28,7 +29,7 @@ export class GuardedClient extends KubeClient {
   ): Promise<string | undefined> {
     const cluster = labels?.[Label.cluster]
     for (const name of secretsOf(pod)) {
-      const secret = await this.get({ apiVersion: 'v1', kind: 'Secret', namespace, name })
+      const secret = await this.get({ ...KINDS.secret, namespace, name })
       if (secret?.metadata.labels?.[Label.cluster] === cluster) continue
       return `Secret ${name} does not say that it is for this cluster; valid is the label ${Label.cluster}: ${cluster}`
     }

@@ -2,16 +2,26 @@
 import type { Agent as HttpAgent, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import type { Agent, RequestOptions } from 'node:https'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { JsonObject, Manifest, ObjectKey } from '../api/manifest.ts'
+import { defined } from '../api/defined.ts'
+import { KINDS, type Kind } from '../api/kinds.ts'
+import {
+  type JsonObject,
+  keyOf,
+  type Manifest,
+  type ObjectKey,
+  type ObjectRef,
+} from '../api/manifest.ts'
 import { FIELD_MANAGER, KEEPING_MANAGER } from '../desired/names.ts'
 import { badQuantities } from '../ports/bad-quantities.ts'
 import {
   type EventRecord,
+  hasReason,
   type KubeApi,
   KubeError,
   type LiveObject,
   type Precondition,
   type RemoveOptions,
+  unless,
 } from '../ports/kube-api.ts'
 import { type Answer, errorOf } from '../ports/kube-errors.ts'
 import { type Account, identityOf } from './account.ts'
@@ -80,25 +90,19 @@ export class KubeClient implements KubeApi {
   }
 
   async get(key: ObjectKey): Promise<LiveObject | undefined> {
-    try {
-      return live(await this.#call('GET', pathOf(key)), key)
-    } catch (error) {
-      if (error instanceof KubeError && error.reason === 'NotFound') return undefined
-      throw error
-    }
+    const answer = await unless('NotFound', this.#call('GET', pathOf(key)))
+    return (
+      answer && { ...(parsed(answer) as LiveObject), apiVersion: key.apiVersion, kind: key.kind }
+    )
   }
 
-  async list(
-    kind: Pick<ObjectKey, 'apiVersion' | 'kind'>,
-    namespace: string,
-    selector: string,
-  ): Promise<readonly LiveObject[]> {
+  async list(kind: Kind, namespace: string, selector: string): Promise<readonly LiveObject[]> {
     return (await this.#list(kind, namespace, selector)).items
   }
 
   /** The objects, and the resource version from which a watch continues. */
   async #list(
-    kind: Pick<ObjectKey, 'apiVersion' | 'kind'>,
+    kind: Kind,
     namespace: string,
     selector: string,
   ): Promise<{ readonly items: readonly LiveObject[]; readonly version: string }> {
@@ -128,15 +132,13 @@ export class KubeClient implements KubeApi {
   }
 
   async #apply(manifest: Manifest, subresource: string, how: string): Promise<void> {
-    const { apiVersion, kind, metadata } = manifest
-    const path = pathOf({ apiVersion, kind, namespace: metadata.namespace, name: metadata.name })
+    const path = pathOf(keyOf(manifest))
     const type = 'application/apply-patch+yaml'
     try {
       await this.#call('PATCH', `${path}${subresource}?${how}`, manifest, type)
     } catch (error) {
       const bad = badQuantities(manifest)
-      if (!(error instanceof KubeError) || error.reason !== 'Invalid' || bad.length === 0)
-        throw error
+      if (!hasReason(error, 'Invalid') || bad.length === 0) throw error
       throw new KubeError('Invalid', `${bad.join('; ')} (${error.message})`)
     }
   }
@@ -144,8 +146,7 @@ export class KubeClient implements KubeApi {
   async patch(key: ObjectKey, patch: JsonObject, only: Precondition): Promise<void> {
     const { metadata = {} } = patch as { metadata?: JsonObject }
     const { uid, resourceVersion } = only
-    const guard = resourceVersion === undefined ? { uid } : { uid, resourceVersion }
-    const body = { ...patch, metadata: { ...metadata, ...guard } }
+    const body = { ...patch, metadata: { ...metadata, ...defined({ uid, resourceVersion }) } }
     const path = `${pathOf(key)}?fieldManager=${FIELD_MANAGER}`
     await this.#call('PATCH', path, body, 'application/merge-patch+json')
   }
@@ -162,13 +163,11 @@ export class KubeClient implements KubeApi {
 
   async record({ about, type, reason, message }: EventRecord): Promise<void> {
     const now = new Date().toISOString()
-    const { uid, ...reference } = about
     try {
-      await this.#call('POST', collectionOf({ ...about, apiVersion: 'v1', kind: 'Event' }), {
-        apiVersion: 'v1',
-        kind: 'Event',
+      await this.#call('POST', collectionOf({ ...about, ...KINDS.event }), {
+        ...KINDS.event,
         metadata: { generateName: `${about.name}-`, namespace: about.namespace },
-        involvedObject: { ...reference, uid },
+        involvedObject: about,
         source: { component: FIELD_MANAGER },
         reportingComponent: FIELD_MANAGER,
         firstTimestamp: now,
@@ -183,13 +182,9 @@ export class KubeClient implements KubeApi {
     }
   }
 
-  async eventsAbout({
-    namespace,
-    kind,
-    uid,
-  }: ObjectKey & { readonly uid: string }): Promise<readonly LiveObject[]> {
+  async eventsAbout({ namespace, kind, uid }: ObjectRef): Promise<readonly LiveObject[]> {
     const fields = `involvedObject.kind=${kind},involvedObject.uid=${uid}`
-    const path = collectionOf({ apiVersion: 'v1', kind: 'Event', namespace })
+    const path = collectionOf({ ...KINDS.event, namespace })
     const query = `?fieldSelector=${encodeURIComponent(fields)}`
     const { items = [] } = parsed(await this.#call('GET', path + query)) as {
       items?: LiveObject[]
@@ -213,7 +208,7 @@ export class KubeClient implements KubeApi {
    * lists first, because a watch that includes existing objects needs etcd 3.5.
    */
   async watch(
-    kind: Pick<ObjectKey, 'apiVersion' | 'kind'>,
+    kind: Kind,
     namespace: string,
     selector: string,
     onEvent: (type: string, object: LiveObject) => void,
@@ -300,13 +295,10 @@ export class KubeClient implements KubeApi {
     }
     const { promise, resolve } = Promise.withResolvers<Outcome>()
     const send = this.#account.server.protocol === 'http:' ? http.request : https.request
-    const request = send(
-      { ...options, headers, ...(signal === undefined ? {} : { signal }) },
-      response => {
-        const retryAfter = response.headers['retry-after']
-        resolve({ response, pauseMs: pauseAskedFor(response.statusCode ?? 0, retryAfter) })
-      },
-    )
+    const request = send({ ...options, headers, ...defined({ signal }) }, response => {
+      const retryAfter = response.headers['retry-after']
+      resolve({ response, pauseMs: pauseAskedFor(response.statusCode ?? 0, retryAfter) })
+    })
     request.on('error', error => {
       const isReused = request.reusedSocket
       resolve({ error, pauseMs: pauseAfter({ method, error, isReused }) })
@@ -346,14 +338,8 @@ export class KubeClient implements KubeApi {
   #newAgent({ ca, cert, key, servername, rejectUnauthorized }: RequestOptions): Agent | HttpAgent {
     const keepAlive = { keepAlive: true, maxSockets: SOCKETS_MAX }
     if (this.#account.server.protocol === 'http:') return new http.Agent(keepAlive)
-    return new https.Agent({
-      ...keepAlive,
-      ...(ca === undefined ? {} : { ca }),
-      ...(cert === undefined ? {} : { cert }),
-      ...(key === undefined ? {} : { key }),
-      ...(servername === undefined ? {} : { servername }),
-      ...(rejectUnauthorized === undefined ? {} : { rejectUnauthorized }),
-    })
+    const tls = defined({ ca, cert, key, servername, rejectUnauthorized })
+    return new https.Agent({ ...keepAlive, ...tls })
   }
 }
 
@@ -378,15 +364,7 @@ function parsed({ body }: Answer): unknown {
   }
 }
 
-function live(answer: Answer, { apiVersion, kind }: ObjectKey): LiveObject {
-  return { ...(parsed(answer) as LiveObject), apiVersion, kind }
-}
-
-function collectionOf({
-  apiVersion,
-  kind,
-  namespace,
-}: Pick<ObjectKey, 'apiVersion' | 'kind' | 'namespace'>): string {
+function collectionOf({ apiVersion, kind, namespace }: Omit<ObjectKey, 'name'>): string {
   const plural = PLURALS[kind]
   if (plural === undefined) throw new Error(`${kind} has no plural; valid are the kinds in PLURALS`)
   const root = apiVersion.includes('/') ? `/apis/${apiVersion}` : `/api/${apiVersion}`

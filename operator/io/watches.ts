@@ -3,15 +3,15 @@
  * the live state.
  */
 import type { Log } from '../../base/ports.ts'
+import { KINDS, type Kind } from '../api/kinds.ts'
+import { textAt } from '../api/read.ts'
 import { API_VERSION } from '../api/schema.ts'
 import { Label } from '../desired/labels.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import { UserEdits } from '../ports/user-edits.ts'
 import type { KubeClient } from './kube-client.ts'
 
-interface Source {
-  readonly apiVersion: string
-  readonly kind: string
+interface Source extends Kind {
   readonly selector: string
   readonly clusterOf: (object: LiveObject) => string | undefined
 }
@@ -19,27 +19,11 @@ interface Source {
 const byLabel = (object: LiveObject): string | undefined => object.metadata.labels?.[Label.cluster]
 
 const SOURCES: readonly Source[] = [
-  {
-    apiVersion: API_VERSION,
-    kind: 'ZkCluster',
-    selector: '',
-    clusterOf: object => object.metadata.name,
-  },
-  {
-    apiVersion: API_VERSION,
-    kind: 'ZkObservers',
-    selector: '',
-    clusterOf: object => (object['spec'] as { cluster?: string } | undefined)?.cluster,
-  },
-  ...[
-    { apiVersion: 'apps/v1', kind: 'StatefulSet' },
-    { apiVersion: 'v1', kind: 'Pod' },
-    { apiVersion: 'v1', kind: 'PersistentVolumeClaim' },
-    { apiVersion: 'v1', kind: 'Service' },
-    { apiVersion: 'v1', kind: 'ConfigMap' },
-    { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget' },
-    { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' },
-  ].map(kind => ({ ...kind, selector: Label.cluster, clusterOf: byLabel })),
+  { ...KINDS.cluster, selector: '', clusterOf: object => object.metadata.name },
+  { ...KINDS.pool, selector: '', clusterOf: object => textAt(object, 'spec', 'cluster') },
+  ...(['set', 'pod', 'claim', 'service', 'configMap', 'budget', 'networkPolicy'] as const).map(
+    name => ({ ...KINDS[name], selector: Label.cluster, clusterOf: byLabel }),
+  ),
 ]
 
 const PAUSE_MS = 1000

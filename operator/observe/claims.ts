@@ -1,11 +1,11 @@
 /** Claims of voters, and why a claim does not grow. */
 import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
+import { conditionOf, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { names } from '../desired/names.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedClaim } from '../ports/observed.ts'
-import { conditionOf, textAt } from './read.ts'
 import { newestWarning } from './refusals.ts'
 import { readClaim } from './sets.ts'
 

@@ -1,5 +1,5 @@
 /** Nodes that accept no new pods and will soon be drained. */
-import { listAt, textAt, truthAt } from './read.ts'
+import { listAt, textAt, truthAt } from '../api/read.ts'
 
 /**
  * Taints of programs that are about to drain a node. Autoscalers do not cordon. The taint of a

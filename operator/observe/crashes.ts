@@ -1,6 +1,7 @@
 /** Detects containers in a crash loop. */
+import type { Json } from '../api/crd.ts'
+import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
-import { listAt, numberAt, objectAt, textAt } from './read.ts'
 
 /** A single restart is no loop: a power failure or a short lack of memory may have caused it. */
 const RESTARTS_MIN = 2
@@ -8,12 +9,13 @@ const RESTARTS_MIN = 2
 /** A container that ran longer did not fail at startup. Kubelets reset their back-off then, too. */
 const SHORT_MS = 600_000
 
+export function containerStatuses(pod: unknown): readonly Json[] {
+  return ['initContainerStatuses', 'containerStatuses'].flatMap(key => listAt(pod, 'status', key))
+}
+
 /** When a container of this pod last ended; undefined: none is in a crash loop. */
 export function crashedMs(pod: unknown): number | undefined {
-  const ends = [
-    ...listAt(pod, 'status', 'initContainerStatuses'),
-    ...listAt(pod, 'status', 'containerStatuses'),
-  ]
+  const ends = containerStatuses(pod)
     .filter(isLooping)
     .map(status => parseTime(textAt(status, 'lastState', 'terminated', 'finishedAt')) ?? 0)
   return ends.length === 0 ? undefined : Math.max(...ends)

@@ -1,26 +1,20 @@
 /** Reads the whole state once, live. Nothing is cached between reconciliations. */
 import type { Clock } from '../../base/ports.ts'
 import { ConfigStringError, type Membership, parseMembership } from '../../wire/config-string.ts'
+import { KINDS } from '../api/kinds.ts'
 import { shortKey } from '../api/manifest.ts'
-import type { ZkCluster, ZkObservers } from '../api/objects.ts'
-import { API_VERSION } from '../api/schema.ts'
+import type { ZkCluster } from '../api/objects.ts'
+import { conditionOf, controllerUid, listAt, numberAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { Label } from '../desired/labels.ts'
 import { names, voterId } from '../desired/names.ts'
 import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
-import { type KubeApi, KubeError, type LiveObject } from '../ports/kube-api.ts'
+import { type KubeApi, type LiveObject, unless } from '../ports/kube-api.ts'
 import { isBehind } from '../ports/lag.ts'
-import type {
-  Observed,
-  ObservedObject,
-  ObservedPod,
-  ObservedPool,
-  ObservedSet,
-} from '../ports/observed.ts'
+import type { Observed, ObservedObject, ObservedPod, ObservedSet } from '../ports/observed.ts'
 import { lookAtClaims } from './claims.ts'
 import { isClosing } from './closing.ts'
 import { readPod } from './pods.ts'
-import { conditionOf, controllerUid, listAt, numberAt, textAt } from './read.ts'
 import { lookAtPending, lookAtRefusals, withWarnings } from './refusals.ts'
 import { isPoolEdited, readCluster, readPool } from './resources.ts'
 import { configMapsOfRevision, readObject, readService, readSet } from './sets.ts'
@@ -33,25 +27,8 @@ interface ObservePorts {
   readonly clock: Clock
 }
 
-const KINDS = {
-  cluster: { apiVersion: API_VERSION, kind: 'ZkCluster' },
-  pool: { apiVersion: API_VERSION, kind: 'ZkObservers' },
-  set: { apiVersion: 'apps/v1', kind: 'StatefulSet' },
-  revision: { apiVersion: 'apps/v1', kind: 'ControllerRevision' },
-  pod: { apiVersion: 'v1', kind: 'Pod' },
-  claim: { apiVersion: 'v1', kind: 'PersistentVolumeClaim' },
-  node: { apiVersion: 'v1', kind: 'Node' },
-  secret: { apiVersion: 'v1', kind: 'Secret' },
-} as const
-
 /** Kinds of which the operator only needs the hash. */
-const APPLIED_KINDS = [
-  { apiVersion: 'v1', kind: 'ServiceAccount' },
-  { apiVersion: 'v1', kind: 'Service' },
-  { apiVersion: 'v1', kind: 'ConfigMap' },
-  { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget' },
-  { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' },
-] as const
+const APPLIED_KINDS = ['account', 'service', 'configMap', 'budget', 'networkPolicy'] as const
 
 /** Undefined if the cluster does not exist. Rejects with KubeError if Kubernetes cannot be read. */
 export async function observe(
@@ -70,10 +47,12 @@ export async function observe(
     kube.list(KINDS.pod, namespace, selector),
     kube.list(KINDS.claim, namespace, selector),
     kube.get({ ...KINDS.secret, namespace, name: names.secret(name) }),
-    ...APPLIED_KINDS.map(kind => kube.list(kind, namespace, selector)),
+    ...APPLIED_KINDS.map(kind => kube.list(KINDS[kind], namespace, selector)),
   ])
   const others = applied.flat()
-  const ownPools = poolsOf(pools, name)
+  const ownPools = pools
+    .filter(pool => textAt(pool, 'spec', 'cluster') === name)
+    .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1))
   const ownSets = new Map(sets.map(object => [object.metadata.name, readSet(object)]))
   const [seen, refusals, pending, secrets, revisions, ownClaims] = await Promise.all([
     lookAtPods(ports, cluster, pods, ownSets),
@@ -90,7 +69,7 @@ export async function observe(
   return {
     nowMs: ports.clock.wallMs(),
     cluster: withSizes(cluster, ownSets.get(names.voters(name)), ownClaims),
-    pools: ownPools,
+    pools: ownPools.map(readPool),
     objects: new Map(
       [...sets, ...others, ...(secret === undefined ? [] : [secret])]
         .map(readObject)
@@ -129,13 +108,8 @@ async function lookAtRevisions(
   namespace: string,
   selector: string,
 ): Promise<ReadonlySet<string> | undefined> {
-  try {
-    const revisions = await kube.list(KINDS.revision, namespace, selector)
-    return new Set(revisions.flatMap(configMapsOfRevision))
-  } catch (error) {
-    if (error instanceof KubeError && error.reason === 'Forbidden') return undefined
-    throw error
-  }
+  const revisions = await unless('Forbidden', kube.list(KINDS.revision, namespace, selector))
+  return revisions && new Set(revisions.flatMap(configMapsOfRevision))
 }
 
 function lacksPods(set: LiveObject, pods: readonly LiveObject[]): boolean {
@@ -143,20 +117,8 @@ function lacksPods(set: LiveObject, pods: readonly LiveObject[]): boolean {
   return own.length < (numberAt(set, 'spec', 'replicas') ?? 1)
 }
 
-interface FoundPool extends ObservedPool {
-  readonly resource: ZkObservers
-  readonly object: LiveObject
-}
-
-function poolsOf(objects: readonly LiveObject[], cluster: string): FoundPool[] {
-  return objects
-    .map(object => ({ resource: readPool(object), object }))
-    .filter(pool => pool.resource.spec.cluster === cluster)
-    .sort((a, b) => (a.resource.meta.name < b.resource.meta.name ? -1 : 1))
-}
-
-function readOwnPool({ object, resource }: FoundPool, cluster: ZkCluster): ObservedObject {
-  return { ...readObject(object), isEdited: isPoolEdited(resource, cluster) }
+function readOwnPool(object: LiveObject, cluster: ZkCluster): ObservedObject {
+  return { ...readObject(object), isEdited: isPoolEdited(readPool(object), cluster) }
 }
 
 function startListOf(map: LiveObject | undefined): string | undefined {
@@ -261,25 +223,15 @@ interface Node {
 async function lookAtNodes(
   kube: KubeApi,
   names: ReadonlySet<string>,
-): Promise<ReadonlyMap<string, Node | undefined>> {
-  const found = await Promise.all(
-    [...names].map(async name => {
-      try {
-        const node = await kube.get({ ...KINDS.node, namespace: '', name })
-        const isClosed = isClosing(node)
-        return [
-          name,
-          { isClosed, trouble: troubleOf(name, node), address: addressOf(node) },
-        ] as const
-      } catch (error) {
-        if (error instanceof KubeError && error.reason === 'Forbidden') {
-          return [name, undefined] as const
-        }
-        throw error
-      }
-    }),
-  )
-  return new Map(found)
+): Promise<ReadonlyMap<string, Node>> {
+  const nodes = new Map<string, Node>()
+  const lookAt = async (name: string): Promise<void> => {
+    const node = await kube.get({ ...KINDS.node, namespace: '', name })
+    const [trouble, address] = [troubleOf(name, node), addressOf(node)]
+    nodes.set(name, { isClosed: isClosing(node), trouble, address })
+  }
+  await Promise.all([...names].map(name => unless('Forbidden', lookAt(name))))
+  return nodes
 }
 
 function troubleOf(name: string, node: LiveObject | undefined): string | undefined {

@@ -1,13 +1,13 @@
 /** Converts pods to the planner's view. */
-import type { Json, JsonObject } from '../api/crd.ts'
-import { isObject } from '../api/defaults.ts'
+import type { Json } from '../api/crd.ts'
+import { CONTAINER } from '../api/limits.ts'
+import { conditionOf, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { Annotation, Label, Role } from '../desired/labels.ts'
-import { CONTAINER, ordinalOf } from '../desired/names.ts'
+import { ordinalOf } from '../desired/names.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
-import type { ObservedPod } from '../ports/observed.ts'
-import { crashedMs, isLooping } from './crashes.ts'
-import { conditionOf, listAt, numberAt, objectAt, textAt } from './read.ts'
+import type { ObservedPod, PodSetup } from '../ports/observed.ts'
+import { containerStatuses, crashedMs, isLooping } from './crashes.ts'
 import { readClientTls, readMemberTls } from './tls.ts'
 
 /**
@@ -38,15 +38,10 @@ export function readPod(
     revision: metadata.labels?.['controller-revision-hash'],
     address: textAt(object, 'status', 'podIP'),
     node: textAt(object, 'spec', 'nodeName'),
-    image: imageOf(objectAt(object, 'spec')),
-    restartedAt: metadata.annotations?.[Annotation.restartedAt],
-    restartAsked: metadata.annotations?.[Annotation.restartAsked],
     credentialsUid: metadata.annotations?.[Annotation.credentials],
     trouble: troubleOf(object),
     crashedMs: crashedMs(object),
-    configMaps: configMapsOf(objectAt(object, 'spec')),
-    memberTls: readMemberTls(object),
-    clientTls: readClientTls(object),
+    ...readSetup(object),
   }
 }
 
@@ -55,17 +50,19 @@ function setOfOrphan(name: string): string {
   return name.slice(0, Math.max(0, name.lastIndexOf('-')))
 }
 
-/** Names of the ConfigMaps that a pod's volumes mount. */
-export function configMapsOf(spec: unknown): readonly string[] {
-  return listAt(spec, 'volumes')
-    .map(volume => textAt(volume, 'configMap', 'name'))
-    .filter(name => name !== undefined)
-}
-
-/** The member's image in a pod spec. */
-export function imageOf(spec: unknown): string | undefined {
-  const member = listAt(spec, 'containers').find(each => textAt(each, 'name') === CONTAINER)
-  return textAt(member, 'image')
+/** `pod` is a pod or the template of a set. */
+export function readSetup(pod: unknown): PodSetup {
+  const member = listAt(pod, 'spec', 'containers').find(each => textAt(each, 'name') === CONTAINER)
+  return {
+    image: textAt(member, 'image'),
+    restartedAt: textAt(pod, 'metadata', 'annotations', Annotation.restartedAt),
+    restartAsked: textAt(pod, 'metadata', 'annotations', Annotation.restartAsked),
+    configMaps: listAt(pod, 'spec', 'volumes')
+      .map(volume => textAt(volume, 'configMap', 'name'))
+      .filter(name => name !== undefined),
+    memberTls: readMemberTls(pod),
+    clientTls: readClientTls(pod),
+  }
 }
 
 /** Why a pod does not run: the scheduler's message, a container's reason, or its last message. */
@@ -75,11 +72,7 @@ function troubleOf(object: LiveObject): string | undefined {
   if (scheduled?.['status'] === 'False') {
     return `${textAt(scheduled, 'reason') ?? 'Pending'}: ${textAt(scheduled, 'message') ?? ''}`
   }
-  const statuses = [
-    ...listAt(object, 'status', 'initContainerStatuses'),
-    ...listAt(object, 'status', 'containerStatuses'),
-  ]
-  for (const status of statuses) {
+  for (const status of containerStatuses(object)) {
     const trouble = containerTrouble(status) ?? (isReady ? undefined : crashText(status))
     if (trouble === undefined) continue
     const name = textAt(status, 'name')
@@ -92,7 +85,6 @@ function troubleOf(object: LiveObject): string | undefined {
 const MESSAGE_MAX = 1000
 
 function containerTrouble(status: Json): string | undefined {
-  if (!isObject(status)) return undefined
   const waiting = objectAt(status, 'state', 'waiting')
   const ended = objectAt(status, 'state', 'terminated')
   // An init container that has finished, for example that of a service mesh.
@@ -106,11 +98,11 @@ function containerTrouble(status: Json): string | undefined {
 
 /** For a container in a crash loop that happens to run now. */
 function crashText(status: Json): string | undefined {
-  if (!isObject(status) || !isLooping(status)) return undefined
+  if (!isLooping(status)) return undefined
   return withLastWords(`ended ${numberAt(status, 'restartCount')} times`, status)
 }
 
-function withLastWords(reason: string, status: JsonObject): string {
+function withLastWords(reason: string, status: Json): string {
   const waiting = objectAt(status, 'state', 'waiting')
   const ended = objectAt(status, 'state', 'terminated')
   const before = objectAt(status, 'lastState', 'terminated')

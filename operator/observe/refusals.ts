@@ -5,11 +5,11 @@
  * Pods do not start on their node because their volume is attached to another one, or because IP
  * addresses have run out.
  */
+import { textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { names } from '../desired/names.ts'
-import { type KubeApi, KubeError, type LiveObject } from '../ports/kube-api.ts'
+import { type KubeApi, type LiveObject, unless } from '../ports/kube-api.ts'
 import type { ObservedPod } from '../ports/observed.ts'
-import { textAt } from './read.ts'
 
 /** Maximum length of a quoted API server message. */
 const MESSAGE_MAX = 1000
@@ -58,12 +58,8 @@ async function eventsAbout(
   kube: KubeApi,
   { apiVersion, kind, metadata: { namespace, name, uid } }: LiveObject,
 ): Promise<readonly LiveObject[]> {
-  try {
-    return await kube.eventsAbout({ apiVersion, kind, namespace, name, uid })
-  } catch (error) {
-    if (error instanceof KubeError && error.reason === 'Forbidden') return []
-    throw error
-  }
+  const about = { apiVersion, kind, namespace, name, uid }
+  return (await unless('Forbidden', kube.eventsAbout(about))) ?? []
 }
 
 /** Refusals of pods, for StatefulSets that lack pods. */
@@ -96,8 +92,7 @@ export async function lookAtPending(
         event =>
           textAt(event, 'type') === 'Warning' && textAt(event, 'reason') !== 'FailedScheduling',
       )
-      const newest = warnings.sort((a, b) => timeOf(b) - timeOf(a))[0]
-      const message = textAt(newest, 'message')?.slice(0, MESSAGE_MAX)
+      const message = newestMessage(warnings)
       return message === undefined ? [] : [[object.metadata.name, message] as const]
     }),
   )
@@ -112,10 +107,13 @@ export async function newestWarning(
   sinceMs: number,
 ): Promise<string | undefined> {
   const found = await Promise.all(objects.map(async object => eventsAbout(kube, object)))
-  const [newest] = found
-    .flat()
-    .filter(event => textAt(event, 'reason') === reason && timeOf(event) >= sinceMs)
-    .sort((a, b) => timeOf(b) - timeOf(a))
+  return newestMessage(
+    found.flat().filter(event => textAt(event, 'reason') === reason && timeOf(event) >= sinceMs),
+  )
+}
+
+function newestMessage(events: readonly LiveObject[]): string | undefined {
+  const [newest] = events.toSorted((a, b) => timeOf(b) - timeOf(a))
   return textAt(newest, 'message')?.slice(0, MESSAGE_MAX)
 }
 

@@ -3,10 +3,10 @@ import type { Json } from '../api/crd.ts'
 import { isObject, withDefaults } from '../api/defaults.ts'
 import { canonical } from '../api/manifest.ts'
 import type { ObjectMeta, ZkCluster, ZkObservers } from '../api/objects.ts'
+import { controllerUid, objectAt } from '../api/read.ts'
 import { ZK_CLUSTER } from '../api/zk-cluster.ts'
 import { ZK_OBSERVERS } from '../api/zk-observers.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
-import { controllerUid, objectAt } from './read.ts'
 
 export function readCluster(object: LiveObject): ZkCluster {
   const spec = withDefaults(ZK_CLUSTER.spec, objectAt(object, 'spec'))

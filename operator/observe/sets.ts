@@ -1,6 +1,7 @@
 /** Converts StatefulSets, claims and other objects to the planner's view. */
 import { shortKey } from '../api/manifest.ts'
 import { parseQuantity } from '../api/quantity.ts'
+import { annotationOf, conditionOf, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { Annotation, COUNTED_KINDS, Label } from '../desired/labels.ts'
 import { FIELD_MANAGER, ordinalOf, voterId } from '../desired/names.ts'
@@ -11,17 +12,7 @@ import type {
   ObservedService,
   ObservedSet,
 } from '../ports/observed.ts'
-import { configMapsOf, imageOf } from './pods.ts'
-import {
-  annotationOf,
-  conditionOf,
-  controllerUid,
-  listAt,
-  numberAt,
-  objectAt,
-  textAt,
-} from './read.ts'
-import { readClientTls, readMemberTls } from './tls.ts'
+import { readSetup } from './pods.ts'
 
 export function readObject(object: LiveObject): ObservedObject {
   const controller = object.metadata.ownerReferences?.find(owner => owner.controller)
@@ -32,7 +23,7 @@ export function readObject(object: LiveObject): ObservedObject {
     uid: object.metadata.uid,
     applied: annotationOf(object, Annotation.applied),
     isEdited: isEdited(object),
-    controllerUid: controllerUid(object),
+    controllerUid: controller?.uid,
     controller: controller && shortKey(controller),
     isManaged: object.metadata.labels?.[Label.managedBy] === FIELD_MANAGER,
   }
@@ -49,7 +40,6 @@ export function readSet(object: LiveObject): ObservedSet {
   const { metadata } = object
   const isSeen = numberAt(object, 'status', 'observedGeneration') === metadata.generation
   const firstId = Number(annotationOf(object, Annotation.firstId) ?? Number.NaN)
-  const annotations = objectAt(object, 'spec', 'template', 'metadata', 'annotations')
   const claimSizes = new Map<string, string>()
   for (const template of listAt(object, 'spec', 'volumeClaimTemplates')) {
     const name = textAt(template, 'metadata', 'name')
@@ -58,18 +48,13 @@ export function readSet(object: LiveObject): ObservedSet {
   }
   return {
     ...readObject(object),
+    ...readSetup(objectAt(object, 'spec', 'template')),
     replicas: numberAt(object, 'spec', 'replicas') ?? 1,
     revision: isSeen ? textAt(object, 'status', 'updateRevision') : undefined,
     claimSizes,
     nudgedMs: parseTime(annotationOf(object, Annotation.nudged)),
     isMarkedInitialized: annotationOf(object, Annotation.initialized) !== undefined,
-    image: imageOf(objectAt(object, 'spec', 'template', 'spec')),
-    restartedAt: textAt(annotations, Annotation.restartedAt),
-    restartAsked: textAt(annotations, Annotation.restartAsked),
     firstId: Number.isInteger(firstId) ? firstId : undefined,
-    configMaps: configMapsOf(objectAt(object, 'spec', 'template', 'spec')),
-    memberTls: readMemberTls(objectAt(object, 'spec', 'template')),
-    clientTls: readClientTls(objectAt(object, 'spec', 'template')),
     isDeleting: metadata.deletionTimestamp !== undefined,
   }
 }
@@ -158,5 +143,5 @@ function restartedForOf(object: LiveObject): ObservedClaim['restartedFor'] {
 
 /** ConfigMaps of the templates that `kubectl rollout undo` can restore. */
 export function configMapsOfRevision(revision: LiveObject): readonly string[] {
-  return configMapsOf(objectAt(revision, 'data', 'spec', 'template', 'spec'))
+  return readSetup(objectAt(revision, 'data', 'spec', 'template')).configMaps
 }

@@ -1,13 +1,14 @@
 /** Reads how pods use TLS, and whether the Secrets for it exist. */
+import { KINDS } from '../api/kinds.ts'
 import { MEMBER_TLS_STAGES, type MemberTls } from '../api/member-tls.ts'
 import type { ZkCluster } from '../api/objects.ts'
+import { listAt, objectAt, textAt } from '../api/read.ts'
 import { CLIENT_AUTHS } from '../api/tls-fields.ts'
 import type { ClientTls } from '../api/types.ts'
 import { Annotation } from '../desired/labels.ts'
 import { TlsVolume } from '../desired/tls.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedPod } from '../ports/observed.ts'
-import { listAt, objectAt, textAt } from './read.ts'
 
 /**
  * `pod` is a pod or the template of a set. Undefined if members use plaintext between each other.
@@ -52,7 +53,7 @@ export async function lookAtSecrets(
     ),
   )
   const found = await Promise.all(
-    [...names].map(name => kube.get({ apiVersion: 'v1', kind: 'Secret', namespace, name })),
+    [...names].map(name => kube.get({ ...KINDS.secret, namespace, name })),
   )
   return new Map(
     found.flatMap(secret => (secret === undefined ? [] : [[secret.metadata.name, keysOf(secret)]])),

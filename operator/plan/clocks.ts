@@ -1,5 +1,6 @@
 /** Compares timestamps from clocks of different machines. */
 import { parseTime } from '../api/time.ts'
+import type { Condition } from '../api/types.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 
 /** A timestamp this far in the future comes from a clock that differs from the operator's. */
@@ -19,12 +20,22 @@ export function isFresh({ cluster, nowMs }: Observed, { changedMs }: ObservedPod
  * How long the first pod with a new template has been ready. If the clock of its node is too far
  * ahead, the time since the operator saw outdated pods counts, which is slightly longer.
  */
-export function canaryMs({ cluster, nowMs }: Observed, { changedMs }: ObservedPod): number {
+export function canaryMs(observed: Observed, { changedMs }: ObservedPod): number {
+  const { nowMs } = observed
   const forMs = nowMs - changedMs
   if (forMs >= -CLOCKS_DIFFER_MS) return forMs
-  const upgrade = cluster.status.conditions?.find(each => each.type === 'UpgradeInProgress')
-  const sinceMs = upgrade?.status === 'True' ? parseTime(upgrade.lastTransitionTime) : undefined
-  return nowMs - (sinceMs ?? nowMs)
+  const upgrade = lastCondition(observed, 'UpgradeInProgress')
+  return upgrade?.status === 'True' ? ageMs(observed, upgrade) : 0
+}
+
+/** The condition as the last reconciliation wrote it. */
+export function lastCondition({ cluster }: Observed, type: string): Condition | undefined {
+  return cluster.status.conditions?.find(each => each.type === type)
+}
+
+/** How long a condition has had its status; 0 without the condition. */
+export function ageMs({ nowMs }: Observed, condition: Condition | undefined): number {
+  return nowMs - (parseTime(condition?.lastTransitionTime) ?? nowMs)
 }
 
 /** The latest time that any clock is known to show, so that no node's clock is far ahead of it. */

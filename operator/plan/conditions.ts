@@ -2,18 +2,20 @@
  * Status conditions. Each one is a question that every reconciliation answers from observations.
  */
 
+import { votersOf } from '../../wire/config-string.ts'
 import { hex, type PeerId } from '../../wire/ids.ts'
 import { VOTER_ID_OFFSET } from '../api/limits.ts'
-import { formatTime, parseTime } from '../api/time.ts'
+import { formatTime } from '../api/time.ts'
 import type { Condition } from '../api/types.ts'
 import { unreadKeys } from '../desired/config-keys.ts'
 import { names as objectNames, podName } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
+import { ageMs, lastCondition } from './clocks.ts'
 import { leadingPod, quorumOf, troubleText, whyUnreachable } from './gate.ts'
 import { lackOfRoom } from './head-room.ts'
 import type { Plan } from './plan.ts'
 import { deletedClaims, isLate, isUnmarked, lostDisks, lostText } from './repair.ts'
-import { reasonOf, whyOf } from './steps.ts'
+import { reasonOf, SETTLED } from './steps.ts'
 import { secretTrouble } from './tls-secrets.ts'
 import { growthTrouble, isGrowing, smallClaims } from './volumes.ts'
 import {
@@ -29,11 +31,7 @@ import {
   voterSetOf,
 } from './world.ts'
 
-export interface Finding {
-  readonly status: Condition['status']
-  readonly reason: string
-  readonly message: string
-}
+export type Finding = Pick<Condition, 'status' | 'reason' | 'message'>
 
 type Question = (observed: Observed, plan: Plan) => Finding
 
@@ -59,7 +57,7 @@ const OLD_TEMPLATE = 'the StatefulSet of the voters does not match the spec yet'
 export function settledText(observed: Observed): string {
   const stale = observed.pods.filter(pod => isStale(observed, pod))
   return stale.length === 0
-    ? whyOf({ step: 'settled' })
+    ? SETTLED.why
     : `members restart with the new configuration when you delete their pods: ${names(stale)}`
 }
 
@@ -67,7 +65,7 @@ export function settledText(observed: Observed): string {
 const QUESTIONS: Readonly<Record<string, Question>> = {
   Ready: (observed, { step, gate }) => {
     const isPaused = step.step === 'refused' && step.reason === 'Paused'
-    if (step.step !== 'settled' && !isPaused) return no(reasonOf(step), whyOf(step))
+    if (step.step !== 'settled' && !isPaused) return no(reasonOf(step), step.why)
     if (!gate.isSettled) return no('NotSettled', gate.why)
     // A paused operator must not trigger an alert.
     return isPaused
@@ -91,7 +89,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     if (committed === undefined || lead === undefined) {
       return unknown('NoLeader', 'without a leader it is unknown which members are synchronised')
     }
-    const voters = committed.members.filter(member => member.role === 'participant').length
+    const voters = votersOf(committed).length
     const margin = lead.syncedFollowers + 1 - quorumOf(voters)
     const even = voters % 2 === 0 ? `, no more than with ${voters - 1} voters` : ''
     const text = `${lead.syncedFollowers + 1} of ${voters} voters are synced`
@@ -102,7 +100,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   MembersAligned: observed => {
     const { committed, cluster } = observed
     if (committed === undefined) return unknown('NoLeader', 'the configuration is unknown')
-    const voters = committed.members.filter(member => member.role === 'participant').length
+    const voters = votersOf(committed).length
     const wanted = cluster.spec.voters
     return voters === wanted
       ? yes('Aligned', `${voters} voters`)
@@ -213,10 +211,10 @@ function isCrashing({ nowMs }: Observed, { isReady, crashedMs }: ObservedPod): b
 }
 
 /** Judges the cluster as a whole: one missed answer of a member does not count. */
-function isUnreadyForLong({ cluster: { spec, status }, nowMs }: Observed): boolean {
-  const ready = status.conditions?.find(each => each.type === 'Ready')
-  const sinceMs = ready?.status === 'True' ? undefined : parseTime(ready?.lastTransitionTime)
-  return nowMs - (sinceMs ?? nowMs) > spec.update.progressDeadlineSeconds * 1000
+function isUnreadyForLong(observed: Observed): boolean {
+  const ready = lastCondition(observed, 'Ready')
+  const { progressDeadlineSeconds } = observed.cluster.spec.update
+  return ready?.status !== 'True' && ageMs(observed, ready) > progressDeadlineSeconds * 1000
 }
 
 function names(pods: readonly { readonly name: string }[]): string {
@@ -242,11 +240,9 @@ function noLeader(observed: Observed): Finding {
     const way = 'see docs/operations/quorum-lost.md'
     return no('QuorumLost', `${what}, which leaves no quorum; ${text}; ${way}`)
   }
-  const before = observed.cluster.status.conditions?.find(each => each.type === 'QuorumAvailable')
-  const sinceMs = before?.status === 'False' ? parseTime(before.lastTransitionTime) : undefined
-  return observed.nowMs - (sinceMs ?? observed.nowMs) < ELECTION_MS
-    ? no('Electing', text)
-    : no('NoLeader', text)
+  const before = lastCondition(observed, 'QuorumAvailable')
+  const isLong = before?.status === 'False' && ageMs(observed, before) >= ELECTION_MS
+  return no(isLong ? 'NoLeader' : 'Electing', text)
 }
 
 /** True if the claim is missing, or not known to hold data of the ensemble. */

@@ -1,14 +1,13 @@
 /** Creates an ensemble and the objects around it. */
 import type { PeerId } from '../../wire/ids.ts'
 import { VOTER_ID_OFFSET, VOTERS_MAX } from '../api/limits.ts'
-import { type Manifest, shortKey } from '../api/manifest.ts'
-import { names, voterId } from '../desired/names.ts'
+import { shortKey } from '../api/manifest.ts'
+import { voterId } from '../desired/names.ts'
 import type { Observed } from '../ports/observed.ts'
 import { gate, troubleText } from './gate.ts'
 import { roundText } from './member-tls.ts'
-import type { Step } from './steps.ts'
 import {
-  claimRef,
+  applyOutdated,
   claimsOf,
   hasClaims,
   hasMembers,
@@ -35,11 +34,7 @@ export const paused: Rule = ({ observed }) =>
 export const credentials: Rule = ({ observed }) =>
   observed.credentialsUid !== undefined
     ? undefined
-    : {
-        step: 'createCredentials',
-        name: names.secret(observed.cluster.meta.name),
-        why: 'creating the credentials for reconfigurations',
-      }
+    : { step: 'createCredentials', why: 'creating the credentials for reconfigurations' }
 
 /** The guards exist before the first member starts. Later, the rule `guards` updates them. */
 export const foundation: Rule = ({ observed, desired }) => {
@@ -57,13 +52,6 @@ export const guards: Rule = ({ observed, desired }) => {
   if (object === undefined) return undefined
   const why = `the spec no longer asks for ${object.kind} ${object.name}`
   return { step: 'remove', object, why }
-}
-
-function applyOutdated(observed: Observed, wanted: readonly Manifest[]): Step | undefined {
-  const objects = outdated(observed, wanted)
-  if (objects.length === 0) return undefined
-  const what = objects.map(object => `${object.kind} ${object.metadata.name}`).join(', ')
-  return { step: 'apply', objects, why: `applying ${what}` }
 }
 
 /**
@@ -93,7 +81,7 @@ export const unboundClaims: Rule = ({ observed }) => {
   if (claim === undefined) return undefined
   if (claim.isDeleting) return wait('ClaimDeleting', `claim ${claim.name} is being deleted`)
   const why = `claim ${claim.name} never got a volume: it is created again from the present spec`
-  return { step: 'deleteClaim', claim: claimRef(claim), why }
+  return { step: 'deleteClaim', claim, why }
 }
 
 /**
@@ -198,12 +186,8 @@ export const firstQuorum: Rule = ({ observed }) => {
     pod => !pod.isReady && !pod.isTerminating && isStale(observed, pod),
   )
   if (broken !== undefined) {
-    return {
-      step: 'restartPod',
-      pod: broken,
-      reason: 'Unready',
-      why: `${broken.name} is not ready and older than the spec`,
-    }
+    const why = `${broken.name} is not ready and older than the spec`
+    return { step: 'restartPod', pod: broken, reason: 'Unready', why }
   }
   const missing = neverStarted(observed)
   const open = gate(observed, missing)
@@ -219,17 +203,13 @@ export const firstQuorum: Rule = ({ observed }) => {
   )
   if (left.length > 0) {
     const why = 'marking the disks of an earlier creation as outdated'
-    return { step: 'markLeft', claims: left.map(claimRef), version: open.committed.version, why }
+    return { step: 'markLeft', claims: left, version: open.committed.version, why }
   }
   const claims = observed.claims.filter(
     claim => claim.ordinal < set.replicas && !missing.has(claim.id),
   )
-  return {
-    step: 'markInitialized',
-    claims: claims.map(claimRef),
-    set: { name: set.name, uid: set.uid },
-    why: 'the ensemble exists: from now on, no member votes with an empty disk',
-  }
+  const why = 'the ensemble exists: from now on, no member votes with an empty disk'
+  return { step: 'markInitialized', claims, set, why }
 }
 
 /** Voters that the spec no longer asks for and that never started. */
@@ -245,9 +225,8 @@ function neverStarted(observed: Observed): ReadonlySet<PeerId> {
 export const markedSet: Rule = ({ observed }) => {
   const set = voterSetOf(observed)
   if (set === undefined || set.isMarkedInitialized) return undefined
-  const { name, uid } = set
-  const why = `StatefulSet ${name} lacks the mark that the ensemble exists`
-  return { step: 'markInitialized', claims: [], set: { name, uid }, why }
+  const why = `StatefulSet ${set.name} lacks the mark that the ensemble exists`
+  return { step: 'markInitialized', claims: [], set, why }
 }
 
 /** Clients get access once the ensemble exists. */
@@ -255,7 +234,7 @@ export const admitClients: Rule = ({ observed, desired }) => {
   const step = applyOutdated(observed, desired.later)
   if (step !== undefined) return step
   const { meta, spec } = observed.cluster
-  const short = observed.pools.find(({ resource }) => resource.ownerUid === meta.uid)?.resource.meta
+  const short = observed.pools.find(pool => pool.ownerUid === meta.uid)?.meta
   if (spec.observers !== undefined || short === undefined || short.isDeleting) return undefined
   const object = observed.objects.get(`ZkObservers/${short.name}`)
   return object && { step: 'remove', object, why: 'the spec no longer asks for observers' }

@@ -41,21 +41,18 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
     restartAsked: restartAsked(observed),
     zooCfg: observed.zooCfg,
     restartedAt: restartsOf(observed),
-    wipes: new Map(
-      observed.claims.flatMap(claim =>
-        claim.volume === 'data' && claim.leftAt !== undefined
-          ? [[claim.id, claim.leftAt] as const]
-          : [],
-      ),
-    ),
-    restored: new Map(
-      observed.claims.flatMap(claim =>
-        claim.volume === 'data' && claim.restored !== undefined
-          ? [[claim.id, claim.restored] as const]
-          : [],
-      ),
-    ),
+    wipes: marksOf(observed, 'leftAt'),
+    restored: marksOf(observed, 'restored'),
   }
+}
+
+/** The data claims that have this mark: its value by the id of their member. */
+function marksOf({ claims }: Observed, mark: 'leftAt' | 'restored'): ReadonlyMap<number, string> {
+  const marks = new Map<number, string>()
+  for (const { volume, id, [mark]: value } of claims) {
+    if (volume === 'data' && value !== undefined) marks.set(id, value)
+  }
+  return marks
 }
 
 /**
@@ -119,7 +116,7 @@ function startList(observed: Observed, settings: OperatorSettings): string {
 function poolsWithIds(observed: Observed): readonly Pool[] {
   const taken = new Set([...observed.sets.values()].flatMap(set => set.firstId ?? []))
   const known = new Map<string, number>()
-  for (const { resource } of observed.pools) {
+  for (const resource of observed.pools) {
     const { meta, status } = resource
     const own = observed.sets.get(names.pool(meta.name))?.firstId
     const before = own ?? status.firstId
@@ -128,7 +125,7 @@ function poolsWithIds(observed: Observed): readonly Pool[] {
     taken.add(before)
   }
   const pools: Pool[] = []
-  for (const { resource } of observed.pools) {
+  for (const resource of observed.pools) {
     if (resource.meta.isDeleting) continue
     const firstId = known.get(resource.meta.name) ?? freeBlock(taken)
     if (firstId === undefined) continue

@@ -2,22 +2,27 @@
  * The gate before every change: is the ensemble settled? Every step asks the members themselves
  * again, because a ready pod may still lack transactions.
  */
-import { isSameMembership, type Membership, parseMembership } from '../../wire/config-string.ts'
+import {
+  isSameMembership,
+  type Membership,
+  parseMembership,
+  votersOf,
+} from '../../wire/config-string.ts'
 import type { PeerId } from '../../wire/ids.ts'
-import { PORTS } from '../api/limits.ts'
+import { DEFAULT_TIMES, PORTS } from '../api/limits.ts'
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import { isBehind } from '../ports/lag.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { isFresh } from './clocks.ts'
 
-export type Gate =
-  | {
-      readonly isSettled: true
-      readonly leader: LeadingPod
-      readonly committed: Membership
-      readonly voters: readonly PeerId[]
-    }
-  | { readonly isSettled: false; readonly why: string }
+export interface OpenGate {
+  readonly isSettled: true
+  readonly leader: LeadingPod
+  readonly committed: Membership
+  readonly voters: readonly PeerId[]
+}
+
+export type Gate = OpenGate | { readonly isSettled: false; readonly why: string }
 
 /** A pod whose member says that it is the leader. */
 export interface LeadingPod extends ObservedPod {
@@ -27,7 +32,6 @@ export interface LeadingPod extends ObservedPod {
 
 /** A new leader gets this many ticks before any change. */
 const LEADER_TICKS = 3
-const TICK_MS = 2000
 
 const NONE: ReadonlySet<PeerId> = new Set()
 
@@ -41,7 +45,7 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
   if (lastSeenConfig > committed.version) {
     return closed(`${leader.name} has a reconfiguration in progress`)
   }
-  const voters = committed.members.filter(each => each.role === 'participant').map(each => each.id)
+  const voters = votersOf(committed).map(each => each.id)
   for (const id of voters) {
     if (without.has(id)) continue
     const why = whyNotSettled(observed, id, leader, committed)
@@ -134,8 +138,9 @@ export function troubleText(pod: ObservedPod): string {
 }
 
 function tickMs(observed: Observed): number {
-  const configured = Number(observed.cluster.spec.config['tickTime'] ?? TICK_MS)
-  return Number.isFinite(configured) && configured > 0 ? configured : TICK_MS
+  const { tickTime } = DEFAULT_TIMES
+  const configured = Number(observed.cluster.spec.config['tickTime'] ?? tickTime)
+  return Number.isFinite(configured) && configured > 0 ? configured : tickTime
 }
 
 function closed(why: string): Gate {

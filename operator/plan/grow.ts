@@ -9,7 +9,7 @@ import { isFresh } from './clocks.ts'
 import type { LeadingPod } from './gate.ts'
 import { lackOfRoom } from './head-room.ts'
 import { isUnmarked } from './repair.ts'
-import { claimRef, claimsOf, joinerOf, type Rule, voterSetOf, wait } from './world.ts'
+import { claimsOf, joinerOf, type Rule, reconfig, voterSetOf, wait } from './world.ts'
 
 /**
  * Gives a new pod its vote. It started as an observer beside the existing members, so it could
@@ -19,7 +19,7 @@ import { claimRef, claimsOf, joinerOf, type Rule, voterSetOf, wait } from './wor
 export const join: Rule = ({ observed, desired, gate }) => {
   const joiner = joinerOf(observed)
   if (joiner === undefined || !gate.isSettled) return undefined
-  const { leader, committed, voters } = gate
+  const { leader, voters } = gate
   const why = whyNotSynced(observed, joiner, leader)
   if (why !== undefined) return wait('MemberSyncing', why)
   // Other rules may free disk space. The last rule, `headRoom`, reports if there is none.
@@ -32,20 +32,15 @@ export const join: Rule = ({ observed, desired, gate }) => {
   if (unmarked.length > 0) {
     return {
       step: 'markInitialized',
-      claims: unmarked.map(claimRef),
+      claims: unmarked,
       set: undefined,
       why: `${joiner.name} has synced: its disk holds data of the ensemble`,
     }
   }
   const host = `${joiner.name}.${memberDomain(desired.input)}`
-  return {
-    step: 'reconfig',
-    leader,
-    joining: [serverLine(joiner.id, host, 'participant')],
-    leaving: [],
-    ifVersion: committed.version,
-    why: `${joiner.name} has synced: ${voters.length} voters become ${voters.length + 1}`,
-  }
+  const joining = [serverLine(joiner.id, host, 'participant')]
+  const change = `${voters.length} voters become ${voters.length + 1}`
+  return reconfig(gate, { joining }, `${joiner.name} has synced: ${change}`)
 }
 
 /** Both must confirm it: the member itself, and the leader, which counts it. */

@@ -1,22 +1,20 @@
 /** A Service for each member, for clients outside Kubernetes, and the resulting addresses. */
+import type { Manifest } from '../api/manifest.ts'
 import type { MemberServices } from '../api/types.ts'
 import type { Desired } from '../desired/desired.ts'
 import { names, ordinalOf, podName } from '../desired/names.ts'
 import { ofMember } from '../desired/services.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { outdated, type Rule } from './world.ts'
+import { applyOutdated, type Rule } from './world.ts'
 
 /** Each existing member has a Service, if the spec asks for it. Other Services are removed. */
 export const memberServices: Rule = ({ observed, desired }) => {
   const wanted = wantedServices(observed, desired)
-  const objects = outdated(observed, wanted)
-  if (objects.length > 0) {
-    const what = objects.map(object => `Service ${object.metadata.name}`).join(', ')
-    return { step: 'apply', objects, why: `applying ${what}` }
-  }
+  const step = applyOutdated(observed, wanted)
+  if (step !== undefined) return step
   const kept = new Set(wanted.map(object => object.metadata.name))
   const { cluster, pools } = observed
-  const owners = new Set([cluster.meta.uid, ...pools.map(pool => pool.resource.meta.uid)])
+  const owners = new Set([cluster.meta.uid, ...pools.map(pool => pool.meta.uid)])
   for (const object of observed.objects.values()) {
     const { kind, name, controllerUid } = object
     if (kind !== 'Service' || kept.has(name) || !isMemberService(observed, name)) continue
@@ -30,10 +28,7 @@ export const memberServices: Rule = ({ observed, desired }) => {
  * For all members that exist or are about to start. A pool that was stopped, or whose StatefulSet
  * was deleted, keeps its Services: new ones would get other addresses.
  */
-export function wantedServices(
-  observed: Observed,
-  desired: Desired,
-): Parameters<typeof outdated>[1] {
+export function wantedServices(observed: Observed, desired: Desired): readonly Manifest[] {
   const voters = names.voters(observed.cluster.meta.name)
   return [
     { set: voters, service: desired.memberService, least: 0 },
@@ -56,7 +51,7 @@ function isMemberService(observed: Observed, service: string): boolean {
   const pod = service.slice(0, -suffix.length)
   const sets = [
     names.voters(observed.cluster.meta.name),
-    ...observed.pools.map(pool => names.pool(pool.resource.meta.name)),
+    ...observed.pools.map(pool => names.pool(pool.meta.name)),
   ]
   return sets.some(set => ordinalOf(set, pod) !== undefined)
 }
@@ -68,20 +63,15 @@ export function externalAddress(observed: Observed, pod: ObservedPod): string | 
   if (services === undefined || found === undefined) return undefined
   const isNodePort = services.type === 'NodePort'
   const port = isNodePort ? found.nodePort : found.port
-  const host =
-    services.host === undefined
-      ? isNodePort
-        ? pod.nodeAddress
-        : found.address
-      : ofMember(services.host, pod)
+  const assigned = isNodePort ? pod.nodeAddress : found.address
+  const host = services.host === undefined ? assigned : ofMember(services.host, pod)
   if (host === undefined || port === undefined) return undefined
   return `${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
 function servicesOf(observed: Observed, pod: ObservedPod): MemberServices | undefined {
   if (pod.isVoter) return observed.cluster.spec.memberServices
-  return observed.pools.find(each => names.pool(each.resource.meta.name) === pod.set)?.resource.spec
-    .memberServices
+  return observed.pools.find(each => names.pool(each.meta.name) === pod.set)?.spec.memberServices
 }
 
 /** Connect string of these members; undefined: none has an address. */

@@ -52,8 +52,7 @@ function setsInUse(observed: Observed): readonly ObservedSet[] {
  */
 function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
   const present = [...sets.values()].reduce((sum, set) => sum + set.replicas, 0)
-  const isWanted =
-    cluster.spec.voters === 1 && pools.every(each => each.resource.spec.replicas === 0)
+  const isWanted = cluster.spec.voters === 1 && pools.every(each => each.spec.replicas === 0)
   return isWanted && present === 1 && pods.length <= 1
 }
 

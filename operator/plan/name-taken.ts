@@ -2,6 +2,7 @@
  * The operator does not touch an object that has a needed name but belongs to something else.
  * Applying would take it over, and deleting the cluster would delete it.
  */
+import { KINDS } from '../api/kinds.ts'
 import { keyOf, type Manifest, type ObjectKey, shortKey } from '../api/manifest.ts'
 import type { Desired } from '../desired/desired.ts'
 import { names, podName } from '../desired/names.ts'
@@ -83,10 +84,8 @@ function vitalKeys(observed: Observed, desired: Desired): readonly ObjectKey[] {
   const known = new Set(observed.claims.map(claim => claim.name))
   return [
     ...desired.foundation.map(keyOf),
-    { apiVersion: 'apps/v1', kind: 'StatefulSet', namespace, name: set },
-    { apiVersion: 'v1', kind: 'Secret', namespace, name: names.secret(meta.name) },
-    ...claims
-      .filter(name => !known.has(name))
-      .map(name => ({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name })),
+    { ...KINDS.set, namespace, name: set },
+    { ...KINDS.secret, namespace, name: names.secret(meta.name) },
+    ...claims.filter(name => !known.has(name)).map(name => ({ ...KINDS.claim, namespace, name })),
   ]
 }

@@ -14,6 +14,7 @@ import {
   listed,
   outdated,
   type Rule,
+  reconfig,
   refused,
   refusedPod,
   wait,
@@ -21,7 +22,7 @@ import {
 
 /** The operator's own autoscaler writes the same field that kubectl scale does. */
 export const autoscale: Rule = ({ observed }) => {
-  for (const { resource } of observed.pools) {
+  for (const resource of observed.pools) {
     const verdict = judge(observed, resource)
     if (verdict === undefined || verdict.replicas === resource.spec.replicas) continue
     return {
@@ -84,7 +85,6 @@ function poolReplicas(observed: Observed, { pool }: DesiredPool, now: number): n
  */
 export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
   if (!gate.isSettled) return undefined
-  const { leader, committed } = gate
   const wanted = new Set<number>()
   const joining: string[] = []
   const domain = memberDomain(desired.input)
@@ -104,7 +104,7 @@ export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
       }
     }
   }
-  const leaving = committed.members
+  const leaving = gate.committed.members
     .filter(member => isPoolId(member.id) && !wanted.has(member.id))
     .filter(member => {
       // An observer that started as dynamic would become a follower once its entry is removed.
@@ -112,19 +112,13 @@ export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
       return pod === undefined || !isStale(observed, pod)
     })
     .map(member => member.id)
-  const change = { step: 'reconfig', leader, ifVersion: committed.version } as const
   if (leaving.length > 0) {
     const why = `removing observers ${listed(leaving.map(String))} from the configuration`
-    return { ...change, joining: [], leaving, why }
+    return reconfig(gate, { leaving }, why)
   }
   if (joining.length === 0) return undefined
   const who = joining.map(line => line.slice('server.'.length, line.indexOf('=')))
-  return {
-    ...change,
-    joining,
-    leaving: [],
-    why: `adding observers ${listed(who)} to the configuration`,
-  }
+  return reconfig(gate, { joining }, `adding observers ${listed(who)} to the configuration`)
 }
 
 /** Other rules do not wait for observers, but without them the cluster does not match its spec. */

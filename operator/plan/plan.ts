@@ -36,7 +36,7 @@ import {
 import { restore } from './restore.ts'
 import { drain, roll, templateSeen } from './roll.ts'
 import { leftovers, shrink, shrinkDead } from './shrink.ts'
-import type { Step } from './steps.ts'
+import { SETTLED, type Step } from './steps.ts'
 import { secretAwaited, secretMissing, whenSecretsExist } from './tls-secrets.ts'
 import { growClaims, recreateSet, restartToGrow, volumesGrown } from './volumes.ts'
 import { editedObjects, hasMembers, listed, type Rule, voterSetOf } from './world.ts'
@@ -46,55 +46,55 @@ import { editedObjects, hasMembers, listed, type Rule, voterSetOf } from './worl
  * After `oneAtATime`, no voter is starting or stopping. After `waitUntilSettled`, the
  * ensemble is settled.
  */
-const RULES: readonly (readonly [name: string, rule: Rule])[] = [
-  ['deleting', deleting],
-  ['paused', paused],
-  ['nameTaken', nameTaken],
-  ['credentials', credentials],
-  ['leftBehind', leftBehind],
-  ['unboundClaims', unboundClaims],
-  ['movedLog', movedLog],
-  ['restore', restore],
-  ['foundation', foundation],
-  ['guards', guards],
-  ['secretAwaited', secretAwaited],
-  ['voterSet', voterSet],
-  ['firstQuorum', firstQuorum],
-  ['markedSet', markedSet],
-  ['admitClients', admitClients],
-  ['memberServices', memberServices],
-  ['autoscale', autoscale],
-  ['pools', pools],
-  ['leftovers', leftovers],
-  ['shrinkDead', whenPasswordKnown(shrinkDead)],
-  ['markServing', markServing],
-  ['growClaims', growClaims],
-  ['restartToGrow', whenSecretsExist(restartToGrow)],
-  ['restartUnreadyFirst', whenSecretsExist(restartUnreadyFirst)],
-  ['lostDisk', whenPasswordKnown(lostDisk)],
-  ['passwordNeeded', passwordNeeded],
-  ['oneAtATime', oneAtATime],
-  ['waitUntilSettled', waitUntilSettled],
-  ['drain', whenPasswordKnown(drain)],
-  ['shrink', whenPasswordKnown(shrink)],
-  ['join', whenPasswordKnown(join)],
-  ['grow', whenSecretsExist(grow)],
-  ['dynamicObservers', whenPasswordKnown(dynamicObservers)],
-  ['recreateSet', recreateSet],
-  ['roll', whenSecretsExist(roll)],
-  ['templateSeen', templateSeen],
-  ['prune', prune],
-  ['reportDeletedClaims', reportDeletedClaims],
-  ['volumesGrown', volumesGrown],
-  ['secretMissing', secretMissing],
-  ['passwordUnknown', passwordUnknown],
-  ['otherNameTaken', otherNameTaken],
-  ['observersLeft', observersLeft],
-  ['downgrade', downgrade],
-  ['configRefused', configRefused],
-  ['headRoom', headRoom],
-  ['observersReady', observersReady],
-]
+const RULES: Readonly<Record<string, Rule>> = {
+  deleting,
+  paused,
+  nameTaken,
+  credentials,
+  leftBehind,
+  unboundClaims,
+  movedLog,
+  restore,
+  foundation,
+  guards,
+  secretAwaited,
+  voterSet,
+  firstQuorum,
+  markedSet,
+  admitClients,
+  memberServices,
+  autoscale,
+  pools,
+  leftovers,
+  shrinkDead: whenPasswordKnown(shrinkDead),
+  markServing,
+  growClaims,
+  restartToGrow: whenSecretsExist(restartToGrow),
+  restartUnreadyFirst: whenSecretsExist(restartUnreadyFirst),
+  lostDisk: whenPasswordKnown(lostDisk),
+  passwordNeeded,
+  oneAtATime,
+  waitUntilSettled,
+  drain: whenPasswordKnown(drain),
+  shrink: whenPasswordKnown(shrink),
+  join: whenPasswordKnown(join),
+  grow: whenSecretsExist(grow),
+  dynamicObservers: whenPasswordKnown(dynamicObservers),
+  recreateSet,
+  roll: whenSecretsExist(roll),
+  templateSeen,
+  prune,
+  reportDeletedClaims,
+  volumesGrown,
+  secretMissing,
+  passwordUnknown,
+  otherNameTaken,
+  observersLeft,
+  downgrade,
+  configRefused,
+  headRoom,
+  observersReady,
+}
 
 /**
  * The API server may refuse the calls of these rules until the spec changes, for example because
@@ -128,13 +128,13 @@ export interface Plan {
 /** `without`: names of rules to skip. */
 export function plan(observed: Observed, desired: Desired, without: ReadonlySet<string>): Plan {
   const world = { observed, desired, gate: gate(observed) }
-  for (const [name, rule] of RULES) {
+  for (const [name, rule] of Object.entries(RULES)) {
     if (without.has(name)) continue
     const step = rule(world)
     if (step === undefined) continue
     return { step: withEdits(observed, step), rule: name, desired, gate: world.gate }
   }
-  return { step: { step: 'settled' }, rule: 'settled', desired, gate: world.gate }
+  return { step: SETTLED, rule: 'settled', desired, gate: world.gate }
 }
 
 /** Edits of objects that the operator owns are undone, and an event reports it. */

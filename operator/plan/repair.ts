@@ -1,12 +1,12 @@
 /**
  * Repairs members: pods of a broken revision, lost disks, members that are starting or stopping.
  */
+import { votersOf } from '../../wire/config-string.ts'
 import { names } from '../desired/names.ts'
 import type { Observed, ObservedClaim, ObservedPod } from '../ports/observed.ts'
 import { gate, leadingPod, quorumOf, troubleText } from './gate.ts'
 import { growingClaims } from './volumes.ts'
 import {
-  claimRef,
   claimsOf,
   hasClaims,
   isCommittedVoter,
@@ -15,6 +15,7 @@ import {
   knownVoters,
   listed,
   type Rule,
+  reconfig,
   refused,
   refusedPod,
   voterPods,
@@ -33,7 +34,7 @@ export const markServing: Rule = ({ observed }) => {
     const claims = claimsOf(observed, pod.ordinal).filter(isUnmarked)
     if (claims.length === 0) continue
     const why = `${pod.name} serves and votes: its disk holds data of the ensemble`
-    return { step: 'markInitialized', claims: claims.map(claimRef), set: undefined, why }
+    return { step: 'markInitialized', claims, set: undefined, why }
   }
   return undefined
 }
@@ -58,24 +59,17 @@ export const lostDisk: Rule = ({ observed }) => {
   const [first] = lost
   if (first === undefined) return undefined
   const { committed } = observed
-  const leader = leadingPod(observed)
-  const why = lostText(lost)
-  const voters = committed?.members.filter(each => each.role === 'participant').length ?? 0
   // Without a quorum, no repair is possible. The condition DataAtRisk reports it.
-  if (leader === undefined || committed === undefined) return undefined
+  if (leadingPod(observed) === undefined || committed === undefined) return undefined
+  const why = lostText(lost)
+  const voters = votersOf(committed).length
   if (voters - lost.length < quorumOf(voters)) {
     return refused('DiskLost', `${why}, which leaves no quorum`)
   }
   const open = gate(observed, new Set(lost.map(pod => pod.id)))
   if (!open.isSettled) return wait('DiskLost', `${why}; the repair waits: ${open.why}`)
-  return {
-    step: 'reconfig',
-    leader,
-    joining: [],
-    leaving: [first.id],
-    ifVersion: committed.version,
-    why: `${first.name} lost its disk: it leaves the configuration and joins again, empty`,
-  }
+  const way = 'it leaves the configuration and joins again, empty'
+  return reconfig(open, { leaving: [first.id] }, `${first.name} lost its disk: ${way}`)
 }
 
 /** Pods of voters whose claims are not known to hold their data. */

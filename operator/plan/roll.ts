@@ -3,9 +3,10 @@
  * over its leadership.
  */
 import { allowedAway } from '../desired/disruption-budget.ts'
+import { names } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { canaryMs } from './clocks.ts'
-import { type LeadingPod, quorumOf, troubleText } from './gate.ts'
+import { type LeadingPod, troubleText } from './gate.ts'
 import { isLate } from './repair.ts'
 import type { Step } from './steps.ts'
 import { growingClaims, growsAtStart, mountTrouble } from './volumes.ts'
@@ -20,9 +21,6 @@ import {
   wait,
 } from './world.ts'
 
-/** With fewer voters, any restart is an outage. */
-const SAFE_VOTERS = 3
-
 export const roll: Rule = ({ observed, gate }) => {
   if (observed.cluster.spec.update.strategy === 'OnDelete' || !gate.isSettled) return undefined
   const observers = rollObservers(observed)
@@ -31,9 +29,7 @@ export const roll: Rule = ({ observed, gate }) => {
   if (due.length === 0) return undefined
   const canary = canaryOf(observed)
   if (canary !== undefined) return canary
-  const { leader, voters } = gate
-  const others = voters.length - 1
-  if (voters.length >= SAFE_VOTERS && others < quorumOf(voters.length)) return undefined
+  const { leader } = gate
   const able = due.filter(pod => mountTrouble(observed, pod) === undefined)
   const [stuck] = due
   if (able.length === 0 && stuck !== undefined) {
@@ -76,9 +72,8 @@ function restart(observed: Observed, pod: ObservedPod): Step {
     reason === 'Changed'
       ? `restarting ${pod.name}, which is older than the spec`
       : `restarting ${pod.name}, whose file system grows at a restart`
-  const { name, uid } = pod
   const growing = growingClaims(observed, pod)
-  return { step: 'restartPod', pod: { name, uid }, growing, reason, why }
+  return { step: 'restartPod', pod, growing, reason, why }
 }
 
 /** Prefers an up-to-date follower on a node that is not being drained. Otherwise any follower. */
@@ -113,8 +108,8 @@ function restartLeader(observed: Observed, leader: LeadingPod): Step {
  * further restarts.
  */
 function rollObservers(observed: Observed): Step | undefined {
-  for (const { resource } of observed.pools) {
-    const pods = observed.pods.filter(pod => pod.set === `${resource.meta.name}-observers`)
+  for (const resource of observed.pools) {
+    const pods = observed.pods.filter(pod => pod.set === names.pool(resource.meta.name))
     const due = pods.filter(pod => isStale(observed, pod) && !pod.isTerminating)
     const broken = due.find(pod => !pod.isReady)
     const away = pods.filter(pod => !pod.isReady || pod.isTerminating)

@@ -1,10 +1,11 @@
 /** Removes voters, one at a time. */
+import { votersOf } from '../../wire/config-string.ts'
 import { names, voterId } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { gate, leadingPod, troubleText } from './gate.ts'
+import { gate, troubleText } from './gate.ts'
 import { successorOf } from './roll.ts'
 import { canStartAgain } from './tls-secrets.ts'
-import { claimRef, claimsOf, committedMember, type Rule, voterPods, voterSetOf } from './world.ts'
+import { claimsOf, committedMember, type Rule, reconfig, voterPods, voterSetOf } from './world.ts'
 
 /**
  * Cleans up after a removed voter: marks its disk as outdated, removes its pod, then
@@ -20,12 +21,8 @@ export const leftovers: Rule = ({ observed, desired }) => {
     const claims = claimsOf(observed, last).filter(claim => claim.leftAt === undefined)
     const name = `${set.name}-${last}`
     if (claims.length > 0) {
-      return {
-        step: 'markLeft',
-        claims: claims.map(claimRef),
-        version: committed.version,
-        why: `${name} is no longer a member: its disk is marked as outdated`,
-      }
+      const why = `${name} is no longer a member: its disk is marked as outdated`
+      return { step: 'markLeft', claims, version: committed.version, why }
     }
     const objects = [desired.voterSet(last, set.claimSizes)]
     return { step: 'apply', objects, why: `${name} is no longer a member: its pod is deleted` }
@@ -40,7 +37,7 @@ export const leftovers: Rule = ({ observed, desired }) => {
   )
   if (claim === undefined || cluster.spec.storage.whenScaled === 'Retain') return undefined
   const why = `claim ${claim.name} belongs to a removed voter, and the policy is Delete`
-  return { step: 'deleteClaim', claim: claimRef(claim), why }
+  return { step: 'deleteClaim', claim, why }
 }
 
 function isMember(observed: Observed, id: number): boolean {
@@ -52,9 +49,8 @@ export function victim(
   observed: Observed,
 ): ObservedPod | { readonly id: number; readonly name: string } | undefined {
   const { committed, cluster } = observed
-  const ids = (committed?.members ?? [])
-    .filter(member => member.role === 'participant')
-    .map(member => member.id)
+  if (committed === undefined) return undefined
+  const ids = votersOf(committed).map(member => member.id)
   const id = Math.max(...ids)
   if (ids.length <= cluster.spec.voters || id <= cluster.spec.voters) return undefined
   const name = `${names.voters(cluster.meta.name)}-${id - 1}`
@@ -65,26 +61,18 @@ export function victim(
 export const shrinkDead: Rule = ({ observed }) => {
   const dead = victim(observed)
   if (dead === undefined || ('isReady' in dead && dead.isReady)) return undefined
-  const { committed } = observed
-  const leader = leadingPod(observed)
-  if (leader === undefined || committed === undefined || leader.id === dead.id) return undefined
-  if (!gate(observed, new Set([dead.id])).isSettled) return undefined
+  const open = gate(observed, new Set([dead.id]))
+  if (!open.isSettled || open.leader.id === dead.id) return undefined
   const trouble = 'isReady' in dead ? troubleText(dead) : ''
-  return {
-    step: 'reconfig',
-    leader,
-    joining: [],
-    leaving: [dead.id],
-    ifVersion: committed.version,
-    why: `removing voter ${dead.name}, which is not ready${trouble}`,
-  }
+  const why = `removing voter ${dead.name}, which is not ready${trouble}`
+  return reconfig(open, { leaving: [dead.id] }, why)
 }
 
 export const shrink: Rule = world => {
   const { observed, gate: open } = world
   const going = victim(observed)
   if (going === undefined || !open.isSettled) return undefined
-  const { leader, committed, voters } = open
+  const { leader, voters } = open
   if (going.id === leader.id) {
     return {
       step: 'passLead',
@@ -95,12 +83,6 @@ export const shrink: Rule = world => {
       why: `${leader.name} leads and will be removed: it hands leadership over first`,
     }
   }
-  return {
-    step: 'reconfig',
-    leader,
-    joining: [],
-    leaving: [going.id],
-    ifVersion: committed.version,
-    why: `removing voter ${going.name}: ${voters.length} voters become ${voters.length - 1}`,
-  }
+  const why = `removing voter ${going.name}: ${voters.length} voters become ${voters.length - 1}`
+  return reconfig(open, { leaving: [going.id] }, why)
 }

@@ -1,21 +1,28 @@
 /** Turns observations into the status of a cluster and of its pools. */
+import { votersOf } from '../../wire/config-string.ts'
 import { counterOf, epochOf, hex } from '../../wire/ids.ts'
+import { defined } from '../api/defined.ts'
 import { PORTS } from '../api/limits.ts'
 import type { ZkObservers } from '../api/objects.ts'
 import { formatTime } from '../api/time.ts'
-import type { MemberStatus, ZkClusterStatus, ZkObserversStatus } from '../api/types.ts'
+import type {
+  AutoscalingStatus,
+  MemberStatus,
+  ZkClusterStatus,
+  ZkObserversStatus,
+} from '../api/types.ts'
 import { unreadKeys } from '../desired/config-keys.ts'
 import { poolSelector, selectorText, voterSelector } from '../desired/labels.ts'
 import { clientHost, names } from '../desired/names.ts'
 import type { Pool } from '../desired/settings.ts'
 import { connectPort } from '../desired/tls.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { judge } from './autoscale.ts'
+import { judge, type Verdict } from './autoscale.ts'
 import { conditions, type Finding, findings, settledText, type Trouble } from './conditions.ts'
 import { leadingPod } from './gate.ts'
 import { externalAddress, externalEndpoint } from './member-services.ts'
 import type { Plan } from './plan.ts'
-import { reasonOf, whyOf } from './steps.ts'
+import { reasonOf } from './steps.ts'
 import { leastSize } from './volumes.ts'
 import { isCommittedVoter, isInitialized, voterPods } from './world.ts'
 
@@ -32,7 +39,6 @@ export function clusterStatus(
   const initialized = isInitialized(observed)
   const host = clientHost(plan.desired.input)
   const port = connectPort(plan.desired.input.cluster.spec)
-  const external = externalEndpoint(observed, voterPods(observed))
   return {
     observedGeneration: generation,
     conditions: conditions(
@@ -43,33 +49,25 @@ export function clusterStatus(
     ),
     summary: summaryOf(observed, plan, trouble),
     ...(initialized ? { initialized } : {}),
-    voters:
-      committed?.members.filter(member => member.role === 'participant').length ??
-      cluster.status.voters ??
-      0,
+    voters: committed === undefined ? (cluster.status.voters ?? 0) : votersOf(committed).length,
     readyVoters: voterPods(observed).filter(
       pod => pod.isReady && (committed === undefined || isCommittedVoter(observed, pod.id)),
     ).length,
     observers: observed.pods.filter(pod => !pod.isVoter && pod.isReady).length,
-    ...(leader === undefined ? {} : { leader: leader.name }),
-    ...(versions.size === 1 && version !== undefined ? { version } : {}),
-    ...(committed === undefined ? {} : { configVersion: hex(committed.version) }),
-    ...sizesOf(observed),
+    ...defined({
+      leader: leader?.name,
+      version: versions.size === 1 ? version : undefined,
+      configVersion: committed && hex(committed.version),
+      dataSize: leastSize(observed, 'data'),
+      logSize: leastSize(observed, 'log'),
+    }),
     selector: selectorText(voterSelector(name)),
     ...(initialized ? { clientEndpoint: `${host}:${port}` } : {}),
     ...(initialized && isSecurePortOpen(observed, plan)
       ? { secureClientEndpoint: `${host}:${PORTS.secure}` }
       : {}),
-    ...(external === undefined ? {} : { externalEndpoint: external }),
+    ...defined({ externalEndpoint: externalEndpoint(observed, voterPods(observed)) }),
     members: observed.pods.map(pod => memberStatus(observed, pod, leader)),
-  }
-}
-
-function sizesOf(observed: Observed): Pick<ZkClusterStatus, 'dataSize' | 'logSize'> {
-  const [dataSize, logSize] = [leastSize(observed, 'data'), leastSize(observed, 'log')]
-  return {
-    ...(dataSize === undefined ? {} : { dataSize }),
-    ...(logSize === undefined ? {} : { logSize }),
   }
 }
 
@@ -84,7 +82,7 @@ const SUMMARY_MAX = 200
 function summaryOf(observed: Observed, plan: Plan, trouble: Trouble | undefined): string {
   const [unread] = unreadKeys(observed.cluster.spec.config)
   const isQuiet = trouble === undefined && plan.step.step === 'settled'
-  const text = isQuiet ? (unread ?? settledText(observed)) : (trouble?.message ?? whyOf(plan.step))
+  const text = isQuiet ? (unread ?? settledText(observed)) : (trouble?.message ?? plan.step.why)
   return text.length > SUMMARY_MAX ? `${text.slice(0, SUMMARY_MAX - 1)}…` : text
 }
 
@@ -94,13 +92,12 @@ function memberStatus(
   leader: ObservedPod | undefined,
 ): MemberStatus {
   const { answer } = pod
-  const address = externalAddress(observed, pod)
   const base = {
     id: pod.id,
     pod: pod.name,
     voter: isCommittedVoter(observed, pod.id),
     ready: pod.isReady,
-    ...(address === undefined ? {} : { externalAddress: address }),
+    ...defined({ externalAddress: externalAddress(observed, pod) }),
   }
   if (answer === undefined) return { ...base, role: 'unreachable', synced: false }
   const lead = leader?.answer
@@ -139,7 +136,6 @@ export function poolStatus(observed: Observed, plan: Plan, pool: Pool): ZkObserv
   const pods = observed.pods.filter(pod => pod.set === names.pool(meta.name))
   const ready = pods.filter(pod => pod.isReady).length
   const verdict = judge(observed, pool.resource)
-  const external = externalEndpoint(observed, pods)
   const isComplete = pods.length === spec.replicas && ready === spec.replicas
   const finding: Finding = isComplete
     ? { status: 'True', reason: 'Ready', message: `${ready} observers are ready` }
@@ -159,21 +155,18 @@ export function poolStatus(observed: Observed, plan: Plan, pool: Pool): ZkObserv
     replicas: pods.length,
     readyReplicas: ready,
     selector: selectorText(poolSelector(spec.cluster, meta.name)),
-    ...(external === undefined ? {} : { externalEndpoint: external }),
+    ...defined({ externalEndpoint: externalEndpoint(observed, pods) }),
     firstId: pool.firstId,
-    ...(verdict === undefined
-      ? {}
-      : {
-          autoscaling: {
-            wantedReplicas: verdict.wanted,
-            connections: verdict.connections,
-            ...(verdict.lowSinceMs === undefined
-              ? {}
-              : { lowSince: formatTime(verdict.lowSinceMs) }),
-            ...(verdict.readLatencyMs === undefined
-              ? {}
-              : { readLatencyMs: Math.round(verdict.readLatencyMs) }),
-          },
-        }),
+    ...(verdict && { autoscaling: autoscalingStatus(verdict) }),
+  }
+}
+
+function autoscalingStatus(verdict: Verdict): AutoscalingStatus {
+  const { wanted, connections, lowSinceMs, readLatencyMs } = verdict
+  return {
+    wantedReplicas: wanted,
+    connections,
+    ...(lowSinceMs === undefined ? {} : { lowSince: formatTime(lowSinceMs) }),
+    ...(readLatencyMs === undefined ? {} : { readLatencyMs: Math.round(readLatencyMs) }),
   }
 }

@@ -2,11 +2,11 @@
  * TLS Secrets that are missing. A pod does not start without the Secrets that it mounts, so
  * members keep their present TLS settings until those of the spec exist.
  */
-import { parseTime } from '../api/time.ts'
 import type { ClientTls } from '../api/types.ts'
 import type { Desired } from '../desired/desired.ts'
 import { type TlsSecret, tlsSecrets, tlsSecretsOf } from '../desired/tls.ts'
 import type { Observed } from '../ports/observed.ts'
+import { ageMs, lastCondition } from './clocks.ts'
 import {
   hasMembers,
   listed,
@@ -67,9 +67,8 @@ export const secretAwaited: Rule = ({ observed, desired }) => {
   if (hasMembers(observed)) return undefined
   const why = secretTrouble(observed, desired)
   if (why === undefined) return undefined
-  const { status, spec } = observed.cluster
-  const ready = status.conditions?.find(each => each.type === 'Ready')
-  const waitedMs = observed.nowMs - (parseTime(ready?.lastTransitionTime) ?? observed.nowMs)
+  const { spec } = observed.cluster
+  const waitedMs = ageMs(observed, lastCondition(observed, 'Ready'))
   const isLate = waitedMs > spec.update.progressDeadlineSeconds * 1000
   return isLate ? refused('SecretMissing', why) : wait('SecretMissing', why)
 }

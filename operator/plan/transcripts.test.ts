@@ -9,9 +9,8 @@ import { fileURLToPath } from 'node:url'
 import { runTranscript } from '../../tools/transcript.ts'
 import { isObject } from '../api/defaults.ts'
 import type { JsonObject } from '../api/manifest.ts'
+import { listAt, textAt } from '../api/read.ts'
 import { TestWorld } from '../controller/testing/world.ts'
-import { listAt, textAt } from '../observe/read.ts'
-import { whyOf } from './steps.ts'
 
 const SEED = 3
 const LOOKS_MAX = 600
@@ -67,7 +66,7 @@ class Story {
       this.#here.tick()
       await this.#here.reconcile()
       const { step, rule, gate } = this.#here.plan
-      const line = step.step === 'wait' ? `... ${whyOf(step)}` : `${rule}: ${whyOf(step)}`
+      const line = step.step === 'wait' ? `... ${step.why}` : `${rule}: ${step.why}`
       if (line !== lines[lines.length - 1]) lines.push(line)
       if (step.step === 'settled' && gate.isSettled) break
     }

@@ -7,9 +7,8 @@ import { parseTime } from '../api/time.ts'
 import type { ClaimVolume } from '../desired/names.ts'
 import { type ClaimedVolume, claimedVolumes } from '../desired/pod.ts'
 import type { Observed, ObservedClaim, ObservedPod } from '../ports/observed.ts'
-import type { GrowingClaim } from './steps.ts'
+import { lastCondition } from './clocks.ts'
 import {
-  claimRef,
   claimsOf,
   hasOldTemplate,
   type Rule,
@@ -51,7 +50,7 @@ export const growClaims: Rule = ({ observed }) => {
       const size = lowered(claim, volume)
       if (size === undefined) continue
       const why = `claim ${claim.name} has not grown to ${claim.requested}: it now requests ${size}`
-      return { step: 'growClaim', claim: claimRef(claim), size, atMs, why }
+      return { step: 'growClaim', claim, size, atMs, why }
     }
     const small = claims.filter(claim => bytes(claim.requested) < bytes(volume.size))
     const isBusy = hasFailed || claims.some(claim => !isAway(claim) && isGrowing(observed, claim))
@@ -62,7 +61,7 @@ export const growClaims: Rule = ({ observed }) => {
       (isBusy ? undefined : small[0])
     if (next === undefined) continue
     const why = `claim ${next.name} grows from ${next.requested} to ${volume.size}`
-    return { step: 'growClaim', claim: claimRef(next), size: volume.size, atMs, why }
+    return { step: 'growClaim', claim: next, size: volume.size, atMs, why }
   }
   return undefined
 }
@@ -120,10 +119,9 @@ export const recreateSet: Rule = ({ observed, desired, gate }) => {
       claim => bytes(claim.requested) >= bytes(volume.size) && !isGrowing(observed, claim),
     )
     if (isDone && bytes(template) !== bytes(volume.size)) {
-      const { name, uid } = set
-      const why = `all ${volume.name} claims are ${volume.size}: StatefulSet ${name} is recreated`
+      const why = `all ${volume.name} claims are ${volume.size}: StatefulSet ${set.name} is recreated`
       const present = desired.voterSet(set.replicas, set.claimSizes)
-      return { step: 'releasePods', set: { name, uid }, present, why }
+      return { step: 'releasePods', set, present, why }
     }
   }
   return undefined
@@ -180,13 +178,13 @@ function whyStuck(observed: Observed, claim: ObservedClaim): string | undefined 
  * the size on the claim itself, only the condition StorageHealthy shows a time.
  */
 function growingSinceMs(
-  { cluster }: Observed,
+  observed: Observed,
   { askedFor, requested }: ObservedClaim,
 ): number | undefined {
   if (askedFor?.atMs !== undefined && bytes(askedFor.size) === bytes(requested)) {
     return askedFor.atMs
   }
-  const condition = cluster.status.conditions?.find(each => each.type === 'StorageHealthy')
+  const condition = lastCondition(observed, 'StorageHealthy')
   const isAbout = condition?.reason === 'Growing' || condition?.reason === 'VolumeNotGrown'
   return isAbout ? parseTime(condition.lastTransitionTime) : undefined
 }
@@ -226,11 +224,9 @@ export function isGrowing({ cluster }: Observed, claim: ObservedClaim): boolean 
 
 /** Whether a file system of this pod grows only at a restart. Each size is tried once. */
 export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
-  return growingClaims(observed, pod).some(({ name }) => {
-    const claim = observed.claims.find(each => each.name === name)
-    const pendingMs = claim?.resizePendingSinceMs
-    if (claim === undefined || pendingMs === undefined || wasRestarted(claim, pod)) return false
-    if (blocksMount(claim)) return false
+  return growingClaims(observed, pod).some(claim => {
+    const pendingMs = claim.resizePendingSinceMs
+    if (pendingMs === undefined || wasRestarted(claim, pod) || blocksMount(claim)) return false
     // After an error, each retry of Kubernetes resets this time.
     const isTried = claim.growthError !== undefined
     const sinceMs = Math.min(pendingMs, (isTried && growingSinceMs(observed, claim)) || pendingMs)
@@ -255,11 +251,11 @@ function blocksMount({ resizePendingSinceMs, growthError }: ObservedClaim): bool
 }
 
 /** Claims of a pod whose file systems grow at its next restart, whatever the reason for it. */
-export function growingClaims(observed: Observed, pod: ObservedPod): readonly GrowingClaim[] {
+export function growingClaims(observed: Observed, pod: ObservedPod): readonly ObservedClaim[] {
   if (!pod.isVoter) return []
-  return claimsOf(observed, pod.ordinal)
-    .filter(claim => claim.resizePendingSinceMs !== undefined && isGrowing(observed, claim))
-    .map(claim => ({ ...claimRef(claim), size: claim.requested }))
+  return claimsOf(observed, pod.ordinal).filter(
+    claim => claim.resizePendingSinceMs !== undefined && isGrowing(observed, claim),
+  )
 }
 
 /**

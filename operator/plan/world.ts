@@ -5,6 +5,7 @@ import { keyOf, type Manifest, type ObjectKey, shortKey } from '../api/manifest.
 import type { Desired } from '../desired/desired.ts'
 import { Annotation } from '../desired/labels.ts'
 import { names, podName } from '../desired/names.ts'
+import type { Reconfiguration } from '../ports/ensemble-api.ts'
 import type {
   Observed,
   ObservedClaim,
@@ -12,8 +13,8 @@ import type {
   ObservedPod,
   ObservedSet,
 } from '../ports/observed.ts'
-import type { Gate } from './gate.ts'
-import type { ClaimRef, Step } from './steps.ts'
+import type { Gate, OpenGate } from './gate.ts'
+import type { Step } from './steps.ts'
 
 export interface World {
   readonly observed: Observed
@@ -81,10 +82,6 @@ export function claimsOf(observed: Observed, ordinal: number): readonly Observed
   return observed.claims.filter(claim => claim.ordinal === ordinal)
 }
 
-export function claimRef({ name, uid, id }: ObservedClaim): ClaimRef {
-  return { name, uid, id }
-}
-
 /**
  * Whether the ensemble exists. The status, the StatefulSet and every claim record it, so
  * that losing one of them does no harm. A claim with the uid of another ZkCluster was kept
@@ -135,7 +132,7 @@ export function holderOf(
   // Objects that an earlier cluster left without an owner (--cascade=orphan)
   // continue with this one.
   if (controllerUid === undefined) return isManaged ? 'own' : 'other'
-  const owners = pools.map(({ resource: { meta } }) => ({ kind: 'ZkObservers', ...meta }))
+  const owners = pools.map(({ meta }) => ({ kind: 'ZkObservers', ...meta }))
   const all = [{ kind: 'ZkCluster', ...cluster.meta }, ...owners]
   if (all.some(owner => owner.uid === controllerUid)) return 'own'
   return all.some(owner => shortKey(owner) === controller) ? 'earlier' : 'other'
@@ -195,6 +192,23 @@ export function refusedPod({ refusedPods, pods }: Observed, set: ObservedSet): s
 export function listed(parts: readonly string[]): string {
   if (parts.length < 2) return parts.join('')
   return `${parts.slice(0, -1).join(', ')} and ${parts[parts.length - 1]}`
+}
+
+/** Applies the objects that are outdated; undefined: none is. */
+export function applyOutdated(observed: Observed, wanted: readonly Manifest[]): Step | undefined {
+  const objects = outdated(observed, wanted)
+  if (objects.length === 0) return undefined
+  const what = objects.map(object => `${object.kind} ${object.metadata.name}`).join(', ')
+  return { step: 'apply', objects, why: `applying ${what}` }
+}
+
+/** Changes the configuration that the gate has checked, and no later one. */
+export function reconfig(
+  { leader, committed }: OpenGate,
+  { joining = [], leaving = [] }: Partial<Pick<Reconfiguration, 'joining' | 'leaving'>>,
+  why: string,
+): Step {
+  return { step: 'reconfig', leader, joining, leaving, ifVersion: committed.version, why }
 }
 
 export function wait(reason: string, why: string): Step {

@@ -1,5 +1,6 @@
 /** The operator's port to Kubernetes. operator/io implements it, and the tests have a model. */
-import type { JsonObject, Manifest, ObjectKey } from '../api/manifest.ts'
+import type { Kind } from '../api/kinds.ts'
+import type { JsonObject, Manifest, ObjectKey, ObjectRef } from '../api/manifest.ts'
 
 export type KubeErrorReason =
   | 'NotFound'
@@ -20,6 +21,23 @@ export class KubeError extends Error {
     super(message)
     this.name = 'KubeError'
     this.reason = reason
+  }
+}
+
+export function hasReason(
+  error: unknown,
+  ...reasons: readonly KubeErrorReason[]
+): error is KubeError {
+  return error instanceof KubeError && reasons.includes(error.reason)
+}
+
+/** The result of a call; undefined if it fails for this reason. */
+export async function unless<T>(reason: KubeErrorReason, call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call
+  } catch (error) {
+    if (hasReason(error, reason)) return undefined
+    throw error
   }
 }
 
@@ -45,7 +63,7 @@ export interface RemoveOptions {
 }
 
 export interface EventRecord {
-  readonly about: ObjectKey & { readonly uid: string }
+  readonly about: ObjectRef
   readonly type: 'Normal' | 'Warning'
   /** One word for programs. */
   readonly reason: string
@@ -57,11 +75,7 @@ export interface KubeApi {
   /** Undefined if the object does not exist. */
   get(key: ObjectKey): Promise<LiveObject | undefined>
   /** `selector` is a label selector such as `a=b,c=d`; empty means all. */
-  list(
-    kind: Pick<ObjectKey, 'apiVersion' | 'kind'>,
-    namespace: string,
-    selector: string,
-  ): Promise<readonly LiveObject[]>
+  list(kind: Kind, namespace: string, selector: string): Promise<readonly LiveObject[]>
   /** Server-side apply with the operator's field manager. It wins conflicts. */
   apply(manifest: Manifest): Promise<void>
   /**
@@ -81,13 +95,13 @@ export interface KubeApi {
   /** Never rejects: a lost event must not fail a reconciliation. */
   record(event: EventRecord): Promise<void>
   /** Events about exactly this object. Kubernetes keeps them for an hour. */
-  eventsAbout(about: ObjectKey & { readonly uid: string }): Promise<readonly LiveObject[]>
+  eventsAbout(about: ObjectRef): Promise<readonly LiveObject[]>
 }
 
 /** Sets annotations of an object; null removes one. */
 export function annotate(
   kube: KubeApi,
-  { apiVersion, kind, namespace, name, uid }: ObjectKey & { readonly uid: string },
+  { apiVersion, kind, namespace, name, uid }: ObjectRef,
   annotations: JsonObject,
 ): Promise<void> {
   return kube.patch({ apiVersion, kind, namespace, name }, { metadata: { annotations } }, { uid })

@@ -27,7 +27,23 @@ export interface ObservedObject {
   readonly isManaged: boolean
 }
 
-export interface ObservedSet extends ObservedObject {
+/** What a pod was created with, or what the template of a set gives to new pods. */
+export interface PodSetup {
+  /** Image of the member. */
+  readonly image: string | undefined
+  /** When `kubectl rollout restart` was last requested. */
+  readonly restartedAt: string | undefined
+  /** When a restart of the whole cluster was last requested. */
+  readonly restartAsked: string | undefined
+  /** ConfigMaps that it mounts. */
+  readonly configMaps: readonly string[]
+  /** How it uses TLS between members; undefined: plaintext. */
+  readonly memberTls: MemberTls | undefined
+  /** How it uses TLS with clients; undefined: not at all. */
+  readonly clientTls: ClientTls | undefined
+}
+
+export interface ObservedSet extends ObservedObject, PodSetup {
   readonly replicas: number
   /** The revision of new pods; undefined while the controller has not seen the last change. */
   readonly revision: string | undefined
@@ -36,24 +52,12 @@ export interface ObservedSet extends ObservedObject {
   readonly isMarkedInitialized: boolean
   /** When the operator last made the set's controller retry to create pods. */
   readonly nudgedMs: number | undefined
-  /** Image of members in the template. */
-  readonly image: string | undefined
-  /** When `kubectl rollout restart` was last requested. */
-  readonly restartedAt: string | undefined
-  /** When a restart of the whole cluster was last requested. */
-  readonly restartAsked: string | undefined
   /** Id of the first member, for pools of observers. */
   readonly firstId: number | undefined
-  /** ConfigMaps that new pods mount. */
-  readonly configMaps: readonly string[]
-  /** How new pods use TLS between members; undefined: plaintext. */
-  readonly memberTls: MemberTls | undefined
-  /** How new pods use TLS with clients; undefined: not at all. */
-  readonly clientTls: ClientTls | undefined
   readonly isDeleting: boolean
 }
 
-export interface ObservedPod {
+export interface ObservedPod extends PodSetup {
   readonly name: string
   readonly uid: string
   readonly set: string
@@ -73,23 +77,12 @@ export interface ObservedPod {
   readonly isNodeClosed: boolean | undefined
   /** Address of its node for clients outside Kubernetes; undefined: the node could not be read. */
   readonly nodeAddress: string | undefined
-  /** Image of the member. */
-  readonly image: string | undefined
-  /** The last `kubectl rollout restart` before the pod was created. */
-  readonly restartedAt: string | undefined
-  /** The last restart request for the whole cluster before the pod was created. */
-  readonly restartAsked: string | undefined
   /** Uid of the Secret from which it got the operator's password digest. */
   readonly credentialsUid: string | undefined
   /** Why it does not run, as Kubernetes reports it; undefined: it runs. */
   readonly trouble: string | undefined
   /** When one of its containers last ended; undefined: none is in a crash loop. */
   readonly crashedMs?: number | undefined
-  readonly configMaps: readonly string[]
-  /** How it uses TLS between members; undefined: plaintext. */
-  readonly memberTls: MemberTls | undefined
-  /** How it uses TLS with clients; undefined: not at all. */
-  readonly clientTls: ClientTls | undefined
   /** The member's answer; undefined: it does not answer. */
   readonly answer: MemberAnswer | undefined
 }
@@ -133,14 +126,10 @@ export interface ObservedService {
   readonly address: string | undefined
 }
 
-export interface ObservedPool {
-  readonly resource: ZkObservers
-}
-
 export interface Observed {
   readonly nowMs: number
   readonly cluster: ZkCluster
-  readonly pools: readonly ObservedPool[]
+  readonly pools: readonly ZkObservers[]
   /** By `Kind/name`; StatefulSets too. */
   readonly objects: ReadonlyMap<string, ObservedObject>
   /** Objects with a needed name but without the cluster's label, by `Kind/name`. */

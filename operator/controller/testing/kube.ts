@@ -6,8 +6,8 @@ import type { Random } from '../../../base/ports.ts'
 import { isObject } from '../../api/defaults.ts'
 import type { JsonObject, Manifest, ObjectKey, OwnerReference } from '../../api/manifest.ts'
 import { canonical, contentHash } from '../../api/manifest.ts'
+import { listAt, numberAt, objectAt, textAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
-import { listAt, numberAt, objectAt, textAt } from '../../observe/read.ts'
 import {
   type EventRecord,
   type KubeApi,

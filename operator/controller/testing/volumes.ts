@@ -4,8 +4,8 @@
  */
 import type { JsonObject } from '../../api/manifest.ts'
 import { parseQuantity, printQuantity } from '../../api/quantity.ts'
+import { objectAt, textAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
-import { objectAt, textAt } from '../../observe/read.ts'
 import { KubeError, type LiveObject } from '../../ports/kube-api.ts'
 
 interface Growth {

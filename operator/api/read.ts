@@ -1,8 +1,7 @@
 /** Reads fields of Kubernetes objects whose type is not guaranteed. */
-import type { Json } from '../api/crd.ts'
-import { isObject } from '../api/defaults.ts'
-import type { JsonObject } from '../api/manifest.ts'
-import type { LiveObject } from '../ports/kube-api.ts'
+import type { Json, JsonObject } from './crd.ts'
+import { isObject } from './defaults.ts'
+import type { Manifest } from './manifest.ts'
 
 const NOTHING: JsonObject = {}
 
@@ -40,7 +39,7 @@ function valueAt(from: unknown, path: readonly string[]): Json | undefined {
   return value
 }
 
-export function annotationOf(object: LiveObject, key: string): string | undefined {
+export function annotationOf(object: Manifest, key: string): string | undefined {
   return object.metadata.annotations?.[key]
 }
 
@@ -52,6 +51,6 @@ export function conditionOf(object: unknown, type: string): JsonObject | undefin
   return undefined
 }
 
-export function controllerUid(object: LiveObject): string | undefined {
+export function controllerUid(object: Manifest): string | undefined {
   return object.metadata.ownerReferences?.find(owner => owner.controller)?.uid
 }

@@ -1,0 +1,7 @@
+/** The fields that are not undefined, for objects in which absent fields must be left out. */
+export function defined<T extends object>(
+  fields: T,
+): { [K in keyof T]?: Exclude<T[K], undefined> } {
+  const found = Object.entries(fields).filter(([, value]) => value !== undefined)
+  return Object.fromEntries(found) as ReturnType<typeof defined<T>>
+}

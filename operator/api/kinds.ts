@@ -1,0 +1,40 @@
+/** The kinds of Kubernetes objects that the operator reads or writes. */
+import type { ObjectKey } from './manifest.ts'
+import { API_VERSION } from './schema.ts'
+
+export type Kind = Pick<ObjectKey, 'apiVersion' | 'kind'>
+
+type KindName =
+  | 'cluster'
+  | 'pool'
+  | 'set'
+  | 'revision'
+  | 'pod'
+  | 'claim'
+  | 'configMap'
+  | 'service'
+  | 'account'
+  | 'secret'
+  | 'budget'
+  | 'networkPolicy'
+  | 'node'
+  | 'lease'
+  | 'event'
+
+export const KINDS: Readonly<Record<KindName, Kind>> = {
+  cluster: { apiVersion: API_VERSION, kind: 'ZkCluster' },
+  pool: { apiVersion: API_VERSION, kind: 'ZkObservers' },
+  set: { apiVersion: 'apps/v1', kind: 'StatefulSet' },
+  revision: { apiVersion: 'apps/v1', kind: 'ControllerRevision' },
+  pod: { apiVersion: 'v1', kind: 'Pod' },
+  claim: { apiVersion: 'v1', kind: 'PersistentVolumeClaim' },
+  configMap: { apiVersion: 'v1', kind: 'ConfigMap' },
+  service: { apiVersion: 'v1', kind: 'Service' },
+  account: { apiVersion: 'v1', kind: 'ServiceAccount' },
+  secret: { apiVersion: 'v1', kind: 'Secret' },
+  budget: { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget' },
+  networkPolicy: { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' },
+  node: { apiVersion: 'v1', kind: 'Node' },
+  lease: { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease' },
+  event: { apiVersion: 'v1', kind: 'Event' },
+}
