@@ -22,6 +22,16 @@ export function hasCode(error: unknown, ...codes: readonly ZkErrorCode[]): error
   return error instanceof ZkError && codes.includes(error.code)
 }
 
+/** The result of a request; undefined if it fails with this code. */
+export async function unless<T>(code: ZkErrorCode, request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request
+  } catch (error) {
+    if (hasCode(error, code)) return undefined
+    throw error
+  }
+}
+
 /** Whether the request can succeed later, with the same client. */
 export function isPassing(zk: Lasting, error: unknown): boolean {
   return hasCode(error, ...PASSING) && !zk.isOver

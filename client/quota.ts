@@ -1,8 +1,9 @@
 /** Quotas are znodes below /zookeeper/quota. Servers read them and update the usage. */
 import { LIMITS_NAME, nameOf, parentOf, QUOTA_PATH, STATS_NAME } from '../wire/paths.ts'
 import { parseQuota, printQuota, type QuotaNumbers } from '../wire/quota-text.ts'
-import { ZkError, type ZkErrorCode } from './errors.ts'
+import { ZkError } from './errors.ts'
 import { op, type WriteOp } from './multi.ts'
+import { hasCode, unless } from './persist.ts'
 import type { Data, ZnodeData } from './znodes.ts'
 
 export interface QuotaLimits {
@@ -76,7 +77,7 @@ export async function deleteQuota(znodes: Znodes, path: string): Promise<void> {
     try {
       await unless('noNode', znodes.delete(at))
     } catch (error) {
-      if (error instanceof ZkError && error.code === 'notEmpty') return
+      if (hasCode(error, 'notEmpty')) return
       throw error
     }
   }
@@ -98,14 +99,4 @@ function limitsOf(numbers: QuotaNumbers): QuotaLimits {
 function topOf(operation: string, path: string): string {
   if (path !== '/') return QUOTA_PATH + path
   throw new ZkError('badArguments', { operation, path }, { reason: 'the root has no quota' })
-}
-
-/** Returns undefined if the request fails with this code. */
-async function unless<T>(code: ZkErrorCode, request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request
-  } catch (error) {
-    if (error instanceof ZkError && error.code === code) return undefined
-    throw error
-  }
 }

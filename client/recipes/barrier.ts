@@ -1,8 +1,16 @@
 import type { ZkClient } from '../client.ts'
-import { hasCode, persist } from '../persist.ts'
+import { persist } from '../persist.ts'
 import type { Watcher } from '../watches.ts'
 import type { Waiting } from './line.ts'
-import { below, orAbort, type RecipeOptions, remove, removeOwn, untilEvent } from './steps.ts'
+import {
+  childrenOf,
+  createIfMissing,
+  orAbort,
+  type RecipeOptions,
+  remove,
+  removeOwn,
+  untilEvent,
+} from './steps.ts'
 
 /**
  * Holds clients back until it is lifted. Java programs share it with Curator's DistributedBarrier.
@@ -20,7 +28,7 @@ export class Barrier {
 
   /** Closes the barrier. It stays closed when this client ends. */
   async set(): Promise<void> {
-    await create(this.#zk, this.#path, 'persistent', this.#options)
+    await createIfMissing(this.#zk, this.#path, null, 'persistent', this.#options)
   }
 
   async lift(): Promise<void> {
@@ -63,9 +71,9 @@ export class DoubleBarrier {
     const zk = this.#zk
     const own = `${this.#path}/${this.#own}`
     const arrival = async (watch: Watcher): Promise<boolean> => {
-      const children = await this.#children(watch)
+      const children = await childrenOf(zk, this.#path, watch)
       const isComplete = children.filter(isParticipant).length >= this.#count
-      if (isComplete) await create(zk, this.#ready, 'persistent', this.#options)
+      if (isComplete) await createIfMissing(zk, this.#ready, null, 'persistent', this.#options)
       // Others that have entered may have left already, and then wait for this one.
       const isReady = isComplete || children.includes(READY)
       // The own znode is missing if the session has expired, and is then created again.
@@ -73,7 +81,7 @@ export class DoubleBarrier {
     }
     try {
       for (;;) {
-        const entered = create(zk, own, 'ephemeral', this.#options)
+        const entered = createIfMissing(zk, own, null, 'ephemeral', this.#options)
         await orAbort(entered, signal, () => removeOwn(zk, own))
         if (await orAbort(exists(zk, this.#ready), signal)) return
         await untilEvent(zk, this.#path, arrival, signal)
@@ -106,19 +114,7 @@ export class DoubleBarrier {
   }
 
   async #names(): Promise<readonly string[]> {
-    return (await this.#children()).filter(isParticipant).sort()
-  }
-
-  async #children(watch?: Watcher): Promise<readonly string[]> {
-    try {
-      const { children } = await persist(this.#zk, () => {
-        return this.#zk.getChildren(this.#path, { watch })
-      })
-      return children
-    } catch (error) {
-      if (hasCode(error, 'noNode')) return []
-      throw error
-    }
+    return (await childrenOf(this.#zk, this.#path)).filter(isParticipant).sort()
   }
 }
 
@@ -126,22 +122,6 @@ const READY = 'ready'
 
 function isParticipant(name: string): boolean {
   return name !== READY
-}
-
-async function create(
-  zk: ZkClient,
-  path: string,
-  mode: 'persistent' | 'ephemeral',
-  options: RecipeOptions,
-): Promise<void> {
-  const parent = path.slice(0, path.lastIndexOf('/'))
-  try {
-    await persist(zk, () => {
-      return below(zk, parent, options, () => zk.create(path, null, { mode, acl: options.acl }))
-    })
-  } catch (error) {
-    if (!hasCode(error, 'nodeExists')) throw error
-  }
 }
 
 async function exists(zk: ZkClient, path: string): Promise<boolean> {

@@ -1,8 +1,8 @@
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
-import { hasCode, persist } from '../persist.ts'
-import { below, type RecipeOptions } from './steps.ts'
+import { hasCode, persist, unless } from '../persist.ts'
+import { createIfMissing, type RecipeOptions } from './steps.ts'
 import { Witness } from './witness.ts'
 
 const BYTES = 8
@@ -60,27 +60,12 @@ export class Counter {
   async #read(): Promise<State> {
     const zk = this.#zk
     const { data, stat } = await persist(zk, async () => {
-      try {
-        return await zk.getData(this.#path)
-      } catch (error) {
-        if (!hasCode(error, 'noNode')) throw error
-        await this.#create()
-        return await zk.getData(this.#path)
-      }
+      const found = await unless('noNode', zk.getData(this.#path))
+      if (found !== undefined) return found
+      await createIfMissing(zk, this.#path, bytesOf(0), 'persistent', this.#options)
+      return await zk.getData(this.#path)
     })
     return { value: this.#valueOf(data), version: stat.version }
-  }
-
-  async #create(): Promise<void> {
-    const { acl } = this.#options
-    const parent = this.#path.slice(0, this.#path.lastIndexOf('/'))
-    try {
-      await below(this.#zk, parent, this.#options, () => {
-        return this.#zk.create(this.#path, bytesOf(0), { acl })
-      })
-    } catch (error) {
-      if (!hasCode(error, 'nodeExists')) throw error
-    }
   }
 
   /** Empty data is 0, as for Curator. */

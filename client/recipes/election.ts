@@ -1,8 +1,7 @@
 import type { ZkClient } from '../client.ts'
-import { hasCode, persist } from '../persist.ts'
 import type { Hold } from './hold.ts'
 import { Line, type Waiting } from './line.ts'
-import type { RecipeOptions } from './steps.ts'
+import { contentOf, type RecipeOptions } from './steps.ts'
 
 /** One leader among several candidates. Java programs take part with Curator's LeaderLatch. */
 export class Election {
@@ -24,16 +23,7 @@ export class Election {
   /** The ids of the candidates. The first one leads, the others follow in this order. */
   async candidates(): Promise<readonly string[]> {
     const names = await this.#line.names()
-    const ids = await Promise.all(
-      names.map(async name => {
-        try {
-          return [(await persist(this.#zk, () => this.#zk.getData(`${this.#path}/${name}`))).text]
-        } catch (error) {
-          if (hasCode(error, 'noNode')) return []
-          throw error
-        }
-      }),
-    )
-    return ids.flat()
+    const found = await Promise.all(names.map(name => contentOf(this.#zk, `${this.#path}/${name}`)))
+    return found.flatMap(each => each?.text ?? [])
   }
 }

@@ -6,10 +6,12 @@ import type { Data, ZnodeData } from '../znodes.ts'
 import type { Waiting } from './line.ts'
 import {
   AbortController,
-  below,
+  contentOf,
+  createIfMissing,
   orAbort,
   type RecipeOptions,
   removeOwn,
+  sortedChildren,
   untilEvent,
 } from './steps.ts'
 
@@ -48,13 +50,9 @@ export class Group {
   async members(): Promise<ReadonlyMap<string, ZnodeData>> {
     const ids = await this.#ids()
     const found = await Promise.all(
-      ids.map(async (id): Promise<readonly (readonly [string, ZnodeData])[]> => {
-        try {
-          return [[id, await persist(this.#zk, () => this.#zk.getData(`${this.#path}/${id}`))]]
-        } catch (error) {
-          if (hasCode(error, 'noNode')) return []
-          throw error
-        }
+      ids.map(async id => {
+        const content = await contentOf(this.#zk, `${this.#path}/${id}`)
+        return content === undefined ? [] : [[id, content] as const]
       }),
     )
     return new Map(found.flat())
@@ -78,12 +76,7 @@ export class Group {
   }
 
   async #ids(watch?: Watcher): Promise<readonly string[]> {
-    const { children } = await persist(this.#zk, () => {
-      return below(this.#zk, this.#path, this.#options, () => {
-        return this.#zk.getChildren(this.#path, { watch })
-      })
-    })
-    return [...children].sort()
+    return await sortedChildren(this.#zk, this.#path, this.#options, watch)
   }
 }
 
@@ -104,11 +97,7 @@ export class Membership {
   constructor(zk: ZkClient, group: string, id: string, data: Data, options: RecipeOptions) {
     this.#zk = zk
     this.path = `${group}/${id}`
-    this.#create = () => {
-      return below(zk, group, options, () => {
-        return zk.create(this.path, data, { mode: 'ephemeral', acl: options.acl })
-      })
-    }
+    this.#create = () => createIfMissing(zk, this.path, data, 'ephemeral', options)
     let tell = (): void => {}
     const first = new Promise<void>(resolve => {
       tell = resolve
@@ -154,14 +143,9 @@ export class Membership {
 
   /** Returns false if another session has the id. */
   async #enter(): Promise<boolean> {
-    try {
-      await persist(this.#zk, this.#create)
-      return true
-    } catch (error) {
-      if (!hasCode(error, 'nodeExists')) throw error
-      // An attempt whose answer was lost may have created it.
-      const stat = await persist(this.#zk, () => this.#zk.exists(this.path))
-      return stat !== undefined && stat.ephemeralOwner === this.#zk.session?.id
-    }
+    if ((await this.#create()) !== undefined) return true
+    // An attempt whose answer was lost may have created it.
+    const stat = await persist(this.#zk, () => this.#zk.exists(this.path))
+    return stat !== undefined && stat.ephemeralOwner === this.#zk.session?.id
   }
 }

@@ -1,10 +1,16 @@
 /** Clients that stand in line at a znode: the first one has the lock, or leads. */
 import type { Signal } from '../ask.ts'
 import type { ZkClient } from '../client.ts'
-import { hasCode, persist } from '../persist.ts'
 import type { Data } from '../znodes.ts'
 import { Hold } from './hold.ts'
-import { createOwn, orAbort, type RecipeOptions, removeOwn, untilEvent } from './steps.ts'
+import {
+  childrenOf,
+  createOwn,
+  orAbort,
+  type RecipeOptions,
+  removeOwn,
+  untilEvent,
+} from './steps.ts'
 
 export interface Waiting {
   /** Ends the waiting. `AbortSignal.timeout(1000)` waits for a second. */
@@ -48,16 +54,10 @@ export class Line {
 
   /** The clients in line, in their order. */
   async names(): Promise<readonly string[]> {
-    try {
-      const { children } = await persist(this.#zk, () => this.#zk.getChildren(this.#path))
-      const numberOf = (name: string): string => name.slice(name.lastIndexOf(this.#name))
-      return children
-        .filter(name => name.includes(this.#name))
-        .sort((a, b) => (numberOf(a) < numberOf(b) ? -1 : 1))
-    } catch (error) {
-      if (hasCode(error, 'noNode')) return []
-      throw error
-    }
+    const numberOf = (name: string): string => name.slice(name.lastIndexOf(this.#name))
+    return (await childrenOf(this.#zk, this.#path))
+      .filter(name => name.includes(this.#name))
+      .sort((a, b) => (numberOf(a) < numberOf(b) ? -1 : 1))
   }
 
   /** Returns false if the own znode is gone. */

@@ -5,7 +5,7 @@ import { hasCode, persist } from '../persist.ts'
 import type { Watcher } from '../watches.ts'
 import type { Data, ZnodeData } from '../znodes.ts'
 import type { Waiting } from './line.ts'
-import { below, orAbort, type RecipeOptions, untilEvent } from './steps.ts'
+import { orAbort, type RecipeOptions, sortedChildren, untilEvent } from './steps.ts'
 import { Witness } from './witness.ts'
 
 const NAME = 'qn-'
@@ -81,11 +81,7 @@ export class Queue {
 
   /** The names of all items, in their order. */
   async #names(watch?: Watcher): Promise<string[]> {
-    const { children } = await persist(this.#zk, () => {
-      return below(this.#zk, this.#path, this.#options, () => {
-        return this.#zk.getChildren(this.#path, { watch })
-      })
-    })
-    return children.filter(name => name.startsWith(NAME)).sort()
+    const names = await sortedChildren(this.#zk, this.#path, this.#options, watch)
+    return names.filter(name => name.startsWith(NAME))
   }
 }

@@ -1,9 +1,11 @@
 /** The steps that recipes have in common. All of them survive lost connections. */
+import { parentOf } from '../../wire/paths.ts'
 import type { Signal } from '../ask.ts'
 import type { ZkClient } from '../client.ts'
-import { hasCode, isPassing, nextChance, persist } from '../persist.ts'
+import { hasCode, isPassing, nextChance, persist, unless } from '../persist.ts'
+import type { Children } from '../reads.ts'
 import type { Watcher } from '../watches.ts'
-import type { AclEntry, Created, Data } from '../znodes.ts'
+import type { AclEntry, Created, Data, ZnodeData } from '../znodes.ts'
 
 export interface RecipeOptions {
   /** The ACL of all znodes that the recipe creates. Default: `OPEN`. */
@@ -115,14 +117,13 @@ async function makeParents(zk: ZkClient, path: string, { acl }: RecipeOptions): 
   for (const end of ends) {
     const parent = path.slice(0, end)
     if (parent === '/') continue
-    await persist(zk, () => zk.create(parent, null, { mode: 'container', acl })).catch(error => {
-      if (!hasCode(error, 'nodeExists')) throw error
-    })
+    const created = persist(zk, () => zk.create(parent, null, { mode: 'container', acl }))
+    await unless('nodeExists', created)
   }
 }
 
 /** Repeats `request` after it has created the missing znodes of `parent`. */
-export async function below<T>(
+async function below<T>(
   zk: ZkClient,
   parent: string,
   options: RecipeOptions,
@@ -136,6 +137,47 @@ export async function below<T>(
       await makeParents(zk, parent, options)
     }
   }
+}
+
+/** Creates a znode and its missing parents. Undefined if the znode exists already. */
+export async function createIfMissing(
+  zk: ZkClient,
+  path: string,
+  data: Data,
+  mode: 'persistent' | 'ephemeral',
+  options: RecipeOptions,
+): Promise<Created | undefined> {
+  const create = (): Promise<Created> => zk.create(path, data, { mode, acl: options.acl })
+  const request = persist(zk, () => below(zk, parentOf(path), options, create))
+  return await unless('nodeExists', request)
+}
+
+/** The content of a znode; undefined if it does not exist. */
+export async function contentOf(zk: ZkClient, path: string): Promise<ZnodeData | undefined> {
+  const request = persist(zk, () => zk.getData(path))
+  return await unless('noNode', request)
+}
+
+/** The names of the children; none if the znode does not exist. */
+export async function childrenOf(
+  zk: ZkClient,
+  path: string,
+  watch?: Watcher,
+): Promise<readonly string[]> {
+  const request = persist(zk, () => zk.getChildren(path, { watch }))
+  return (await unless('noNode', request))?.children ?? []
+}
+
+/** The sorted names of the children. Creates a missing znode, so that the watch can be set. */
+export async function sortedChildren(
+  zk: ZkClient,
+  path: string,
+  options: RecipeOptions,
+  watch: Watcher | undefined,
+): Promise<readonly string[]> {
+  const list = (): Promise<Children> => zk.getChildren(path, { watch })
+  const { children } = await persist(zk, () => below(zk, path, options, list))
+  return [...children].sort()
 }
 
 /**
@@ -167,29 +209,21 @@ export async function createOwn(
 
 async function findOwn(zk: ZkClient, parent: string, prefix: string): Promise<Created | undefined> {
   return await persist(zk, async () => {
-    try {
-      // The server may be behind the one that has created the znode.
-      await zk.sync(parent)
-      const { children } = await zk.getChildren(parent)
-      const name = children.find(child => child.startsWith(prefix))
-      if (name === undefined) return undefined
-      const path = `${parent}/${name}`
-      const stat = await zk.exists(path)
-      return stat === undefined ? undefined : { path, stat }
-    } catch (error) {
-      if (hasCode(error, 'noNode')) return undefined
-      throw error
-    }
+    // The server may be behind the one that has created the znode.
+    await zk.sync(parent)
+    const found = await unless('noNode', zk.getChildren(parent))
+    const name = found?.children.find(child => child.startsWith(prefix))
+    if (name === undefined) return undefined
+    const path = `${parent}/${name}`
+    const stat = await zk.exists(path)
+    return stat === undefined ? undefined : { path, stat }
   })
 }
 
 /** Deletes a znode if it is there. */
 export async function remove(zk: ZkClient, path: string): Promise<void> {
-  try {
-    await persist(zk, () => zk.delete(path))
-  } catch (error) {
-    if (!hasCode(error, 'noNode')) throw error
-  }
+  const request = persist(zk, () => zk.delete(path))
+  await unless('noNode', request)
 }
 
 /** Deletes an ephemeral znode. Its session may have ended already. */

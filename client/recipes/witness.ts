@@ -6,8 +6,8 @@
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { MultiError, op, type WriteOp } from '../multi.ts'
-import { hasCode, isPassing, nextChance, persist } from '../persist.ts'
-import { below, type RecipeOptions } from './steps.ts'
+import { isPassing, nextChance, persist } from '../persist.ts'
+import { createIfMissing, type RecipeOptions } from './steps.ts'
 
 /** A znode of this client. */
 interface Own {
@@ -122,17 +122,8 @@ export class Witness {
 
   async #create(): Promise<Own> {
     const path = `${this.#parent}/_c_${this.#zk.uuid()}`
-    const { acl } = this.#options
-    await persist(this.#zk, async () => {
-      try {
-        await below(this.#zk, this.#parent, this.#options, () => {
-          return this.#zk.create(path, null, { mode: 'ephemeral', acl })
-        })
-      } catch (error) {
-        // An earlier attempt has created it.
-        if (!hasCode(error, 'nodeExists')) throw error
-      }
-    })
+    // If it exists, an earlier attempt has created it.
+    await createIfMissing(this.#zk, path, null, 'ephemeral', this.#options)
     return { path, version: 0 }
   }
 }
