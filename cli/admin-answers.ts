@@ -1,8 +1,6 @@
 /** The state of a member, as its AdminServer reports it, in the terms of `srvr`. */
 import type { AdminAnswers } from '../wire/admin-answers.ts'
 
-export type { AdminAnswers }
-
 /** The role, with the names of `srvr`. Without a quorum there is none. */
 export function reportedRole({ monitor }: AdminAnswers): string {
   const state = monitor['server_state']

@@ -5,8 +5,8 @@ import { CommandError } from './errors.ts'
 
 export interface DataJson {
   /** Servers distinguish null from empty data. */
-  readonly data?: string | null
-  readonly base64?: string
+  readonly data?: string | null | undefined
+  readonly base64?: string | undefined
 }
 
 export function dataJson(data: Uint8Array | null): DataJson {

@@ -81,10 +81,7 @@ function wantedOf(znode: Partial<ZnodeJson> | null, i: number): Wanted {
   }
   return {
     path,
-    data: dataOf({
-      ...(data === undefined ? {} : { data }),
-      ...(base64 === undefined ? {} : { base64 }),
-    }),
+    data: dataOf({ data, base64 }),
     acl: (acl as readonly AclJson[]).map(({ scheme, id, perms }) => {
       return { scheme, id, perms: parsePerms(perms) }
     }),

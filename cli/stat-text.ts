@@ -4,28 +4,22 @@ import type { Stat } from '../wire/records/data.ts'
 
 /** `dateText` formats milliseconds since 1970 like `java.util.Date`. */
 export function statText(stat: Stat, dateText: (wallMs: number) => string): string {
-  return [
-    `cZxid = ${hex(stat.czxid)}`,
-    `ctime = ${dateText(stat.ctime)}`,
-    `mZxid = ${hex(stat.mzxid)}`,
-    `mtime = ${dateText(stat.mtime)}`,
-    `pZxid = ${hex(stat.pzxid)}`,
-    `cversion = ${stat.cversion}`,
-    `dataVersion = ${stat.version}`,
-    `aclVersion = ${stat.aversion}`,
-    `ephemeralOwner = ${hex(stat.ephemeralOwner)}`,
-    `dataLength = ${stat.dataLength}`,
-    `numChildren = ${stat.numChildren}`,
-  ].join('\n')
+  const lines = Object.entries(statJson(stat, dateText)).map(
+    ([name, value]) => `${name} = ${value}`,
+  )
+  return lines.join('\n')
 }
 
 /** 64-bit numbers are strings, because many JSON parsers lose precision. */
-export function statJson(stat: Stat): Readonly<Record<string, string | number>> {
+export function statJson(
+  stat: Stat,
+  timeOf: typeof timeJson = timeJson,
+): Readonly<Record<string, string | number>> {
   return {
     cZxid: hex(stat.czxid),
-    ctime: timeJson(stat.ctime),
+    ctime: timeOf(stat.ctime),
     mZxid: hex(stat.mzxid),
-    mtime: timeJson(stat.mtime),
+    mtime: timeOf(stat.mtime),
     pZxid: hex(stat.pzxid),
     cversion: stat.cversion,
     dataVersion: stat.version,

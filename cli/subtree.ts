@@ -1,9 +1,9 @@
 /** Reads a znode and everything below it, with many requests in flight. */
 import type { ZkClient } from '../client/client.ts'
-import { ZkError } from '../client/errors.ts'
 import { op } from '../client/multi.ts'
+import { hasCode, unless } from '../client/persist.ts'
 import type { Watcher } from '../client/watches.ts'
-import { SYSTEM_PATH } from '../wire/paths.ts'
+import { nameOf, SYSTEM_PATH } from '../wire/paths.ts'
 import { CommandError } from './errors.ts'
 
 export interface Branch {
@@ -31,12 +31,7 @@ export async function mapMany<T, R>(
 
 /** Returns undefined if the znode was deleted in the meantime. */
 export async function unlessGone<T>(request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request
-  } catch (error) {
-    if (error instanceof ZkError && error.code === 'noNode') return undefined
-    throw error
-  }
+  return await unless('noNode', request)
 }
 
 export function below(path: string, name: string): string {
@@ -58,7 +53,7 @@ export async function readSubtree(
   interface Growing extends Branch {
     readonly children: Growing[]
   }
-  const top: Growing = { path, name: path.slice(path.lastIndexOf('/') + 1), children: [] }
+  const top: Growing = { path, name: nameOf(path), children: [] }
   let level = [top]
   for (let at = 0; level.length > 0 && at < depth; at++) {
     await mapMany(level, async branch => {
@@ -141,7 +136,7 @@ export async function deleteSubtree(
       }
       return deleted
     } catch (error) {
-      const isRace = error instanceof ZkError && ['noNode', 'notEmpty'].includes(error.code)
+      const isRace = hasCode(error, 'noNode', 'notEmpty')
       if (!isRace || attempt === ATTEMPTS) throw error
     }
     if ((await zk.exists(path)) === undefined) return deleted

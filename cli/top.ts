@@ -1,7 +1,7 @@
 /** Computes the table of `zk top`, from `/live` of a member or from the answers of all members. */
-import { countsOf, memberOf, silentMember } from '../wire/admin-answers.ts'
+import { type AdminAnswers, countsOf, memberOf, silentMember } from '../wire/admin-answers.ts'
 import type { Member, Role } from '../wire/live.ts'
-import { type AdminAnswers, reportedRole, zxidFrom } from './admin-answers.ts'
+import { reportedRole, zxidFrom } from './admin-answers.ts'
 import { shownName } from './shown.ts'
 import { behindOf, field, roleOf } from './status.ts'
 import { tableOf } from './table.ts'
@@ -69,14 +69,9 @@ export function loadsOf(
   samples: readonly Sample[],
   before: readonly Sample[],
 ): readonly MemberLoad[] {
-  return withLag(
-    samples.map(now => {
-      return loadOfSample(
-        now,
-        before.find(({ server }) => server === now.server),
-      )
-    }),
-  )
+  const pastOf = (now: Sample): Sample | undefined =>
+    before.find(each => each.server === now.server)
+  return withLag(samples.map(now => loadOfSample(now, pastOf(now))))
 }
 
 function loadOf(member: Member, role: string): MemberLoad {
@@ -148,11 +143,12 @@ function withLag(loads: readonly MemberLoad[]): readonly MemberLoad[] {
 
 interface Column {
   readonly name: string
+  readonly rank: number
   readonly cell: (load: MemberLoad) => number | string | null
 }
 
 /** The columns in order. A narrow terminal shows only those with the lowest rank. */
-const COLUMNS: readonly (Column & { readonly rank: number })[] = [
+const COLUMNS: readonly Column[] = [
   { name: 'MEMBER', rank: 0, cell: ({ id }) => id },
   { name: 'SERVER', rank: 7, cell: ({ server }) => server },
   { name: 'ROLE', rank: 1, cell: ({ role }) => role.split(': ')[0] ?? role },

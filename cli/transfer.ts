@@ -1,7 +1,7 @@
 /** Reads subtrees from an ensemble and writes them to one. */
 import type { ZkClient } from '../client/client.ts'
-import { ZkError } from '../client/errors.ts'
 import { op } from '../client/multi.ts'
+import { hasCode, unless } from '../client/persist.ts'
 import type { AclEntry } from '../client/znodes.ts'
 import { parentOf, SYSTEM_PATH } from '../wire/paths.ts'
 import { aclJson } from './acl-text.ts'
@@ -24,11 +24,7 @@ export interface Read {
  * Servers do not tell clients which znodes are containers or have a TTL.
  */
 export async function readZnodes(zk: ZkClient, top: string, progress: Progress): Promise<Read> {
-  const isOwn = (path: string): boolean => {
-    return path !== SYSTEM_PATH && !path.startsWith(`${SYSTEM_PATH}/`)
-  }
-  const isSystem = !isOwn(top)
-  const paths = pathsOf(await readSubtree(zk, top)).filter(path => isSystem || isOwn(path))
+  const paths = pathsOf(await readSubtree(zk, top)).filter(path => isCopied(path, top))
   let ephemerals = 0
   const read = async (path: string): Promise<readonly ZnodeJson[]> => {
     const found = await unlessGone(Promise.all([zk.getData(path), zk.getAcl(path)]))
@@ -50,6 +46,12 @@ export async function readZnodes(zk: ZkClient, top: string, progress: Progress):
   const own = znodes.flat()
   if (own[0]?.path !== '/') throw new CommandError(`${shownName(top)} is ephemeral, or has gone`)
   return { znodes: own, ephemerals }
+}
+
+/** /zookeeper is copied only if the top is part of it. */
+export function isCopied(path: string, top: string): boolean {
+  const isSystem = (path: string): boolean => `${path}/`.startsWith(`${SYSTEM_PATH}/`)
+  return isSystem(top) || !isSystem(path)
 }
 
 /** Servers replace the hashes of digest users for clients that may not change the ACL. */
@@ -115,7 +117,7 @@ export async function writeZnodes(
     const total = missing.length + different.length
     const written = (done: number): void => progress('writing', done, total)
     written(0)
-    for (const path of parents) await again(() => unlessThere(zk.create(path)))
+    for (const path of parents) await again(() => unless('nodeExists', zk.create(path)))
     await create(zk, missing, written)
     const change = async ({ path, data, acl }: Wanted): Promise<void> => {
       await again(() => zk.setData(path, data))
@@ -137,7 +139,7 @@ async function stateOf(
 ): Promise<'missing' | 'same' | 'different'> {
   const request = Promise.all([zk.getData(path), zk.getAcl(path)])
   const found = await unlessGone(request).catch((error: unknown) => {
-    if (!isRefused(error)) throw error
+    if (!hasCode(error, 'noAuth')) throw error
     throw new CommandError(
       `${shownName(path)} is there, but its ACL does not let you read and compare it`,
       'log in as a user with the permission `r`, or as super: ZK_AUTH=digest:user:password',
@@ -180,13 +182,9 @@ async function isThere(zk: ZkClient, path: string): Promise<boolean> {
   try {
     return (await zk.exists(path)) !== undefined
   } catch (error) {
-    if (isRefused(error)) return true
+    if (hasCode(error, 'noAuth')) return true
     throw error
   }
-}
-
-function isRefused(error: unknown): boolean {
-  return error instanceof ZkError && error.code === 'noAuth'
 }
 
 const CREATES_AT_ONCE = 500
@@ -229,16 +227,7 @@ async function again(write: (isRepeated: boolean) => Promise<unknown>): Promise<
       await write(attempt > 1)
       return
     } catch (error) {
-      const isLost = error instanceof ZkError && error.code === 'connectionLoss'
-      if (!isLost || attempt === ATTEMPTS) throw error
+      if (!hasCode(error, 'connectionLoss') || attempt === ATTEMPTS) throw error
     }
-  }
-}
-
-async function unlessThere(request: Promise<unknown>): Promise<void> {
-  try {
-    await request
-  } catch (error) {
-    if (!(error instanceof ZkError) || error.code !== 'nodeExists') throw error
   }
 }

@@ -3,7 +3,6 @@ import { Field } from '../../node/tree/columns.ts'
 import { NOT_FOUND, ROOT } from '../../node/tree/data-tree.ts'
 import type { Database } from '../../node/tree/database.ts'
 import { OwnerKind, ttlOf } from '../../node/tree/owner.ts'
-import { SYSTEM_PATH } from '../../wire/paths.ts'
 import type { Stat } from '../../wire/records/data.ts'
 import { type AclJson, aclJson } from '../acl-text.ts'
 import { type DataJson, dataJson, isSame } from '../data-text.ts'
@@ -11,7 +10,7 @@ import { CommandError } from '../errors.ts'
 import type { ZnodeJson } from '../export-file.ts'
 import { shownName } from '../shown.ts'
 import { statJson } from '../stat-text.ts'
-import { belowTop } from '../transfer.ts'
+import { belowTop, isCopied } from '../transfer.ts'
 import { dataPreview } from './txn-text.ts'
 
 export interface StoredZnode {
@@ -72,11 +71,9 @@ function modeOf({ tree }: Database, id: number): Pick<ZnodeJson, 'mode' | 'ttlMs
 /** What `zk import` reads. As in an export, ephemeral znodes and /zookeeper are left out. */
 export function exportOf(database: Database, top: string): readonly ZnodeJson[] {
   const { tree } = database
-  const isSystem = top === SYSTEM_PATH || top.startsWith(`${SYSTEM_PATH}/`)
   const znodes: ZnodeJson[] = []
   for (const { id, path } of znodesBelow(database, top)) {
-    if (tree.ownerKind(id) === OwnerKind.ephemeral) continue
-    if (!isSystem && (path === SYSTEM_PATH || path.startsWith(`${SYSTEM_PATH}/`))) continue
+    if (tree.ownerKind(id) === OwnerKind.ephemeral || !isCopied(path, top)) continue
     const data = dataJson(tree.data(id))
     const [acl, mode] = [aclOf(database, id), modeOf(database, id)]
     znodes.push({ path: belowTop(path, top), ...data, acl, ...mode })

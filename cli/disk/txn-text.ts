@@ -10,25 +10,15 @@ import { type DataJson, dataJson } from '../data-text.ts'
 import { shownName } from '../shown.ts'
 import { timeJson } from '../stat-text.ts'
 
-const NAMES: ReadonlyMap<number, string> = new Map<number, string>([
-  [OpCode.create, 'create'],
-  [OpCode.create2, 'create2'],
-  [OpCode.createContainer, 'createContainer'],
-  [OpCode.createTtl, 'createTTL'],
-  [OpCode.delete, 'delete'],
-  [OpCode.deleteContainer, 'deleteContainer'],
-  [OpCode.setData, 'setData'],
-  [OpCode.reconfig, 'reconfig'],
-  [OpCode.setAcl, 'setACL'],
-  [OpCode.check, 'check'],
-  [OpCode.createSession, 'createSession'],
-  [OpCode.closeSession, 'closeSession'],
-  [OpCode.error, 'error'],
-  [OpCode.multi, 'multi'],
-])
+/** Where Apache spells the name of an operation differently. */
+const SPELLINGS: Readonly<Record<string, string>> = { createTtl: 'createTTL', setAcl: 'setACL' }
+
+const NAMES: ReadonlyMap<number, string> = new Map(
+  Object.entries(OpCode).map(([name, type]) => [type, SPELLINGS[name] ?? name]),
+)
 
 /** The name that Apache's tools print. */
-export function txnName(type: number): string {
+export function txnName(type: TxnBody['type']): string {
   return NAMES.get(type) ?? `unknown ${type}`
 }
 
@@ -106,13 +96,7 @@ export function txnText({ zxid, time, session, ...change }: TxnJson): string {
 const SHOWN_MAX = 60
 
 /** The beginning of a text, or the size of other data. '' if there is none. */
-export function dataPreview({
-  data,
-  base64,
-}: {
-  readonly data?: string | null | undefined
-  readonly base64?: string | undefined
-}): string {
+export function dataPreview({ data, base64 }: DataJson): string {
   if (base64 !== undefined)
     return `(${Math.floor((base64.replace(/=+$/, '').length * 3) / 4)} bytes)`
   if (typeof data !== 'string') return ''

@@ -4,19 +4,18 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { KINDS } from '../../operator/api/kinds.ts'
 import { PORTS } from '../../operator/api/limits.ts'
-import { API_VERSION } from '../../operator/api/schema.ts'
 import { findAccount, POD_ACCOUNT } from '../../operator/io/account.ts'
 import { KubeClient } from '../../operator/io/kube-client.ts'
-import { KubeError } from '../../operator/ports/kube-api.ts'
-import type { AdminAnswers } from '../admin-answers.ts'
+import { hasReason, KubeError } from '../../operator/ports/kube-api.ts'
+import type { AdminAnswers } from '../../wire/admin-answers.ts'
 import { type ClusterReport, type ClusterStatus, clusterStatus } from '../cluster-status.ts'
 import { CommandError } from '../errors.ts'
 import { shownName } from '../shown.ts'
 
 /** A user waits, so calls are not repeated for as long as the operator does. */
 const TIMEOUTS = { callMs: 5000, retryForMs: 5000 }
-const KIND = { apiVersion: API_VERSION, kind: 'ZkCluster' } as const
 /** The library that reads a kubeconfig fails on older releases. */
 const LIBRARY_NODE = 22
 const NAME = /^[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?$/
@@ -62,7 +61,7 @@ export class Cluster {
   async report(): Promise<ClusterReport> {
     const [kube, namespace, name] = [this.#kube, this.#namespace, this.#name]
     try {
-      const found = await kube.get({ ...KIND, namespace, name })
+      const found = await kube.get({ ...KINDS.cluster, namespace, name })
       if (found === undefined) throw await missing(kube, name, namespace)
       const { status = {} } = found as { readonly status?: ClusterReport }
       return status
@@ -84,8 +83,7 @@ export class Cluster {
     } catch (error) {
       // Accounts that may read the ZkCluster often may not reach pods.
       const { message } = error as Error
-      const isUnreachable = error instanceof KubeError && error.reason === 'Unavailable'
-      return isUnreachable ? `${message}; ${POLICY_ADVICE}` : message
+      return hasReason(error, 'Unavailable') ? `${message}; ${POLICY_ADVICE}` : message
     }
   }
 
@@ -105,7 +103,7 @@ export class Cluster {
 }
 
 async function missing(kube: KubeClient, name: string, namespace: string): Promise<CommandError> {
-  const names = (await kube.list(KIND, namespace, '')).map(({ metadata }) => metadata.name)
+  const names = (await kube.list(KINDS.cluster, namespace, '')).map(({ metadata }) => metadata.name)
   const others = names.length === 0 ? 'it has none; -n names another' : `it has ${names.join(', ')}`
   return new CommandError(`There is no ZkCluster ${name} in the namespace ${namespace}`, others)
 }

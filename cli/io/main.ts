@@ -1,11 +1,11 @@
 /** The programs `zk` and `zkCli.sh`. */
 import { readFileSync } from 'node:fs'
-import { commandError, EXIT_FAILED } from '../errors.ts'
 import { parseWords } from './arguments.ts'
+import { runProgram } from './program.ts'
 import { helpText, Session } from './session.ts'
 import { type Settings, START_OPTIONS, settingsOf } from './settings.ts'
 import { runShell } from './shell.ts'
-import { Terminal } from './terminal.ts'
+import type { Terminal } from './terminal.ts'
 
 const USAGE =
   '[-server host:port,host:port/chroot] [-timeout ms] [-r] [-client-configuration file] [--json] ' +
@@ -13,17 +13,7 @@ const USAGE =
 
 /** `isClassic`: prints exactly what zkCli.sh prints. */
 export async function main(args: readonly string[], isClassic: boolean): Promise<void> {
-  // A closed pipe, as in `zk ls -R / | head`, is not an error.
-  process.stdout.on('error', () => process.exit())
-  const terminal = new Terminal(process.stdout, process.stderr)
-  try {
-    process.exitCode = await run(args, isClassic, terminal)
-  } catch (thrown) {
-    const { message, advice } = commandError(thrown)
-    terminal.printError(message)
-    if (advice !== undefined) terminal.printError(`  ${advice}`)
-    process.exitCode = EXIT_FAILED
-  }
+  await runProgram(terminal => run(args, isClassic, terminal))
 }
 
 async function run(
@@ -34,8 +24,7 @@ async function run(
   const at = commandAt(args)
   const given = parseWords(args.slice(0, at), START_OPTIONS, `${nameOf(isClassic)} ${USAGE}`)
   const command = args.slice(at)
-  const isHelp = given.flags.has('help')
-  if (isHelp) {
+  if (given.flags.has('help')) {
     terminal.print(`${nameOf(isClassic)} ${USAGE}\n${helpText()}`)
     return 0
   }

@@ -1,4 +1,4 @@
-/** What the small programs beside `zk` share. */
+/** What `zk` and the small programs beside it share. */
 import { commandError } from '../errors.ts'
 import { Terminal } from './terminal.ts'
 

@@ -50,14 +50,17 @@ const LOCAL = {
   version: { usage: '', does: 'prints the version', words: [0, 0] },
 } as const satisfies Record<string, Omit<Command, 'run'>>
 
-export const COMMAND_NAMES: readonly string[] = [
-  ...Object.keys(COMMANDS),
-  ...Object.keys(LOCAL),
-  ...Object.keys(TOOLS),
-  'history',
-  'quit',
-  'redo',
-].sort()
+/** All commands. The shell runs the last three itself. */
+const KNOWN: Readonly<Record<string, Omit<Command, 'run'>>> = {
+  ...COMMANDS,
+  ...LOCAL,
+  ...TOOLS,
+  history: { usage: '', does: 'lists the last commands', words: [0, 0] },
+  redo: { usage: 'cmdno', does: 'repeats one of them', words: [1, 1] },
+  quit: { usage: '', does: 'ends the shell', words: [0, 0] },
+}
+
+export const COMMAND_NAMES: readonly string[] = Object.keys(KNOWN).sort()
 
 export class Session {
   readonly #options: SessionOptions
@@ -239,15 +242,7 @@ function asksForHelp(words: readonly string[]): boolean {
 
 /** Describes all commands, or one. */
 export function helpText(only?: string): string {
-  const table: Readonly<Record<string, Omit<Command, 'run'>>> = {
-    ...COMMANDS,
-    ...LOCAL,
-    ...TOOLS,
-    history: { usage: '', does: 'lists the last commands', words: [0, 0] },
-    redo: { usage: 'cmdno', does: 'repeats one of them', words: [1, 1] },
-    quit: { usage: '', does: 'ends the shell', words: [0, 0] },
-  }
-  return Object.entries(table)
+  return Object.entries(KNOWN)
     .filter(([name]) => only === undefined || name === only)
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, { usage, does }]) => `\t${`${name} ${usage}`.trimEnd()}\n\t\t${does}`)
