@@ -84,7 +84,7 @@ test('alert names are unique, and begin with the subject', () => {
 })
 
 test('panels distinguish clusters with the same name in two namespaces', () => {
-  const exprs = ROWS.flatMap(row => row.panels.flatMap(panel => panel.exprs.map(([expr]) => expr)))
+  const exprs = ROWS.flatMap(row => row.panels.map(panel => panel.expr))
   const selectors = exprs.flatMap(expr => expr.match(/\{[^}]*\$cluster[^}]*\}/g) ?? [])
   ok(selectors.length > 60, 'the check found nothing to check')
   for (const selector of selectors) ok(selector.includes('namespace=~"$namespace"'), selector)

@@ -1,9 +1,10 @@
-/** The Grafana dashboard: rows of panels. Each panel has a title and one or more expressions. */
+/** The Grafana dashboard: rows of panels. Each panel draws one expression. */
 
 interface Panel {
   readonly title: string
-  readonly unit?: string
-  readonly exprs: readonly (readonly [expr: string, legend: string])[]
+  readonly expr: string
+  readonly legend: string
+  readonly unit: string
 }
 
 interface Row {
@@ -18,34 +19,36 @@ const SELECTOR = `${CLUSTER},pod=~"$pod"`
 const POD = '{{pod}}'
 
 function gauge(title: string, metric: string, unit?: string): Panel {
-  return panel(title, [[`${metric}{${SELECTOR}}`, POD]], unit)
+  return panel(title, `${metric}{${SELECTOR}}`, POD, unit)
 }
 
 function rate(title: string, metric: string, unit?: string): Panel {
-  return panel(title, [[`rate(${metric}{${SELECTOR}}[$__rate_interval])`, POD]], unit)
+  return panel(title, `rate(${metric}{${SELECTOR}}[$__rate_interval])`, POD, unit)
 }
 
 function mean(title: string, summary: string): Panel {
   const per = (part: string): string => `rate(${summary}_${part}{${SELECTOR}}[$__rate_interval])`
-  return panel(title, [[`${per('sum')} / ${per('count')}`, POD]], 'ms')
+  return panel(title, `${per('sum')} / ${per('count')}`, POD, 'ms')
 }
 
 function p99(title: string, summary: string): Panel {
-  return panel(title, [[`${summary}{${SELECTOR},quantile="0.99"}`, POD]], 'ms')
+  return panel(title, `${summary}{${SELECTOR},quantile="0.99"}`, POD, 'ms')
 }
 
-function panel(title: string, exprs: Panel['exprs'], unit?: string): Panel {
-  return unit === undefined ? { title, exprs } : { title, exprs, unit }
+function panel(title: string, expr: string, legend: string, unit: string = 'short'): Panel {
+  return { title, expr, legend, unit }
 }
 
 export const ROWS: readonly Row[] = [
   {
     title: 'Overall',
     panels: [
-      panel('Members up', [[`sum by (namespace, zk_cluster) (up{${CLUSTER}})`, CLUSTER_NAME]]),
-      panel('Quorum margin', [
-        [`synced_followers{${CLUSTER}} - floor(quorum_size{${CLUSTER}} / 2)`, CLUSTER_NAME],
-      ]),
+      panel('Members up', `sum by (namespace, zk_cluster) (up{${CLUSTER}})`, CLUSTER_NAME),
+      panel(
+        'Quorum margin',
+        `synced_followers{${CLUSTER}} - floor(quorum_size{${CLUSTER}} / 2)`,
+        CLUSTER_NAME,
+      ),
       gauge('Znodes', 'znode_count'),
       gauge('Ephemerals', 'ephemerals_count'),
       gauge('Data', 'approximate_data_size', 'bytes'),
@@ -60,14 +63,13 @@ export const ROWS: readonly Row[] = [
     title: 'Quorum and elections',
     panels: [
       gauge('Leader since', 'leader_uptime', 'ms'),
-      panel('Epoch', [[`floor(zkcluster_last_zxid{${SELECTOR}} / 2 ^ 32)`, POD]]),
-      panel('Transactions behind the newest of a minute ago', [
-        [
-          `clamp_min(-(zkcluster_last_zxid{${SELECTOR}} - on (namespace, zk_cluster) group_left ` +
-            `max by (namespace, zk_cluster) (zkcluster_last_zxid offset 1m)), 0)`,
-          POD,
-        ],
-      ]),
+      panel('Epoch', `floor(zkcluster_last_zxid{${SELECTOR}} / 2 ^ 32)`, POD),
+      panel(
+        'Transactions behind the newest of a minute ago',
+        `clamp_min(-(zkcluster_last_zxid{${SELECTOR}} - on (namespace, zk_cluster) group_left ` +
+          `max by (namespace, zk_cluster) (zkcluster_last_zxid offset 1m)), 0)`,
+        POD,
+      ),
       gauge('Version of the configuration', 'zkcluster_config_version'),
       gauge('Quorum size', 'quorum_size'),
       gauge('Synced followers', 'synced_followers'),
@@ -129,13 +131,15 @@ export const ROWS: readonly Row[] = [
       mean('Snapshot', 'snapshottime'),
       panel(
         'Age of the snapshot',
-        [[`time() - zkcluster_snapshot_timestamp_seconds{${SELECTOR}}`, POD]],
+        `time() - zkcluster_snapshot_timestamp_seconds{${SELECTOR}}`,
+        POD,
         's',
       ),
       gauge('Transactions since the snapshot', 'zkcluster_transactions_since_snapshot'),
       panel(
         'Certificate ends in',
-        [[`zkcluster_certificate_not_after_timestamp_seconds{${SELECTOR}} - time()`, POD]],
+        `zkcluster_certificate_not_after_timestamp_seconds{${SELECTOR}} - time()`,
+        POD,
         's',
       ),
       gauge('File descriptors', 'open_file_descriptor_count'),
@@ -144,12 +148,8 @@ export const ROWS: readonly Row[] = [
       p99('Pauses', 'jvm_pause_time_ms'),
       panel(
         'Volume free',
-        [
-          [
-            'kubelet_volume_stats_available_bytes{namespace=~"$namespace",persistentvolumeclaim=~"(data|log)-$cluster-.*"} / kubelet_volume_stats_capacity_bytes',
-            '{{persistentvolumeclaim}}',
-          ],
-        ],
+        'kubelet_volume_stats_available_bytes{namespace=~"$namespace",persistentvolumeclaim=~"(data|log)-$cluster-.*"} / kubelet_volume_stats_capacity_bytes',
+        '{{persistentvolumeclaim}}',
         'percentunit',
       ),
     ],
@@ -157,32 +157,28 @@ export const ROWS: readonly Row[] = [
   {
     title: 'Operator',
     panels: [
-      panel('Conditions', [
-        [
-          'zkcluster_condition{cluster=~"$cluster",namespace=~"$namespace"}',
-          '{{cluster}} {{type}}',
-        ],
-      ]),
-      panel('Steps', [
-        ['sum by (step) (rate(zkcluster_operator_steps_total[$__rate_interval]))', '{{step}}'],
-      ]),
+      panel(
+        'Conditions',
+        'zkcluster_condition{cluster=~"$cluster",namespace=~"$namespace"}',
+        '{{cluster}} {{type}}',
+      ),
+      panel(
+        'Steps',
+        'sum by (step) (rate(zkcluster_operator_steps_total[$__rate_interval]))',
+        '{{step}}',
+      ),
       panel(
         'Reconcile time, 99 %',
-        [
-          [
-            'histogram_quantile(0.99, sum by (le) (rate(zkcluster_operator_reconcile_seconds_bucket[$__rate_interval])))',
-            'operator',
-          ],
-        ],
+        'histogram_quantile(0.99, sum by (le) (rate(zkcluster_operator_reconcile_seconds_bucket[$__rate_interval])))',
+        'operator',
         's',
       ),
-      panel('Failures', [
-        [
-          'rate(zkcluster_operator_reconciles_total{result="failed"}[$__rate_interval])',
-          'failures',
-        ],
-      ]),
-      panel('Queue', [['zkcluster_operator_queue_depth', 'waiting']]),
+      panel(
+        'Failures',
+        'rate(zkcluster_operator_reconciles_total{result="failed"}[$__rate_interval])',
+        'failures',
+      ),
+      panel('Queue', 'zkcluster_operator_queue_depth', 'waiting'),
     ],
   },
 ]
@@ -232,13 +228,9 @@ function renderPanel(panel: Panel, id: number, x: number, y: number): object {
     title: panel.title,
     datasource: { type: 'prometheus', uid: '${datasource}' },
     gridPos: { x, y, w: PANEL.width, h: PANEL.height },
-    fieldConfig: { defaults: { unit: panel.unit ?? 'short' }, overrides: [] },
+    fieldConfig: { defaults: { unit: panel.unit }, overrides: [] },
     options: { legend: { displayMode: 'list', placement: 'bottom' } },
-    targets: panel.exprs.map(([expr, legendFormat], i) => ({
-      refId: String.fromCharCode(65 + i),
-      expr,
-      legendFormat,
-    })),
+    targets: [{ refId: 'A', expr: panel.expr, legendFormat: panel.legend }],
   }
 }
 

@@ -15,7 +15,7 @@ const NO_METRICS: ReadonlySet<string> = new Set(
 export function usedMetrics(): ReadonlySet<string> {
   const exprs = [
     ...[...MEMBER_ALERTS, ...OPERATOR_ALERTS].map(alert => alert.expr),
-    ...ROWS.flatMap(row => row.panels.flatMap(panel => panel.exprs.map(([expr]) => expr))),
+    ...ROWS.flatMap(row => row.panels.map(panel => panel.expr)),
   ]
   return new Set(exprs.flatMap(metricsIn))
 }
