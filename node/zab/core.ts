@@ -13,6 +13,7 @@ import { confirmedId, NO_ID } from './ensemble-id.ts'
 import { History } from './history.ts'
 import type { DurableState, LinkId } from './inputs.ts'
 import { configOfTxn, Members } from './members.ts'
+import { isQuorumOfAll } from './quorum.ts'
 import { QuorumWait } from './quorum-wait.ts'
 import { Refusals, WAYS_OUT } from './refusals.ts'
 import type { Vote } from './vote.ts'
@@ -219,8 +220,8 @@ export class Core {
   readonly sameDisks: Set<PeerId>
   /** Numbers connection attempts and persist tokens, unique for this process. */
   #counter: number
-  /** Members of other ensembles that were reported already. */
-  readonly #foreigners: Set<PeerId>
+  /** Members of other ensembles that were reported already, and whether they still are. */
+  readonly #foreigners: Map<PeerId, boolean>
   #configText: string
   #configOf: Membership
   #out: Effect[]
@@ -262,7 +263,7 @@ export class Core {
     this.failedMasters = 0
     this.sameDisks = new Set()
     this.#counter = 0
-    this.#foreigners = new Set()
+    this.#foreigners = new Map()
     this.#configText = printMembership(committed)
     this.#configOf = committed
     this.#out = []
@@ -380,9 +381,24 @@ export class Core {
         this.emit({ do: 'become', role: 'looking', why, leader: undefined })
       this.refusals.why = what
     }
-    if (this.#foreigners.has(id)) return
-    this.#foreigners.add(id)
+    const isKnown = this.#foreigners.has(id)
+    this.#foreigners.set(id, true)
+    if (isKnown) return
     this.warn(isKeptOut ? 'stays out' : 'member of another ensemble', { member: id, why: what })
+  }
+
+  /** A member was heard whose data may belong to this ensemble. */
+  onNoForeigner(id: PeerId): void {
+    if (this.#foreigners.has(id)) this.#foreigners.set(id, false)
+  }
+
+  /**
+   * Too many voters are of another ensemble for this member to be elected. It must not stand then:
+   * Apache's members know no identities, and would pass its vote on to those voters.
+   */
+  get isOutnumbered(): boolean {
+    if (this.options.hasOracle) return false
+    return !isQuorumOfAll(this.members.rules, id => this.#foreigners.get(id) !== true)
   }
 
   /** For administrators who must decide which disk is right. */
@@ -466,7 +482,8 @@ export class Core {
 
   /** quorum.md "Initial vote". The vote names the last zxid of the durable log, not of the tree. */
   ownVote(): Vote {
-    const mayLead = this.members.isCommittedVoter(this.me) && !this.isResigned
+    const mayLead =
+      this.members.isCommittedVoter(this.me) && !this.isResigned && !this.isOutnumbered
     // An empty member may help a member with history to lead, but must not stand itself.
     const isHelper = this.hasHeardAll && this.hasSeenHistory && this.isUnprovenEmpty
     const isCandidate = mayLead && !isHelper

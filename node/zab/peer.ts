@@ -262,7 +262,11 @@ export class Peer {
   /** quorum.md "Receiving notifications". */
   #onVote(from: PeerId, notification: Notification): void {
     if (!this.#isStarted || from === this.#core.me) return
-    if (this.#isForeign(from, notification)) {
+    const { isOutnumbered } = this.#core
+    const isForeigner = this.#isForeign(from, notification)
+    const hasNewVote = isOutnumbered !== this.#core.isOutnumbered
+    if (hasNewVote && this.#active instanceof Election) this.#active.start()
+    if (isForeigner) {
       // The answer tells the sender why no member elects it.
       const isAsked = notification.state === SenderState.looking && !this.#isSettling
       if (isAsked && !(this.#active instanceof Election)) this.#answer(from, this.#core.vote)
@@ -298,7 +302,10 @@ export class Peer {
    */
   #isForeign(from: PeerId, notification: Notification): boolean {
     const { ensembleId, state } = notification
-    if (!isForeign(ensembleId, this.#core.ensembleId)) return false
+    if (!isForeign(ensembleId, this.#core.ensembleId)) {
+      this.#core.onNoForeigner(from)
+      return false
+    }
     const isServed = state === SenderState.leading || state === SenderState.following
     this.#core.onForeigner(from, notification, this.#active instanceof Election && isServed)
     return true
