@@ -47,7 +47,7 @@ async function replaced(): Promise<{
   const before = new WeakRef(server.pipeline.database)
   const database = newDatabase()
   database.lastZxid = zxid(1n)
-  server.pipeline.replaceDatabase(database)
+  server.pipeline.startOver(database)
   return { server, before }
 }
 

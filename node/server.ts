@@ -5,7 +5,6 @@
 import type { Audit } from '../base/audit.ts'
 import { type Metrics, makeMetrics } from '../base/metrics.ts'
 import type { Clock, Crc32, Hash, Log, Random, Timers } from '../base/ports.ts'
-import { ServerStats } from '../base/server-stats.ts'
 import { Slices } from '../base/slices.ts'
 import { isLoopback, votersOf } from '../wire/config-string.ts'
 import { hex, type Zxid } from '../wire/ids.ts'
@@ -23,12 +22,12 @@ import { type MemberDisk, openMemberDisk, stateOf } from './member/member-disk.t
 import { newDatabase, recoveryOptions, schemesOf, zabOptions } from './member/options.ts'
 import type { ConfigFiles, Network } from './member/ports.ts'
 import { readRestored, restore } from './member/restore.ts'
-import { Standalone } from './member/standalone.ts'
+import { deliver } from './pipeline/commit.ts'
 import type { Connection, Listener, Remote, Transport } from './pipeline/connection.ts'
 import { Drain } from './pipeline/drain.ts'
 import { adoptSessions, RoleDuties } from './pipeline/expiry.ts'
 import { Pipeline } from './pipeline/pipeline.ts'
-import type { WordAnswer } from './pipeline/ports.ts'
+import type { Proposals } from './pipeline/ports.ts'
 import { STAGES } from './pipeline/stages.ts'
 import type { Compression, Disk } from './storage/disk.ts'
 import { type DataDirs, dataDirs } from './storage/file-names.ts'
@@ -61,13 +60,6 @@ export interface ServerPorts {
   readonly onFatal: (error: StorageError) => void
 }
 
-/** The result of recovery. */
-interface Found {
-  readonly recovered: Recovered
-  /** Only for members of an ensemble. */
-  readonly member: MemberDisk | undefined
-}
-
 /** How long a stopping leader waits until another member leads. */
 const HAND_OVER_MAX_MS = 3000
 const POLL_MS = 1
@@ -82,9 +74,7 @@ export class Server {
   readonly ensemble: Ensemble | undefined
   readonly #ports: ServerPorts
   readonly #dirs: DataDirs
-  readonly #stats: ServerStats = new ServerStats()
-  readonly #standalone: Standalone | undefined
-  #whitelist: ReadonlySet<string>
+  #whitelist!: ReadonlySet<string>
   readonly #duties: RoleDuties
   readonly #housekeeping: Housekeeping
   /** The present transaction log. A restore or a snapshot starts a new file. */
@@ -123,7 +113,7 @@ export class Server {
       sessions: database.sessions.size,
       durationMs: Math.round(loadedMs - startedMs),
     })
-    return new Server(config, ports, recovery, metrics, { recovered, member })
+    return new Server(config, ports, recovery, metrics, recovered, member)
   }
 
   private constructor(
@@ -131,17 +121,14 @@ export class Server {
     ports: ServerPorts,
     recovery: RecoveryOptions,
     metrics: Metrics,
-    found: Found,
+    recovered: Recovered,
+    member: MemberDisk | undefined,
   ) {
     this.config = config
     this.metrics = metrics
     this.#ports = ports
     this.#dirs = recovery.dirs
-    this.#whitelist = parseWhitelist(
-      config.client.fourLetterWords.join(','),
-      config.features.readOnlyMode,
-    )
-    const { recovered, member } = found
+    this.allowFourLetterWords(config.client.fourLetterWords.join(','))
     this.snapshots = this.#makeSnapshots(recovery, recovered)
     const { quorum } = config
     this.ensemble =
@@ -150,12 +137,8 @@ export class Server {
         : this.#makeEnsemble(quorum, recovery, member)
     // The functions made here live as long as the member, and with them every variable that one of
     // them uses: the database must not be one, because another may replace it.
-    const { lastZxid } = recovered.database
-    this.#standalone =
-      this.ensemble === undefined
-        ? new Standalone(onDurable => this.#openLog(lastZxid, onDurable), this.snapshots)
-        : undefined
-    this.pipeline = this.#makePipeline(recovered.database)
+    const proposals = this.ensemble ?? this.#standalone(recovered.database.lastZxid)
+    this.pipeline = this.#makePipeline(recovered.database, proposals)
     this.#housekeeping = new Housekeeping(this.pipeline, this.snapshots, this.#dirs, ports, {
       sinceMs: () => {
         const { ensemble } = this
@@ -175,7 +158,6 @@ export class Server {
       hasOthers: () => this.#hasOtherVoters,
     })
     this.#duties = new RoleDuties(this.pipeline, ports.timers)
-    this.#standalone?.connect(this.pipeline)
     if (member !== undefined) this.#connectEnsemble(recovery, member)
     this.view = new MemberView(
       this.pipeline,
@@ -248,8 +230,8 @@ export class Server {
     const { clock } = this.#ports
     const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => drain.look(clock.monotonicMs()))
-    await this.#standalone?.stop()
-    await this.ensemble?.stop()
+    if (this.ensemble === undefined) await this.#log?.close()
+    else await this.ensemble.stop()
     await this.snapshots.stop()
   }
 
@@ -308,26 +290,39 @@ export class Server {
     })
   }
 
-  #makePipeline(database: Database): Pipeline {
+  #makePipeline(database: Database, proposals: Proposals): Pipeline {
     const { clock, hash, passwordOf, system, timers } = this.#ports
-    const proposals = this.ensemble ?? this.#standalone
-    if (proposals === undefined) throw new Error('a member decides alone or in an ensemble')
     return new Pipeline(
       STAGES,
       database,
       this.config,
       schemesOf(this.config, hash, passwordOf),
       this.metrics,
-      this.#stats,
       proposals,
       {
         ...this.#ports,
         memoryBytes: system.memoryBytes,
-        fourLetterWord: (word, argument) => this.#answerWord(word, argument),
+        fourLetterWord: (word, argument) =>
+          isFourLetterWord(word)
+            ? handleFourLetterWord(word, this.view, this.#whitelist, argument)
+            : undefined,
         slices: new Slices(clock, timers),
         ...(this.ensemble === undefined ? {} : { ensemble: this.ensemble }),
       },
     )
+  }
+
+  /** On a standalone member, what is durable is committed. */
+  #standalone(lastZxid: Zxid): Proposals {
+    const log = this.#openLog(lastZxid, upTo => deliver(this.pipeline, upTo))
+    return {
+      propose: ({ txn }) => {
+        const sizeBytes = log.append(txn)
+        this.snapshots.appended(sizeBytes)
+        return sizeBytes
+      },
+      flush: () => log.flush(),
+    }
   }
 
   #makeEnsemble(quorum: QuorumConfig, recovery: RecoveryOptions, member: MemberDisk): Ensemble {
@@ -386,7 +381,7 @@ export class Server {
       onWrite: (durationMs, waitedMs, entries) => {
         countWrite(this.metrics, durationMs, waitedMs, entries)
         if (durationMs <= storage.fsyncWarningThresholdMs) return
-        this.#stats.fsyncThresholdExceedCount++
+        this.pipeline.stats.fsyncThresholdExceedCount++
         log.warn('slow write of the transaction log', { durationMs: Math.round(durationMs) })
       },
     })
@@ -408,11 +403,6 @@ export class Server {
     const hasRoom = room.waitForSpace()
     ensemble.diskIsFull()
     return hasRoom
-  }
-
-  #answerWord(word: string, argument: bigint | undefined): WordAnswer | undefined {
-    if (!isFourLetterWord(word)) return undefined
-    return handleFourLetterWord(word, this.view, this.#whitelist, argument)
   }
 
   // ----------------------------------------------------------------------------------- stopping

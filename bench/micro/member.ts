@@ -1,9 +1,9 @@
 /** A standalone member without sockets and disk, to measure requests from frame to reply. */
 import { makeMetrics } from '../../base/metrics.ts'
-import { ServerStats } from '../../base/server-stats.ts'
 import { Slices } from '../../base/slices.ts'
 import { TestRandom } from '../../base/testing/random.ts'
 import { Schemes } from '../../node/auth/schemes.ts'
+import { deliver } from '../../node/pipeline/commit.ts'
 import { Pipeline } from '../../node/pipeline/pipeline.ts'
 import { STAGES } from '../../node/pipeline/stages.ts'
 import { NO_LOG, TestClock, testConfig } from '../../node/pipeline/testing/member.ts'
@@ -47,7 +47,6 @@ export function requestsTo(value: Uint8Array): Requests {
       sasl: undefined,
     }),
     makeMetrics(),
-    new ServerStats(),
     {
       propose: ({ txn }) => {
         entry.clear()
@@ -82,7 +81,7 @@ export function requestsTo(value: Uint8Array): Requests {
   const connection = pipeline.accept(transport, remote, { secure: false })
   const send = (frame: Uint8Array): number => {
     pipeline.receive(connection, frame)
-    pipeline.deliver(pipeline.lastProposed)
+    deliver(pipeline, pipeline.lastProposed)
     return sentBytes
   }
   send(

@@ -12,12 +12,21 @@ import { encodeNotification, readNotification } from '../../wire/notification.ts
 import { PacketType, type QuorumPacket, SHORT_OF_ROOM } from '../../wire/records/quorum.ts'
 import { writeTxn } from '../../wire/records/txn.ts'
 import { RecordWriter } from '../../wire/writer.ts'
+import { deliverEntry } from '../pipeline/commit.ts'
 import { adoptSessions } from '../pipeline/expiry.ts'
 import { onForwarded, onTouches, syncConfirmed } from '../pipeline/leader.ts'
 import { onAnswer } from '../pipeline/learner.ts'
 import type { Pipeline, RoleName } from '../pipeline/pipeline.ts'
 import type { EnsemblePort, Proposals } from '../pipeline/ports.ts'
 import type { WriteRequest } from '../pipeline/request.ts'
+import {
+  abandon,
+  assume,
+  loseRole,
+  startServing,
+  suspend,
+  useDatabase,
+} from '../pipeline/role-change.ts'
 import type { EnsembleState } from '../pipeline/write-checks.ts'
 import type { StorageError } from '../storage/storage-error.ts'
 import { TreeWriter } from '../storage/tree-stream.ts'
@@ -149,7 +158,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
    */
   diskIsFull(): void {
     this.#input({ on: 'diskFailed', why: 'it is full' })
-    this.#pipeline.turn(() => this.#pipeline.abandon('the disk of this member is full'))
+    this.#pipeline.turn(() => abandon(this.#pipeline, 'the disk of this member is full'))
   }
 
   /** Hands over the leadership; false when this member does not lead. */
@@ -332,7 +341,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   }
 
   useDatabase(database: Database): void {
-    this.#pipeline.useDatabase(database)
+    useDatabase(this.#pipeline, database)
   }
 
   failed(error: StorageError): void {
@@ -403,7 +412,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
         this.#hasCommitted = true
         this.#metrics.committed(effect.entries, this.#pipeline.time.wallMs())
         for (const entry of effect.entries) {
-          this.#pipeline.deliverEntry(entry, effect.do === 'deliver')
+          deliverEntry(this.#pipeline, entry, effect.do === 'deliver')
         }
         return
       case 'remember':
@@ -426,7 +435,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
         this.#serve(effect)
         return
       case 'stopProposing':
-        this.#pipeline.suspend()
+        suspend(this.#pipeline)
         return
       case 'askOracle':
         void this.#askOracle(effect.token)
@@ -510,11 +519,11 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     if (role === 'looking') {
       this.#awaitReadOnly()
       const isReadOnly = this.#pipeline.isServing && this.#pipeline.role === 'readOnly'
-      if (isReadOnly) this.#pipeline.abandon(why)
-      this.#pipeline.loseRole('this member has lost its role')
+      if (isReadOnly) abandon(this.#pipeline, why)
+      loseRole(this.#pipeline, 'this member has lost its role')
       this.#options.onLooking()
     } else {
-      if (this.#pipeline.isServing) this.#pipeline.abandon('this member is in a quorum again')
+      if (this.#pipeline.isServing) abandon(this.#pipeline, 'this member is in a quorum again')
       this.isExact = false
     }
     network.listen(role === 'leading' ? 'quorum' : undefined)
@@ -530,9 +539,9 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
       // The ensemble shows another tree.
       if (refusal !== undefined) return
       const pipeline = this.#pipeline
-      pipeline.abandon('serving read-only from now on')
-      pipeline.assume('readOnly', pipeline.database)
-      pipeline.serve()
+      abandon(pipeline, 'serving read-only from now on')
+      assume(pipeline, 'readOnly', pipeline.database)
+      startServing(pipeline)
       log.warn('serving read-only, no quorum', { zxid: hex(pipeline.database.lastZxid) })
       this.#options.onServe('readOnly')
     })
@@ -542,14 +551,16 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     const pipeline = this.#pipeline
     const name: RoleName = role === 'leading' ? 'leader' : 'learner'
     this.isExact = true
-    pipeline.assume(name, pipeline.database, { epoch, isHistoryWhole })
+    assume(pipeline, name, pipeline.database, { epoch, isHistoryWhole })
     useConfig(pipeline, this.#peer.describe().committedConfig, role === 'observing')
     const takesClients = name !== 'leader' || pipeline.config.client.leaderServes
     if (!takesClients)
-      pipeline.abandon('this member leads, and accepts no clients (leaderServes=no)')
-    if (name === 'leader') pipeline.numberFrom(this.#peer.nextZxid)
-    if (name === 'leader') adoptSessions(pipeline)
-    if (takesClients) pipeline.serve()
+      abandon(pipeline, 'this member leads, and accepts no clients (leaderServes=no)')
+    if (name === 'leader') {
+      pipeline.lastProposed = (this.#peer.nextZxid - 1n) as Zxid
+      adoptSessions(pipeline)
+    }
+    if (takesClients) startServing(pipeline)
     this.#metrics.served()
     if (role === 'following' && this.#options.zab.hasObserverMasters) {
       this.#options.network.listen('observerMaster')

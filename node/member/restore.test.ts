@@ -22,9 +22,9 @@ test('a restored tree is served only once it is on disk', async () => {
   const pipeline = {
     isServing: true,
     connections: [],
-    queuedWrites: 0,
+    proposed: [],
     lastProposed: zxid(7n),
-    replaceDatabase: () => undefined,
+    startOver: () => undefined,
   }
   const snapshots = { take: () => Promise.reject(new Error('ENOSPC')) }
   const restored = restore(
@@ -67,7 +67,7 @@ function replaced(): { readonly pipeline: Pipeline; readonly before: WeakRef<Dat
   const before = new WeakRef(pipeline.database)
   const database = newDatabase()
   database.lastZxid = zxid(1n)
-  pipeline.replaceDatabase(database)
+  pipeline.startOver(database)
   return { pipeline, before }
 }
 

@@ -1,3 +1,4 @@
+import { invariant } from '../../base/invariant.ts'
 import type { Log, Timers } from '../../base/ports.ts'
 import { hex, type Zxid, zxid } from '../../wire/ids.ts'
 import { adoptSessions } from '../pipeline/expiry.ts'
@@ -50,12 +51,13 @@ export async function restore(
 ): Promise<void> {
   pipeline.isServing = false
   for (const connection of pipeline.connections) connection.close('a snapshot is being restored')
-  while (pipeline.queuedWrites > 0) {
+  while (pipeline.proposed.length > 0) {
     await new Promise<void>(resolve => timers.soon(resolve))
   }
   const next = zxid(pipeline.lastProposed + 1n)
   if (database.lastZxid < next) database.lastZxid = next
-  pipeline.replaceDatabase(database)
+  invariant(database.lastZxid > pipeline.lastProposed, 'a restored database is the newest state')
+  pipeline.startOver(database)
   rollLog()
   await snapshots.take()
   pipeline.isServing = true

@@ -47,7 +47,7 @@ export function attachSession(pipeline: Pipeline, connection: Connection, sessio
   connection.stats.lastCxid = 0
   pipeline.ports.log.debug('session attached', {
     session: id,
-    client: `${connection.remote.address}:${connection.remote.port}`,
+    client: connection.client,
     timeoutMs: session.timeoutMs,
   })
 }

@@ -4,7 +4,7 @@ import { OpCode } from '../../wire/opcodes.ts'
 import { JuteError, Reader } from '../../wire/reader.ts'
 import type { SingleTxn, Txn } from '../../wire/records/txn.ts'
 import type { Connection } from './connection.ts'
-import { multiFailure } from './ops/multi.ts'
+import { failureOf } from './ops/multi.ts'
 import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
 import { REQUEST_HEADER_BYTES } from './replies.ts'
@@ -39,9 +39,7 @@ export function auditCommit(pipeline: Pipeline, asked: Asked, txn: Txn): void {
     ip: connection?.remote.address,
   }
   const wanted = wantedBy(asked)
-  const isFailure =
-    body.type === OpCode.error || (body.type === OpCode.multi && multiFailure(body) !== undefined)
-  if (isFailure) {
+  if (failureOf(body) !== undefined) {
     if (wanted !== undefined) pipeline.audit.record({ ...who, ...wanted, result: 'failure' })
     return
   }

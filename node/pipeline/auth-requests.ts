@@ -70,7 +70,7 @@ export function handleAuth(
       pipeline.ports.log.warn('authentication failed', {
         // Text from an unauthenticated client, which may be as long as a request.
         scheme: scheme?.slice(0, 100),
-        client: `${connection.remote.address}:${connection.remote.port}`,
+        client: connection.client,
       })
       sendHeader(pipeline, connection, xid, 0n, ErrorCode.authFailed)
       connection.endAfterFlush('authentication failed')
@@ -141,9 +141,8 @@ function refuseSasl(
   mayFail: boolean,
   reason: string,
 ): boolean {
-  const { address, port } = connection.remote
   pipeline.stats.authFailedCount++
-  pipeline.ports.log.warn('SASL failed', { client: `${address}:${port}`, reason })
+  pipeline.ports.log.warn('SASL failed', { client: connection.client, reason })
   const { enabled, schemes } = pipeline.config.auth.enforce
   const isEnforced = enabled && schemes.includes('sasl')
   if (mayFail && !isEnforced) {

@@ -2,17 +2,20 @@
  * The last stages of a write: apply it to the tree, reply to the client, and resume the requests
  * that waited behind it.
  */
-import { failInvariant } from '../../base/invariant.ts'
+import { failInvariant, invariant } from '../../base/invariant.ts'
 import { ErrorCode } from '../../wire/errors.ts'
+import type { Zxid } from '../../wire/ids.ts'
 import { OpCode } from '../../wire/opcodes.ts'
-import type { SingleTxn, Txn, TxnBody } from '../../wire/records/txn.ts'
+import { ANY_FIELD, Reader } from '../../wire/reader.ts'
+import { readTxn, type SingleTxn, type Txn } from '../../wire/records/txn.ts'
 import type { Writer } from '../../wire/writer.ts'
+import type { Entry } from '../zab/inputs.ts'
 import { attach } from './attach.ts'
 import { auditCommit } from './audit.ts'
 import type { Connection } from './connection.ts'
 import { isUnread, limitUnread } from './limits/unread-replies.ts'
 import {
-  multiFailure,
+  failureOf,
   resultType,
   writeErrorResult,
   writeMultiEnd,
@@ -22,10 +25,38 @@ import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
 import { serveDeferred } from './receive.ts'
 import { beginReply, countReply, endReply, observeLatency, sendHeader } from './replies.ts'
-import type { ForwardedWrite, Waiting, WriteRequest } from './request.ts'
+import { type ForwardedWrite, type Waiting, WriteRequest } from './request.ts'
+
+const entryReader = new Reader(undefined, ANY_FIELD, true)
+
+/** On a standalone member everything up to here is durable and thereby committed. */
+export function deliver(pipeline: Pipeline, upTo: Zxid): void {
+  const { proposed } = pipeline
+  pipeline.turn(() => {
+    for (let own = proposed.peek(); own !== undefined && own.zxid <= upTo; own = proposed.peek()) {
+      commitOwn(pipeline, own)
+    }
+  })
+}
+
+/**
+ * Applies a transaction that the ensemble has committed, and replies if a client here asked for
+ * it. Between two roles, a transaction that is not committed yet is applied as well.
+ */
+export function deliverEntry(pipeline: Pipeline, entry: Entry, isCommitted: boolean = true): void {
+  // A re-elected leader may still have to deliver proposals of its former epoch.
+  if (entry instanceof WriteRequest && !entry.isAbandoned) {
+    commitOwn(pipeline, entry)
+  } else {
+    entryReader.reset(entry.bytes, 0, entry.bytes.length)
+    commitOfOthers(pipeline, readTxn(entryReader), isCommitted)
+  }
+}
 
 /** A write that this member prepared is committed. */
-export function commit(pipeline: Pipeline, request: WriteRequest): void {
+function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
+  invariant(pipeline.proposed.shift() === request, 'own proposals are committed in their order')
+  pipeline.limits.answered(request)
   const { txn, connection } = request
   if (connection !== undefined) answerSyncsBefore(pipeline, connection, request)
   const answers = connection !== undefined && connection.isOpen
@@ -40,7 +71,7 @@ export function commit(pipeline: Pipeline, request: WriteRequest): void {
  * A transaction that another member prepared; a client here may wait for it. If it is not
  * committed yet, it may still be undone, so that client gets no reply and its connection closes.
  */
-export function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): void {
+function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): void {
   const found = pipeline.sentToLeader.askedBy(pipeline.sessions, txn)
   if (!isCommitted) found?.connection.close('what it asked is applied, and may still be undone')
   else if (found !== undefined) answerSyncsBefore(pipeline, found.connection, found.request)
@@ -77,7 +108,7 @@ function apply(pipeline: Pipeline, txn: Txn, answers: boolean, isOwn: boolean): 
   const { database, scratch } = pipeline
   scratch.clear()
   const isMulti = txn.body.type === OpCode.multi
-  const failedMulti = txn.body.type === OpCode.multi && multiFailure(txn.body) !== undefined
+  const failedMulti = isMulti && failureOf(txn.body) !== undefined
   // Results are written during the apply: each Stat shows the znode right after its part.
   database.apply(txn, (body, node, err) => {
     if (failedMulti) {
@@ -133,7 +164,7 @@ function answer(
   request: WriteRequest | ForwardedWrite,
   txn: Txn,
 ): void {
-  const { xid } = request
+  const xid = txn.cxid
   if (connection.waiting.shift() !== request) {
     failInvariant('replies leave in the order of the requests')
   }
@@ -146,7 +177,7 @@ function answer(
     connection.resumeFrames()
     return
   }
-  if (isMoved(txn.body)) {
+  if (failureOf(txn.body)?.err === ErrorCode.sessionMoved) {
     // This error is never sent: the session continues at another member (client.md "Moved
     // sessions").
     connection.close('its session has moved to another member')
@@ -166,12 +197,6 @@ function answer(
   }
   if (request.type === OpCode.closeSession) connection.endAfterFlush('session closed by its client')
   else serveWaiting(pipeline, connection)
-}
-
-/** Whether the write was refused because its session has moved. In a multi the first part fails. */
-function isMoved(body: TxnBody): boolean {
-  const failure = body.type === OpCode.multi ? multiFailure(body) : body
-  return failure?.type === OpCode.error && failure.err === ErrorCode.sessionMoved
 }
 
 /**

@@ -167,6 +167,11 @@ export class Connection implements Watcher, FrameHandler {
     return this.session?.id ?? (0n as SessionId)
   }
 
+  /** `address:port`, for the log. */
+  get client(): string {
+    return `${this.remote.address}:${this.remote.port}`
+  }
+
   get isOpen(): boolean {
     return this.phase < Phase.ending
   }

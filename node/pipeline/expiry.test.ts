@@ -10,6 +10,7 @@ import { Database } from '../tree/database.ts'
 import { TREE_OPTIONS } from '../tree/testing/twin.ts'
 import { adoptSessions, expireSessions, RoleDuties } from './expiry.ts'
 import { onTouches } from './leader.ts'
+import { assume, loseRole } from './role-change.ts'
 import { TestMember } from './testing/member.ts'
 
 test('ephemerals without a session are deleted by the first transaction (3471, 5010, 2355)', () => {
@@ -133,8 +134,8 @@ test('a leader that has paused reads from its learners before it expires session
   const member = new TestMember()
   const [spoke, silent] = [member.connect(4000), member.connect(4000)]
   const { pipeline, database } = member
-  pipeline.loseRole('leads')
-  pipeline.assume('leader', database)
+  loseRole(pipeline, 'leads')
+  assume(pipeline, 'leader', database)
   adoptSessions(pipeline)
   const timers = new HandTimers()
   new RoleDuties(pipeline, timers).begin('leader')

@@ -43,7 +43,7 @@ export function handleConnect(pipeline: Pipeline, connection: Connection, reader
   const refusal = refusalOf(pipeline, connection, request)
   if (refusal !== undefined) {
     pipeline.ports.log.info('connection refused', {
-      client: `${connection.remote.address}:${connection.remote.port}`,
+      client: connection.client,
       reason: refusal,
     })
     connection.close(refusal)

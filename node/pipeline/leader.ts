@@ -20,7 +20,8 @@ import { prepareForwarded, proposeForwardedSession } from './prepare.ts'
 
 /** A quorum has confirmed the sync. */
 export function syncConfirmed(pipeline: Pipeline, token: number): void {
-  const open = pipeline.leaderSyncs.take(token)
+  const open = pipeline.leaderSyncs.get(token)
+  pipeline.leaderSyncs.delete(token)
   if (open !== undefined) answerSync(pipeline, open.connection, open.sync)
 }
 
@@ -30,8 +31,9 @@ export function syncOnLeader(
   connection: Connection,
   request: Uint8Array,
 ): void {
-  const sync = beginSync(pipeline, connection, request)
-  pipeline.ports.ensemble?.sync(pipeline.leaderSyncs.open(connection, sync), undefined)
+  const token = pipeline.nextSyncToken++
+  pipeline.leaderSyncs.set(token, { connection, sync: beginSync(pipeline, connection, request) })
+  pipeline.ports.ensemble?.sync(token, undefined)
 }
 
 /** REQUEST or REVALIDATE from the learner on `link`. An unreadable packet is logged and dropped. */
@@ -57,7 +59,7 @@ function onRequest(pipeline: Pipeline, link: number, packet: QuorumPacket): void
     owner: link,
   }
   if (opcode === OpCode.sync) {
-    pipeline.ports.ensemble?.sync(pipeline.leaderSyncs.takeToken(), link)
+    pipeline.ports.ensemble?.sync(pipeline.nextSyncToken++, link)
   } else if (opcode === OpCode.createSession) {
     proposeForwardedSession(pipeline, requester, reader.int())
   } else {
@@ -98,7 +100,7 @@ export function onTouches(pipeline: Pipeline, touches: Uint8Array): void {
       if (session !== undefined) {
         // The client may have negotiated another time-out since the session was created.
         session.timeoutMs = timeoutMs
-        pipeline.touch(session)
+        pipeline.sessions.global.touch(session, pipeline.time.nowMs)
       } else if (!isLeader) pipeline.sentToLeader.relayTouch(id, timeoutMs)
     }
   } catch (error) {

@@ -6,6 +6,7 @@ import { OpCode } from '../../wire/opcodes.ts'
 import { Reader } from '../../wire/reader.ts'
 import { requestOf } from '../../wire/records/operations.ts'
 import * as proto from '../../wire/records/proto.ts'
+import { abandon, assume } from './role-change.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
 import type { TestMember } from './testing/member.ts'
@@ -170,8 +171,8 @@ function readOnly(localSessions: boolean, localSessionsUpgrading: boolean = fals
   client.create('/a')
   ensemble.settle()
   const member = ensemble.members[1]!
-  member.pipeline.abandon('no quorum')
-  member.pipeline.assume('readOnly', member.database)
+  abandon(member.pipeline, 'no quorum')
+  assume(member.pipeline, 'readOnly', member.database)
   member.pipeline.isServing = true
   return member
 }

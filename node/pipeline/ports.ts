@@ -8,8 +8,8 @@ import type { WriteRequest } from './request.ts'
 import type { EnsembleState } from './write-checks.ts'
 
 /**
- * Makes transactions durable and committed, and reports that through `Pipeline.deliver` and
- * `deliverEntry`.
+ * Makes transactions durable and committed, and reports that through `deliver` or `deliverEntry`
+ * (`commit.ts`).
  */
 export interface Proposals {
   /** Takes a transaction, in the order of zxids; returns the size of its log entry in bytes. */

@@ -5,7 +5,7 @@
  */
 import { type Membership, parseMembership } from '../../wire/config-string.ts'
 import { ErrorCode } from '../../wire/errors.ts'
-import type { SessionId } from '../../wire/ids.ts'
+import { zxid as asZxid, type SessionId } from '../../wire/ids.ts'
 import { OpCode } from '../../wire/opcodes.ts'
 import { JuteError, type Reader } from '../../wire/reader.ts'
 import { type CreateSessionTxn, DIGEST_VERSION, type TxnBody } from '../../wire/records/txn.ts'
@@ -14,7 +14,7 @@ import { LOCAL_OWNER, type Session } from '../sessions/tracker.ts'
 import type { Connection } from './connection.ts'
 import { closeSession } from './ops/close-session.ts'
 import { deleteContainer } from './ops/delete.ts'
-import { multiFailure, NoTransaction } from './ops/multi.ts'
+import { failureOf, NoTransaction } from './ops/multi.ts'
 import type { Preparation, WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
 import { answerInTurn, frameOf, REQUEST_HEADER_BYTES } from './replies.ts'
@@ -142,6 +142,7 @@ export function proposeSession(
   )
 }
 
+/** Turns a request into the next transaction and sends it to the log, to wait for its commit. */
 function propose<Request>(
   pipeline: Pipeline,
   connection: Connection | undefined,
@@ -153,13 +154,13 @@ function propose<Request>(
 ): WriteRequest {
   const { checks, config } = pipeline
   const { changes } = checks
-  const zxid = pipeline.takeZxid()
+  const zxid = asZxid(pipeline.lastProposed + 1n)
+  pipeline.lastProposed = zxid
   const timeMs = pipeline.time.wallMs()
   changes.begin(zxid, timeMs)
   const outcome = operation.prepare(checks, requester, record)
   const body: TxnBody = typeof outcome === 'number' ? { type: OpCode.error, err: outcome } : outcome
-  const failed =
-    body.type === OpCode.error || (body.type === OpCode.multi && multiFailure(body) !== undefined)
+  const failed = failureOf(body) !== undefined
   if (failed) changes.undo()
   else changes.keep()
   const digest =
@@ -167,10 +168,12 @@ function propose<Request>(
       ? { version: DIGEST_VERSION, treeDigest: changes.digest }
       : null
   const txn = { clientId: requester.sessionId, cxid: xid, zxid, timeMs, body, digest }
-  const nowMs = pipeline.time.nowMs
-  const { sessionId } = requester
-  const request = new WriteRequest(connection, sessionId, xid, type, txn, nowMs)
-  pipeline.propose(request, proposedConfig(body))
+  const request = new WriteRequest(connection, type, txn, pipeline.time.nowMs)
+  pipeline.proposed.push(request)
+  pipeline.limits.taken(request)
+  const sizeBytes = pipeline.proposals.propose(request, proposedConfig(body))
+  pipeline.stats.proposal.observe(sizeBytes)
+  pipeline.metrics.proposal_count.value++
   return request
 }
 

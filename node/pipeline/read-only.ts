@@ -1,8 +1,8 @@
 /** A member without a quorum that still serves reads (client.md "Read-only mode"). */
 import { ErrorCode } from '../../wire/errors.ts'
 import { OpCode } from '../../wire/opcodes.ts'
+import { intAt } from '../../wire/reader.ts'
 import type { Connection } from './connection.ts'
-import { openLocalSession } from './local-sessions.ts'
 import type { WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
 import { answerInTurn } from './replies.ts'
@@ -22,18 +22,16 @@ export function refuseWrite(
 }
 
 export function refuseSync(pipeline: Pipeline, connection: Connection, request: Uint8Array): void {
-  const xid = new DataView(request.buffer, request.byteOffset).getInt32(0)
+  const xid = intAt(request, 0)
   answerInTurn(pipeline, connection, xid, ErrorCode.notReadOnly)
 }
 
-/** Apache answers with a reply header instead of a ConnectResponse, which no client can read. */
-export function newReadOnlySession(
-  pipeline: Pipeline,
-  connection: Connection,
-  timeoutMs: number,
-): void {
-  if (pipeline.config.sessions.localEnabled) openLocalSession(pipeline, connection, timeoutMs)
-  else connection.close('a new session needs a quorum')
+/**
+ * Only local sessions need no quorum (`beginSession`). Apache answers with a reply header instead of
+ * a ConnectResponse, which no client can read.
+ */
+export function refuseNewSession(_pipeline: Pipeline, connection: Connection): void {
+  connection.close('a new session needs a quorum')
 }
 
 export function refuseReattach(_pipeline: Pipeline, connection: Connection): void {

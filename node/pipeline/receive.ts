@@ -5,6 +5,7 @@
 import { failInvariant } from '../../base/invariant.ts'
 import { ErrorCode } from '../../wire/errors.ts'
 import { OpCode } from '../../wire/opcodes.ts'
+import type { Session } from '../sessions/tracker.ts'
 import { handleAuth, handleSasl, missingAuth } from './auth-requests.ts'
 import { type Connection, Phase } from './connection.ts'
 import { checkEagerly } from './eager-acl.ts'
@@ -46,7 +47,9 @@ export function onFrame(
 function admit(pipeline: Pipeline, connection: Connection, xid: number, type: number): boolean {
   const operation = operationOf(type)
   if (operation === undefined || operation.route === 'unknown') {
-    return refuseUnknown(pipeline, connection, xid, type)
+    sendHeader(pipeline, connection, xid, -1n, ErrorCode.unimplemented)
+    connection.endAfterFlush(`unknown operation ${type}`)
+    return false
   }
   if (operation.route === 'auth' || operation.route === 'sasl') {
     const handle = operation.route === 'auth' ? handleAuth : handleSasl
@@ -72,7 +75,7 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
     connection.refuse(`a request of ${sizeBytes} bytes while many large ones are on their way`)
     return false
   }
-  pipeline.touch(session)
+  touch(pipeline, session)
   if (limits.mustWait(operation, sizeBytes)) {
     // Nothing is read while the request waits, so its bytes came with the last chunk or before.
     limits.throttle(connection, { bytes: frameOf(reader), receivedAtMs: connection.heardAtMs })
@@ -80,6 +83,16 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   }
   execute(pipeline, connection, operation, xid, type)
   return limits.mayGoOn(connection)
+}
+
+/** The member has heard from the session; a learner tells its leader. */
+function touch({ role, sentToLeader, sessions, time }: Pipeline, session: Session): void {
+  if (session.isLocal) {
+    sessions.local.touch(session, time.nowMs)
+    return
+  }
+  sessions.global.touch(session, time.nowMs)
+  if (!session.isTouched && role === 'learner') sentToLeader.touch(session)
 }
 
 /** Executes a request that was admitted before and had to wait; `bytes` is its whole frame. */
@@ -211,15 +224,4 @@ export function serveDeferred(
   const beganMs = limits.beginLong(operation)
   serveRead(pipeline, connection, operation, xid, type, receivedAtMs)
   limits.endLong(beganMs)
-}
-
-function refuseUnknown(
-  pipeline: Pipeline,
-  connection: Connection,
-  xid: number,
-  type: number,
-): boolean {
-  sendHeader(pipeline, connection, xid, -1n, ErrorCode.unimplemented)
-  connection.endAfterFlush(`unknown operation ${type}`)
-  return false
 }

@@ -1,5 +1,5 @@
 import type { ErrorCode } from '../../wire/errors.ts'
-import type { SessionId, Zxid } from '../../wire/ids.ts'
+import type { Zxid } from '../../wire/ids.ts'
 import type { Txn } from '../../wire/records/txn.ts'
 import type { Connection } from './connection.ts'
 
@@ -13,8 +13,6 @@ export class WriteRequest {
   readonly waits = 'commit'
   /** Undefined for requests of expiry, the reaper or a learner. */
   readonly connection: Connection | undefined
-  readonly sessionId: SessionId
-  readonly xid: number
   readonly type: number
   readonly txn: Txn
   readonly zxid: Zxid
@@ -29,17 +27,8 @@ export class WriteRequest {
   /** What the client sent, kept for the audit log only. */
   frame: Uint8Array | undefined = undefined
 
-  constructor(
-    connection: Connection | undefined,
-    sessionId: SessionId,
-    xid: number,
-    type: number,
-    txn: Txn,
-    receivedAtMs: number,
-  ) {
+  constructor(connection: Connection | undefined, type: number, txn: Txn, receivedAtMs: number) {
     this.connection = connection
-    this.sessionId = sessionId
-    this.xid = xid
     this.type = type
     this.txn = txn
     this.zxid = txn.zxid
@@ -63,6 +52,12 @@ export interface OpenSync {
   readonly bytes: Uint8Array
   readonly receivedAtMs: number
   isAnswered: boolean
+}
+
+/** A sync, and the connection that waits for it. */
+export interface OpenSyncOf {
+  readonly connection: Connection
+  readonly sync: OpenSync
 }
 
 /** A request behind a write of its session. Its frame is kept until its turn comes. */

@@ -10,16 +10,18 @@ import { PacketType, readForwardedRequest } from '../../wire/records/quorum.ts'
 import { DIGEST_VERSION, type TxnBody, writeTxn } from '../../wire/records/txn.ts'
 import { utf8Bytes } from '../../wire/utf8.ts'
 import { Writer } from '../../wire/writer.ts'
-import type { EstablishedEpoch } from './epoch.ts'
+import { deliverEntry } from './commit.ts'
 import type { RoleName } from './pipeline.ts'
 import type { EnsemblePort } from './ports.ts'
+import type { EstablishedEpoch } from './role-change.ts'
+import { abandon, assume, loseRole, startServing, useDatabase } from './role-change.ts'
 import { type Keys, TestMember, type TestMemberSettings } from './testing/member.ts'
 
 function leader(settings: TestMemberSettings = {}): TestMember {
   const member = new TestMember({ ...settings, serverId: 1 })
   member.pipeline.isServing = false
-  member.pipeline.assume('leader', member.database)
-  member.pipeline.serve()
+  assume(member.pipeline, 'leader', member.database)
+  startServing(member.pipeline)
   return member
 }
 
@@ -28,13 +30,13 @@ test('without a leader, an idle client stays connected, and its requests are ans
   const client = member.connect()
   client.create('/a')
   member.settle()
-  member.pipeline.loseRole('no leader')
+  loseRole(member.pipeline, 'no leader')
   assert.ok(client.isOpen)
   const before = client.replies.length
   client.read(OpCode.getData, '/a')
   assert.equal(client.replies.length, before, 'no client is served without a role')
-  member.pipeline.assume('leader', member.database)
-  member.pipeline.serve()
+  assume(member.pipeline, 'leader', member.database)
+  startServing(member.pipeline)
   assert.equal(client.replies.length, before + 1)
   assert.equal(client.last.err, ErrorCode.ok)
   client.setData('/a', new Uint8Array(3))
@@ -47,7 +49,7 @@ test('a client whose write has an unknown outcome is disconnected', () => {
   const idle = member.connect()
   const busy = member.connect()
   busy.create('/b')
-  member.pipeline.loseRole('no leader')
+  loseRole(member.pipeline, 'no leader')
   assert.ok(!busy.isOpen)
   assert.ok(idle.isOpen)
   assert.equal(member.pipeline.limits.outstanding, 0)
@@ -56,14 +58,14 @@ test('a client whose write has an unknown outcome is disconnected', () => {
 test('a connected health probe gets its answer while the member does not serve', () => {
   const member = leader()
   const probes = [member.open(), member.open(), member.open()]
-  member.pipeline.loseRole('no leader')
+  loseRole(member.pipeline, 'no leader')
   probes[0]!.push(utf8Bytes('ruok'))
   assert.equal(probes[0]!.text, 'imok')
-  member.pipeline.abandon('serving read-only from now on')
+  abandon(member.pipeline, 'serving read-only from now on')
   probes[1]!.push(utf8Bytes('ruok'))
   assert.equal(probes[1]!.text, 'imok')
-  member.pipeline.assume('leader', member.database)
-  member.pipeline.serve()
+  assume(member.pipeline, 'leader', member.database)
+  startServing(member.pipeline)
   probes[2]!.push(utf8Bytes('ruok'))
   assert.equal(probes[2]!.text, 'imok')
 })
@@ -71,7 +73,7 @@ test('a connected health probe gets its answer while the member does not serve',
 test('a connection that requests a session while the member does not serve is closed', () => {
   const member = leader()
   const client = member.open()
-  member.pipeline.loseRole('no leader')
+  loseRole(member.pipeline, 'no leader')
   assert.ok(client.isOpen)
   client.attach()
   assert.ok(!client.isOpen)
@@ -82,25 +84,25 @@ test('a connection closes if its session has ended meanwhile, or if the tree was
   const ended = member.connect()
   const other = member.connect()
   const { session } = [...member.pipeline.connections][0]!
-  member.pipeline.loseRole('no leader')
+  loseRole(member.pipeline, 'no leader')
   member.database.sessions.delete(session!.id)
-  member.pipeline.assume('leader', member.database)
-  member.pipeline.serve()
+  assume(member.pipeline, 'leader', member.database)
+  startServing(member.pipeline)
   assert.ok(!ended.isOpen)
   assert.ok(other.isOpen)
-  member.pipeline.loseRole('no leader')
+  loseRole(member.pipeline, 'no leader')
   const replaced = new TestMember({ serverId: 1 }).database
   replaced.lastZxid = member.database.lastZxid
   member.pipeline.database = replaced
-  member.pipeline.loseRole('again')
-  member.pipeline.assume('leader', replaced)
+  loseRole(member.pipeline, 'again')
+  assume(member.pipeline, 'leader', replaced)
   assert.ok(!other.isOpen, 'its watches were on the other tree')
 })
 
 test("a synchronised learner reports that its tree differs from the leader's", () => {
   const { member } = learner()
   const { digest_mismatches_count: count } = member.pipeline.metrics
-  member.pipeline.loseRole('looks')
+  loseRole(member.pipeline, 'looks')
   deliver(member, sessionId(0n), 0, created('/a'), true, 1n)
   assert.equal(count.value, 0, 'the tree may be ahead of what is delivered')
   next(member)
@@ -116,7 +118,7 @@ test('a tree is compared with digests of its own role only', () => {
   member.pipeline.turn(() => {
     deliver(member, sessionId(0n), 0, created('/a'), true, 1n)
     assert.equal(count.value, 0, 'there may be more to come')
-    member.pipeline.loseRole('looks')
+    loseRole(member.pipeline, 'looks')
     assert.equal(count.value, 1)
   })
 })
@@ -125,7 +127,7 @@ test('digests for the comparison of members come from synchronised trees', () =>
   const { member } = learner()
   const { database, pipeline } = member
   const recorded = (): readonly bigint[] => pipeline.digests.recorded.map(one => one.zxid)
-  pipeline.loseRole('looks')
+  loseRole(pipeline, 'looks')
   database.lastZxid = zxid(127n)
   deliver(member, sessionId(0n), 0, created('/a'))
   assert.deepEqual(recorded(), [], 'the tree may be ahead of what is delivered')
@@ -168,13 +170,13 @@ const LAST = new WeakMap<TestMember, EstablishedEpoch>()
 
 function serve(member: TestMember, role: RoleName, epoch: EstablishedEpoch): void {
   LAST.set(member, epoch)
-  member.pipeline.assume(role, member.database, epoch)
-  member.pipeline.serve()
+  assume(member.pipeline, role, member.database, epoch)
+  startServing(member.pipeline)
 }
 
 /** The member becomes a learner, and its clients stay. */
 function follow(member: TestMember): void {
-  member.pipeline.loseRole('follows')
+  loseRole(member.pipeline, 'follows')
   next(member)
 }
 
@@ -194,7 +196,7 @@ function deliver(
   const writer = new Writer()
   writeTxn(writer, { clientId, cxid, zxid: next, timeMs: 0, body, digest })
   const entry = { zxid: next, bytes: writer.copy() }
-  pipeline.turn(() => pipeline.deliverEntry(entry, isCommitted))
+  pipeline.turn(() => deliverEntry(pipeline, entry, isCommitted))
 }
 
 const created = (path: string): TxnBody => ({
@@ -220,12 +222,12 @@ test("requests that the next leader's history lacks are sent to it again, in ord
     [asked[2]!, OpCode.sync],
   ]
   assert.deepEqual(forwarded, sent)
-  member.pipeline.loseRole('the leader is gone')
+  loseRole(member.pipeline, 'the leader is gone')
   assert.ok(client.isOpen)
   assert.equal(member.pipeline.limits.outstanding, 3)
   // A request that arrives while there is no role waits behind the others.
   asked.push(client.setData('/a', new Uint8Array(5)))
-  member.pipeline.loseRole('the next one was not reached')
+  loseRole(member.pipeline, 'the next one was not reached')
   assert.ok(client.isOpen)
   assert.deepEqual(forwarded, sent, 'nothing was sent in between')
   next(member)
@@ -241,7 +243,7 @@ test("requests that the next leader's history has are answered from it, also err
   const asked = [client.create('/a'), client.read(OpCode.exists, '/a'), client.create('/a')]
   asked.push(client.read(OpCode.exists, '/b'), client.create('/b'))
   const before = client.replies.length
-  member.pipeline.loseRole('the leader is gone')
+  loseRole(member.pipeline, 'the leader is gone')
   deliver(member, id, asked[0]!, created('/a'))
   assert.equal(client.replies.length, before + 2)
   // A transaction of another session with the same cxid.
@@ -270,7 +272,7 @@ test('a new leader proposes the open requests of its own clients', () => {
   follow(member)
   const before = client.replies.length
   const asked = [client.setData('/a', new Uint8Array(3)), client.read(OpCode.getData, '/a')]
-  member.pipeline.loseRole('the leader is gone')
+  loseRole(member.pipeline, 'the leader is gone')
   next(member, 'leader')
   member.settle()
   const replies = client.replies.slice(before)
@@ -288,8 +290,8 @@ test('only a write with an unknown outcome closes its connection', () => {
     // The rest of the history may come later.
     member => next(member, 'learner', false),
     member => {
-      member.pipeline.assume('learner', member.database)
-      member.pipeline.serve()
+      assume(member.pipeline, 'learner', member.database)
+      startServing(member.pipeline)
     },
   ]
   for (const goOn of unknown) {
@@ -299,7 +301,7 @@ test('only a write with an unknown outcome closes its connection', () => {
     writer.create('/a')
     const sync = reader.ask(OpCode.sync, out => out.string('/'))
     reader.read(OpCode.exists, '/')
-    member.pipeline.loseRole('the leader is gone')
+    loseRole(member.pipeline, 'the leader is gone')
     goOn(member)
     assert.ok(!writer.isOpen)
     assert.ok(reader.isOpen)
@@ -316,8 +318,8 @@ test('replacing the tree closes all connections at once', () => {
   const client = member.connect()
   follow(member)
   client.create('/a')
-  member.pipeline.loseRole('the leader is gone')
-  member.pipeline.useDatabase(new TestMember({ serverId: 1 }).database)
+  loseRole(member.pipeline, 'the leader is gone')
+  useDatabase(member.pipeline, new TestMember({ serverId: 1 }).database)
   assert.ok(!client.isOpen)
   assert.equal(member.pipeline.limits.outstanding, 0)
 })
@@ -328,7 +330,7 @@ test('a transaction that a leader applies before its commit causes no reply', ()
   follow(member)
   const xid = writer.create('/a')
   const before = writer.replies.length
-  member.pipeline.loseRole('the leader is gone')
+  loseRole(member.pipeline, 'the leader is gone')
   deliver(member, writer.session!, xid, created('/a'), false)
   assert.ok(!writer.isOpen)
   assert.equal(writer.replies.length, before)
@@ -345,7 +347,7 @@ test('open requests of a session that moved are not sent again', () => {
     const xid = client.create('/a')
     const other = (): void => deliver(member, client.session!, xid + 100, created('/elsewhere'))
     if (isBefore) other()
-    member.pipeline.loseRole('the leader is gone')
+    loseRole(member.pipeline, 'the leader is gone')
     if (!isBefore) other()
     next(member)
     assert.ok(!client.isOpen)
@@ -363,7 +365,7 @@ test('open requests of a disconnected client are not sent again', () => {
     const idle = member.connect(10_000)
     follow(member)
     client.create('/a')
-    member.pipeline.loseRole('the leader is gone')
+    loseRole(member.pipeline, 'the leader is gone')
     member.clock.nowMs += waitedMs
     next(member)
     assert.equal(client.isOpen, isKept)
@@ -377,7 +379,7 @@ test('closeSession is sent again unless it was executed', () => {
     const client = member.connect()
     follow(member)
     const xid = client.ask(OpCode.closeSession)
-    member.pipeline.loseRole('the leader is gone')
+    loseRole(member.pipeline, 'the leader is gone')
     if (isDone) deliver(member, client.session!, xid, { type: OpCode.closeSession, paths: [] })
     next(member)
     assert.equal(client.isOpen, !isDone)
@@ -400,7 +402,7 @@ test('a session upgrade survives a change of leader together with its write, or 
       [0, OpCode.createSession],
       [xid, OpCode.create],
     ])
-    member.pipeline.loseRole('the leader is gone')
+    loseRole(member.pipeline, 'the leader is gone')
     const body: TxnBody = { type: OpCode.createSession, timeoutMs: 10_000 }
     if (isGlobal) deliver(member, client.session!, 0, body)
     next(member)
@@ -414,7 +416,7 @@ test('a connection that breaks between two roles drops its open requests', () =>
   const client = member.connect()
   follow(member)
   client.create('/a')
-  member.pipeline.loseRole('the leader is gone')
+  loseRole(member.pipeline, 'the leader is gone')
   client.cut()
   assert.equal(member.pipeline.limits.outstanding, 0)
   const before = forwarded.length
@@ -430,7 +432,7 @@ test('a paused connection stays paused while the member has no role', () => {
   follow(member)
   const asked = [client.create('/a'), client.create('/b'), client.create('/c')]
   const before = forwarded.length
-  member.pipeline.loseRole('the leader is gone')
+  loseRole(member.pipeline, 'the leader is gone')
   member.pipeline.turn(() => {})
   assert.equal(forwarded.length, before, 'nothing is forwarded')
   next(member)
@@ -447,7 +449,7 @@ test('waiting large requests count towards the limit across a change of leader',
   client.create('/large', new Uint8Array(300))
   const totalBytes = member.pipeline.limits.largeBytes
   assert.ok(totalBytes > 300)
-  member.pipeline.loseRole('the leader is gone')
+  loseRole(member.pipeline, 'the leader is gone')
   assert.equal(member.pipeline.limits.largeBytes, totalBytes)
   next(member)
   assert.equal(member.pipeline.limits.largeBytes, totalBytes)

@@ -10,24 +10,43 @@
  * snapshot, or had to rebuild its tree, has not seen the outcome. In these two cases the
  * connection ends.
  */
-import { failInvariant } from '../../base/invariant.ts'
+import { failInvariant, invariant } from '../../base/invariant.ts'
 import { LOCAL_OWNER, type Session } from '../sessions/tracker.ts'
+import type { Database } from '../tree/database.ts'
 import { type Connection, Phase } from './connection.ts'
-import { type EstablishedEpoch, isDecided } from './epoch.ts'
 import { claimSession } from './learner.ts'
-import type { Pipeline } from './pipeline.ts'
+import type { Pipeline, RoleName } from './pipeline.ts'
 import { executeFrame } from './receive.ts'
 import { answerInTurn } from './replies.ts'
 import type { Waiting } from './request.ts'
+import { oldestForwarded } from './sent-to-leader.ts'
 
 /** Share of the session time-out after which clients leave a silent member. */
 const CLIENT_READ_TIMEOUT_SHARE: number = 2 / 3
 
+/** An established role, and what it means for earlier requests. */
+export interface EstablishedEpoch {
+  readonly epoch: number
+  /** Everything from earlier epochs that will ever be committed has been delivered here. */
+  readonly isHistoryWhole: boolean
+}
+
+/** Takes no further requests; those in flight are still answered. */
+export function suspend(pipeline: Pipeline): void {
+  pipeline.checkDigest()
+  pipeline.isServing = false
+  for (const connection of pipeline.connections) {
+    // A fresh connection may be a probe that asks whether this member serves.
+    if (connection.phase !== Phase.fresh) connection.suspend()
+  }
+}
+
 /**
- * The role has ended, perhaps before it served. Closes connections that cannot wait for the next
- * one.
+ * The role has ended, perhaps before it served. Clients wait for the next one, if they can. What it
+ * delivers before it serves may be what they wait for.
  */
-export function roleLost(pipeline: Pipeline, reason: string): void {
+export function loseRole(pipeline: Pipeline, reason: string): void {
+  suspend(pipeline)
   const { connections, database, lastRole, ports } = pipeline
   // Between two roles the database may have changed already. The one that clients were served
   // from counts.
@@ -36,17 +55,51 @@ export function roleLost(pipeline: Pipeline, reason: string): void {
     if (connection.phase === Phase.fresh || mayWait(pipeline, connection)) continue
     connection.close(reason)
   }
+  forgetRequests(pipeline)
+}
+
+/** Stops serving; requests in flight get no reply. */
+export function abandon(pipeline: Pipeline, reason: string): void {
+  pipeline.checkDigest()
+  pipeline.isServing = false
+  for (const connection of pipeline.connections) {
+    if (connection.phase !== Phase.fresh) connection.close(reason)
+  }
+  forgetRequests(pipeline)
+}
+
+/** Between two roles the tree is replaced: clients keep neither watches nor requests. */
+export function useDatabase(pipeline: Pipeline, database: Database): void {
+  pipeline.database = database
+  abandon(pipeline, 'what it watches was replaced')
+}
+
+/** Abandons proposals. Remaining connections keep the requests that they wait for. */
+function forgetRequests({ leaderSyncs, limits, proposed, sentToLeader }: Pipeline): void {
+  for (let own = proposed.shift(); own !== undefined; own = proposed.shift()) {
+    own.isAbandoned = true
+    limits.answered(own)
+  }
+  sentToLeader.end()
+  leaderSyncs.clear()
 }
 
 /**
- * A role is established, with new session trackers. Registers the sessions of connections that
- * stay.
+ * A role is established, with `database` as it is now. Suspended clients stay connected if their
+ * session is known, their watches are on this tree, and the outcome of their requests is known.
  */
-export function roleEstablished(
+export function assume(
   pipeline: Pipeline,
-  established: EstablishedEpoch | undefined,
+  role: RoleName,
+  database: Database,
+  established?: EstablishedEpoch,
 ): void {
   const { connections, lastRole, ports } = pipeline
+  invariant(connections.size === 0 || !pipeline.isServing, 'no client is served between two roles')
+  pipeline.role = role
+  forgetRequests(pipeline)
+  pipeline.sentToLeader.begin()
+  pipeline.startOver(database)
   const nowMs = ports.clock.monotonicMs()
   for (const connection of connections) {
     // A fresh connection has sent no request yet.
@@ -63,6 +116,17 @@ export function roleEstablished(
   if (established !== undefined) lastRole.askedIn = established.epoch
 }
 
+/** Clients are served from now on. */
+export function startServing(pipeline: Pipeline): void {
+  pipeline.isServing = true
+  pipeline.turn(() => {
+    for (const connection of pipeline.connections) {
+      askAgain(pipeline, connection)
+      connection.goOn(pipeline.limits.heldBack.has(connection))
+    }
+  })
+}
+
 function troubleOf(
   { database, sentToLeader, lastRole, role }: Pipeline,
   connection: Connection,
@@ -75,8 +139,10 @@ function troubleOf(
     return 'what it watches was replaced'
   }
   if (!database.sessions.has(session.id)) return 'its session ended while there was no leader'
-  if (!hasForwarded(connection)) return undefined
-  if (!isDecided(lastRole.askedIn, established)) return 'the outcome of its requests is unknown'
+  if (oldestForwarded(connection) === undefined) return undefined
+  // Writes may be sent again once their outcome is known and no leader will propose them any more.
+  const isDecided = established?.isHistoryWhole === true && established.epoch > lastRole.askedIn
+  if (!isDecided) return 'the outcome of its requests is unknown'
   if (sentToLeader.isMoved(connection)) return 'its session has moved to another member'
   const silentMs = nowMs - loss.atMs
   return silentMs < session.timeoutMs * CLIENT_READ_TIMEOUT_SHARE
@@ -98,11 +164,6 @@ function mayWait({ sentToLeader }: Pipeline, connection: Connection): boolean {
     if (waits === 'forwarded' && sentToLeader.isPassingOver(connection)) return false
   }
   return true
-}
-
-function hasForwarded({ waiting }: Connection): boolean {
-  for (let i = 0; i < waiting.length; i++) if (waiting.at(i)!.waits === 'forwarded') return true
-  return false
 }
 
 function keep(pipeline: Pipeline, session: Session, nowMs: number): void {
@@ -130,7 +191,7 @@ function claim(
 }
 
 /** Resends what a connection still waits for, in order, before any new frame is read. */
-export function askAgain(pipeline: Pipeline, connection: Connection): void {
+function askAgain(pipeline: Pipeline, connection: Connection): void {
   const { waiting } = connection
   const requests: Waiting[] = []
   for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {

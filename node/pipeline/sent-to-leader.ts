@@ -5,19 +5,13 @@ import { encodeTouches } from '../../wire/records/quorum.ts'
 import type { Txn } from '../../wire/records/txn.ts'
 import type { Session, SessionTracker } from '../sessions/tracker.ts'
 import type { Connection } from './connection.ts'
-import type { ForwardedWrite, OpenSync } from './request.ts'
+import type { ForwardedWrite, OpenSync, OpenSyncOf } from './request.ts'
 import type { Sessions } from './sessions.ts'
 
 export interface Revalidation {
   readonly connection: Connection
   readonly id: SessionId
   readonly timeoutMs: number
-}
-
-/** A sync, and the connection that waits for it. */
-export interface OpenSyncOf {
-  readonly connection: Connection
-  readonly sync: OpenSync
 }
 
 /** What a learner has sent to its leader and has no answer to yet. */
@@ -121,10 +115,9 @@ export class SentToLeader {
     const connection = isNew ? this.#creating.get(txn.clientId) : attached.get(txn.clientId)
     if (isNew) this.#creating.delete(txn.clientId)
     else localCommitted(local, txn.clientId)
-    if (connection !== undefined && !isNew && this.#isSkipped(connection)) return undefined
-    const request = connection === undefined ? undefined : oldestForwarded(connection)
-    if (connection === undefined) return undefined
+    if (connection === undefined || (!isNew && this.#isSkipped(connection))) return undefined
     if (txn.zxid <= (this.#since.get(connection) ?? NO_ZXID)) return undefined
+    const request = oldestForwarded(connection)
     if (request?.xid !== txn.cxid) {
       // An upgrade to a global session is no move: it was requested, but no client waits for it.
       if (!isNew) this.#moved.add(connection)
@@ -169,7 +162,7 @@ export class SentToLeader {
 }
 
 /** An unconfirmed sync, and reads behind it, may precede the write. */
-function oldestForwarded({ waiting }: Connection): ForwardedWrite | undefined {
+export function oldestForwarded({ waiting }: Connection): ForwardedWrite | undefined {
   for (let i = 0; i < waiting.length; i++) {
     const request = waiting.at(i)
     if (request?.waits === 'forwarded') return request

@@ -1,9 +1,9 @@
 /**
- * What happens to a request, from its frame to its reply: read this first. Reads are the same in
- * every role: they are answered from the tree as it is applied here.
+ * Where a frame goes, and what each role does with writes, sessions and syncs: read this first.
+ * Reads are the same in every role: they are answered from the tree as it is applied here. Committed
+ * writes return through `commit.ts`.
  */
 
-import { commit, commitOfOthers } from './commit.ts'
 import { onBadLength } from './four-letter-words.ts'
 import { reattachHere } from './handshake.ts'
 import { syncOnLeader } from './leader.ts'
@@ -11,9 +11,8 @@ import { forwardSession, forwardSync, forwardUpgrade, forwardWrite, revalidate }
 import { release } from './limits/release.ts'
 import type { RoleName, RoleStages, Stages } from './pipeline.ts'
 import { prepareWrite, proposeSession, proposeUpgrade } from './prepare.ts'
-import { newReadOnlySession, refuseReattach, refuseSync, refuseWrite } from './read-only.ts'
+import { refuseNewSession, refuseReattach, refuseSync, refuseWrite } from './read-only.ts'
 import { onFrame } from './receive.ts'
-import { askAgain, roleEstablished, roleLost } from './role-change.ts'
 
 const ROLES: Readonly<Record<RoleName, RoleStages>> = {
   standalone: {
@@ -39,7 +38,7 @@ const ROLES: Readonly<Record<RoleName, RoleStages>> = {
   },
   readOnly: {
     write: refuseWrite,
-    newSession: newReadOnlySession,
+    newSession: refuseNewSession,
     reattach: refuseReattach,
     upgradeSession: () => {},
     sync: refuseSync,
@@ -51,10 +50,5 @@ export const STAGES: Stages = {
   frame: onFrame,
   badLength: onBadLength,
   roles: ROLES,
-  commit,
-  commitOfOthers,
   release,
-  roleLost,
-  roleEstablished,
-  askAgain,
 }

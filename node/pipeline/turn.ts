@@ -5,10 +5,10 @@ import { Writer } from '../../wire/writer.ts'
 export class TurnTime {
   /** Monotonic. */
   nowMs: number
+  isInTurn = false
   readonly #clock: Clock
   /** -1 between turns, and until the first use in a turn. */
   #wallMs = -1
-  #isInTurn = false
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -16,18 +16,18 @@ export class TurnTime {
   }
 
   begin(): void {
-    this.#isInTurn = true
+    this.isInTurn = true
     this.nowMs = this.#clock.monotonicMs()
   }
 
   end(): void {
-    this.#isInTurn = false
+    this.isInTurn = false
     this.#wallMs = -1
   }
 
   /** As clients see it. */
   wallMs(): number {
-    if (!this.#isInTurn) return this.#clock.wallMs()
+    if (!this.isInTurn) return this.#clock.wallMs()
     if (this.#wallMs < 0) this.#wallMs = this.#clock.wallMs()
     return this.#wallMs
   }

@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../wire/errors.ts'
 import { CreateMode, OpCode } from '../../../wire/opcodes.ts'
 import { JuteError, type Reader } from '../../../wire/reader.ts'
 import { OPEN_ACL } from '../../../wire/records/data.ts'
-import type { ErrorTxn, MultiTxn, SingleTxn } from '../../../wire/records/txn.ts'
+import type { ErrorTxn, MultiTxn, SingleTxn, TxnBody } from '../../../wire/records/txn.ts'
 import type { Writer } from '../../../wire/writer.ts'
 import { aclBytes } from '../../auth/acl.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
@@ -128,9 +128,10 @@ function prepare(
   return { type: OpCode.multi, txns }
 }
 
-/** The first error of a failed multi; undefined when it succeeded. */
-export function multiFailure(txn: MultiTxn): ErrorTxn | undefined {
-  return txn.txns.find(part => part.type === OpCode.error)
+/** The error of a refused write, or the first error of a failed multi; undefined: it succeeded. */
+export function failureOf(body: TxnBody): ErrorTxn | undefined {
+  if (body.type === OpCode.multi) return body.txns.find(part => part.type === OpCode.error)
+  return body.type === OpCode.error ? body : undefined
 }
 
 /** Code of a part's result: all creates with a Stat have that of create2. */

@@ -6,11 +6,13 @@ import { invariant } from '../../../base/invariant.ts'
 import type { TestRandom } from '../../../base/testing/random.ts'
 import { makeZxid, NO_ZXID, type Zxid } from '../../../wire/ids.ts'
 import { PacketType, type QuorumPacket, UNUSED_ZXID } from '../../../wire/records/quorum.ts'
+import { deliverEntry } from '../commit.ts'
 import { adoptSessions } from '../expiry.ts'
 import { onForwarded, onTouches, syncConfirmed } from '../leader.ts'
 import { onAnswer } from '../learner.ts'
 import type { EnsemblePort } from '../ports.ts'
 import type { WriteRequest } from '../request.ts'
+import { assume, loseRole, startServing, suspend } from '../role-change.ts'
 import { type Keys, TestMember, type TestMemberSettings } from './member.ts'
 
 /** What a learner receives from its leader, in one queue as over one link. */
@@ -106,7 +108,7 @@ export class TestEnsemble {
     member.durableZxid = entry.zxid
     const { zxid, bytes } = entry
     const own = member === this.leader
-    member.pipeline.turn(() => member.pipeline.deliverEntry(own ? entry : { zxid, bytes }))
+    member.pipeline.turn(() => deliverEntry(member.pipeline, own ? entry : { zxid, bytes }))
   }
 
   /**
@@ -188,7 +190,7 @@ export class TestEnsemble {
    * learners that it has not proposed are lost, and so are its answers.
    */
   handOver(to: number = this.#leading): void {
-    this.leader.pipeline.suspend()
+    suspend(this.leader.pipeline)
     this.commit(Number.POSITIVE_INFINITY)
     this.#changeLeader(0, to)
   }
@@ -205,7 +207,7 @@ export class TestEnsemble {
     const { leader } = this
     this.#epoch++
     this.#syncs = []
-    for (const { pipeline } of this.members) pipeline.loseRole('the leader is gone')
+    for (const { pipeline } of this.members) loseRole(pipeline, 'the leader is gone')
     const { entries } = leader.log
     entries.length = leader.durableCount + kept
     leader.log.flush()
@@ -219,10 +221,10 @@ export class TestEnsemble {
     for (const member of this.members) {
       this.#assume(member)
       if (member === this.leader) {
-        member.pipeline.numberFrom(makeZxid(this.#epoch, 1))
+        member.pipeline.lastProposed = makeZxid(this.#epoch, 0)
         adoptSessions(member.pipeline)
       }
-      member.pipeline.serve()
+      startServing(member.pipeline)
     }
   }
 
@@ -243,7 +245,7 @@ export class TestEnsemble {
 
   #assume({ pipeline, database }: TestMember): void {
     const role = pipeline === this.leader.pipeline ? 'leader' : 'learner'
-    pipeline.assume(role, database, { epoch: this.#epoch, isHistoryWhole: true })
+    assume(pipeline, role, database, { epoch: this.#epoch, isHistoryWhole: true })
   }
 
   /**
@@ -252,10 +254,10 @@ export class TestEnsemble {
   breakLink(link: number, taken: number): void {
     this.pumpLeader(link, taken)
     const { pipeline } = this.members[link]!
-    pipeline.loseRole('the link broke')
+    loseRole(pipeline, 'the link broke')
     this.#lose(link)
     this.#assume(this.members[link]!)
-    pipeline.serve()
+    startServing(pipeline)
   }
 
   /** Runs until nothing is in flight. */

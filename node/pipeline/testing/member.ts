@@ -6,7 +6,6 @@
 import { failInvariant, invariant } from '../../../base/invariant.ts'
 import { makeMetrics } from '../../../base/metrics.ts'
 import type { Alarm, Clock, Hash, Log } from '../../../base/ports.ts'
-import { ServerStats } from '../../../base/server-stats.ts'
 import { Slices } from '../../../base/slices.ts'
 import { TestRandom } from '../../../base/testing/random.ts'
 import type { Zxid } from '../../../wire/ids.ts'
@@ -19,6 +18,7 @@ import type { Config } from '../../config/config.ts'
 import { parseZooCfg } from '../../config/zoo-cfg.ts'
 import { Database } from '../../tree/database.ts'
 import { TREE_OPTIONS } from '../../tree/testing/twin.ts'
+import { deliver } from '../commit.ts'
 import { expireSessions } from '../expiry.ts'
 import { Pipeline } from '../pipeline.ts'
 import type { PipelinePorts, Proposals } from '../ports.ts'
@@ -188,18 +188,8 @@ export class TestMember {
       slices: new Slices(settings.ports?.clock ?? this.clock, this.timers),
       ...settings.ports,
     }
-    const stats = new ServerStats()
     const metrics = makeMetrics()
-    this.pipeline = new Pipeline(
-      STAGES,
-      this.database,
-      config,
-      schemes,
-      metrics,
-      stats,
-      this.log,
-      ports,
-    )
+    this.pipeline = new Pipeline(STAGES, this.database, config, schemes, metrics, this.log, ports)
     this.pipeline.isServing = true
   }
 
@@ -235,7 +225,7 @@ export class TestMember {
     if (upTo === this.durableCount || last === undefined) return
     this.durableCount = upTo
     this.durableZxid = last.zxid
-    this.pipeline.deliver(last.zxid)
+    deliver(this.pipeline, last.zxid)
   }
 
   /** Runs until nothing is in flight. */
@@ -275,10 +265,10 @@ export class TestMember {
   /** Checks that no request is counted as outstanding once nothing is in flight. */
   checkQuiet(): void {
     invariant(this.undelivered === 0, 'settle first')
-    const { queuedWrites, checks } = this.pipeline
+    const { proposed, checks } = this.pipeline
     const { outstanding, heldBack } = this.pipeline.limits
     invariant(outstanding === 0, 'no request is outstanding', () => ({ outstanding }))
-    invariant(queuedWrites === 0, 'no write is queued')
+    invariant(proposed.length === 0, 'no write is queued')
     invariant(checks.changes.size === 0, 'no change is pending')
     invariant(heldBack.size === 0, 'no request is held back')
   }
