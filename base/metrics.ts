@@ -215,11 +215,6 @@ class KeyedSet<T extends { reset(): void }> {
     return made
   }
 
-  /** For a key that will not return, such as a learner that left. */
-  forget(key: string): void {
-    this.#byKey.delete(key)
-  }
-
   entries(): IterableIterator<[string, T]> {
     return this.#byKey.entries()
   }

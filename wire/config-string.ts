@@ -3,7 +3,7 @@
  * files, of `/zookeeper/config`, of notifications and of NEWLEADER (client.md "Configuration node",
  * quorum.md "Configuration text").
  */
-import type { PeerId } from './ids.ts'
+import { hexDigits, type PeerId } from './ids.ts'
 
 export type MemberRole = 'participant' | 'observer'
 
@@ -385,8 +385,7 @@ export function printLines(membership: Membership): string[] {
 
 /** The data of `/zookeeper/config`: `version=` last, no newline at the end. */
 export function printMembership(membership: Membership): string {
-  const version = BigInt.asUintN(64, membership.version).toString(16)
-  return [...printLines(membership), `version=${version}`].join('\n')
+  return [...printLines(membership), `version=${hexDigits(membership.version)}`].join('\n')
 }
 
 /** The content of a dynamic configuration file: sorted, no version, no newline at the end. */

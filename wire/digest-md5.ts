@@ -5,7 +5,7 @@
  */
 import type { Hash, Random } from '../base/ports.ts'
 import { base64 } from './digest-id.ts'
-import { decodeUtf8 } from './utf8.ts'
+import { decodeUtf8, plainUtf8Bytes } from './utf8.ts'
 
 /** Parameters that both sides know without sending them. */
 interface SaslService {
@@ -254,9 +254,7 @@ function narrowText(text: string): string {
 
 /** Standard UTF-8, in which characters beyond U+FFFF take four bytes; Jute's encoding differs. */
 function utf8Text(text: string): string {
-  return encodeURIComponent(text.toWellFormed()).replaceAll(/%(..)/g, (_, digits: string) =>
-    String.fromCharCode(Number.parseInt(digits, 16)),
-  )
+  return binaryOf(plainUtf8Bytes(text.toWellFormed()))
 }
 
 function binaryOf(bytes: Uint8Array): string {

@@ -62,23 +62,10 @@ export function readNotification(
   const leader = reader.long()
   const last = zxid(reader.long())
   const round = reader.long()
-  if (length === OLDEST_BYTES) {
-    const peerEpoch = last >> 32n
-    return {
-      state,
-      leader,
-      zxid: last,
-      round,
-      peerEpoch,
-      version: 0,
-      config: undefined,
-      ensembleId: 0n,
-    }
-  }
-  if (length < 36) return undefined
-  const peerEpoch = reader.long()
-  const base = { state, leader, zxid: last, round, peerEpoch, config: undefined, ensembleId: 0n }
+  const oldest = { state, leader, zxid: last, round, config: undefined, ensembleId: 0n }
+  if (length === OLDEST_BYTES) return { ...oldest, peerEpoch: last >> 32n, version: 0 }
   if (length < UNVERSIONED_BYTES) return undefined
+  const base = { ...oldest, peerEpoch: reader.long() }
   if (length === UNVERSIONED_BYTES) return { ...base, version: 0 }
   const version = reader.int()
   if (version < NOTIFICATION_VERSION) return { ...base, version }

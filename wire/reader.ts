@@ -141,10 +141,6 @@ export class Reader {
     return this.vector(reader => reader.text())
   }
 
-  skip(bytes: number): void {
-    this.#take(bytes)
-  }
-
   /** Skips these bytes if they come next; returns whether they did. */
   skipIf(expected: Uint8Array): boolean {
     const at = this.position

@@ -248,7 +248,7 @@ test('reads do not normalise the path', () => {
   client.ask(OpCode.getData, writer => writer.int(-1).boolean(false))
   assert.equal(client.last.err, marshallingError)
   client.ask(OpCode.getAllChildrenNumber, writer => writer.string('/'))
-  assert.equal(proto.intResponse.read(new Reader(client.last.body)).value, 9)
+  assert.equal(new Reader(client.last.body).int(), 9)
 })
 
 test('getACL needs READ or ADMIN, and masks digests without ADMIN', () => {

@@ -2,7 +2,7 @@
 import { ErrorCode } from '../../wire/errors.ts'
 import { CreateMode, OpCode } from '../../wire/opcodes.ts'
 import type { Reader } from '../../wire/reader.ts'
-import { OPEN_ACL, type RawAcl } from '../../wire/records/data.ts'
+import { OPEN_ACL, type RawAcl, readStat } from '../../wire/records/data.ts'
 import { requestOf } from '../../wire/records/operations.ts'
 import * as proto from '../../wire/records/proto.ts'
 import { decodeUtf8, utf8Bytes } from '../../wire/utf8.ts'
@@ -87,7 +87,7 @@ export function readReply(
     case 'children':
       return { error, stat: proto.children2Response.read(reader).stat }
     case 'set':
-      return { error, stat: proto.statResponse.read(reader).stat }
+      return { error, stat: readStat(reader) }
     case 'create':
     case 'createEphemeral':
       return { error, madePath: reader.string() ?? '' }

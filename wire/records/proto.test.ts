@@ -116,7 +116,6 @@ void test('every record is read back as it was written', () => {
   sameAfterwards(proto.pathWatch, fc.record({ path: text, watch: fc.boolean() }))
   const info = fc.record({ authScheme: text, user: text })
   sameAfterwards(proto.whoAmIResponse, fc.record({ clientInfo: fc.array(info, { maxLength: 3 }) }))
-  sameAfterwards(proto.replyHeader, fc.record({ xid: int, zxid: long, err: int }))
   sameAfterwards(
     proto.reconfigRequest,
     fc.record({

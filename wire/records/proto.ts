@@ -108,12 +108,6 @@ export interface ReplyHeader {
   readonly err: number
 }
 
-export const replyHeader: Codec<ReplyHeader> = record<ReplyHeader>({
-  xid: int,
-  zxid: long,
-  err: int,
-})
-
 export interface WatcherEvent {
   readonly type: number
   readonly state: number
@@ -204,12 +198,6 @@ export interface PathOnly {
 
 export const pathOnly: Codec<PathOnly> = record<PathOnly>({ path: string })
 
-interface StatResponse {
-  readonly stat: Stat
-}
-
-export const statResponse: Codec<StatResponse> = record<StatResponse>({ stat })
-
 /** getData and reconfig. */
 export interface DataResponse {
   readonly data: Uint8Array | null
@@ -234,13 +222,6 @@ export const children2Response: Codec<Children2Response> = record<Children2Respo
   names: strings,
   stat,
 })
-
-/** The count of getAllChildrenNumber, and the `err` in the response to addWatch. */
-interface IntResponse {
-  readonly value: number
-}
-
-export const intResponse: Codec<IntResponse> = record<IntResponse>({ value: int })
 
 /** checkWatches and removeWatches (a watcher type), addWatch (a mode). */
 export interface PathType {

@@ -4,7 +4,7 @@ import type { TestRandom } from '../../../base/testing/random.ts'
 import { ErrorCode } from '../../../wire/errors.ts'
 import { OpCode } from '../../../wire/opcodes.ts'
 import { Reader } from '../../../wire/reader.ts'
-import { OPEN_ACL } from '../../../wire/records/data.ts'
+import { OPEN_ACL, writeStat } from '../../../wire/records/data.ts'
 import { requestOf } from '../../../wire/records/operations.ts'
 import * as proto from '../../../wire/records/proto.ts'
 import { Writer } from '../../../wire/writer.ts'
@@ -147,7 +147,7 @@ export function checkRead({ tree }: Database, { asked, err, body, zxid }: Read):
   if (asked.type === OpCode.getData) {
     proto.dataResponse.write(writer, { data: tree.data(id), stat })
   } else if (asked.type === OpCode.exists) {
-    proto.statResponse.write(writer, { stat })
+    writeStat(writer, stat)
   } else {
     const { names } = proto.children2Response.read(new Reader(body))
     const found = [...(names ?? [])].sort()
