@@ -540,7 +540,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
       if (refusal !== undefined) return
       const pipeline = this.#pipeline
       abandon(pipeline, 'serving read-only from now on')
-      assume(pipeline, 'readOnly', pipeline.database)
+      assume(pipeline, 'readOnly')
       startServing(pipeline)
       log.warn('serving read-only, no quorum', { zxid: hex(pipeline.database.lastZxid) })
       this.#options.onServe('readOnly')
@@ -551,7 +551,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     const pipeline = this.#pipeline
     const name: RoleName = role === 'leading' ? 'leader' : 'learner'
     this.isExact = true
-    assume(pipeline, name, pipeline.database, { epoch, isHistoryWhole })
+    assume(pipeline, name, { epoch, isHistoryWhole })
     useConfig(pipeline, this.#peer.describe().committedConfig, role === 'observing')
     const takesClients = name !== 'leader' || pipeline.config.client.leaderServes
     if (!takesClients)

@@ -45,7 +45,7 @@ export class Housekeeping {
   readonly #dirs: DataDirs
   readonly #ports: HousekeepingPorts
   readonly #lead: Lead
-  #alarms: readonly Alarm[] = []
+  readonly #alarms: Alarm[] = []
   #handOverAtMs: number = Number.NEGATIVE_INFINITY
   #handOverWaitMs = HAND_OVER_LEAST_MS
 
@@ -78,22 +78,20 @@ export class Housekeeping {
   start(): void {
     const { timers } = this.#ports
     const { tickTimeMs, features, storage } = this.#config
-    this.#alarms = [
+    this.#alarms.push(
       // `soon` runs after the sockets were read: after a pause of the process, clients may have
       // sent data already.
       timers.every(tickTimeMs, () => {
         timers.soon(() => closeIdle(this.#pipeline))
       }),
       timers.every(CHECK_MS, () => void this.#checkDisk()),
-    ]
+    )
     void this.#checkDisk()
-    if (features.pauseMonitor.enabled) {
-      this.#alarms = [...this.#alarms, watchPauses(this.#pipeline, this.#ports)]
-    }
+    if (features.pauseMonitor.enabled) this.#alarms.push(watchPauses(this.#pipeline, this.#ports))
     const { intervalMs } = storage.purge
     if (intervalMs <= 0) return
     void this.#purge()
-    this.#alarms = [...this.#alarms, timers.every(intervalMs, () => void this.#purge())]
+    this.#alarms.push(timers.every(intervalMs, () => void this.#purge()))
   }
 
   stop(): void {

@@ -5,6 +5,7 @@
 import { ErrorCode } from '../../wire/errors.ts'
 import { JuteError, type Reader } from '../../wire/reader.ts'
 import type { Id } from '../../wire/records/data.ts'
+import { type AuthRequest, authRequest } from '../../wire/records/proto.ts'
 import type { AuthOutcome } from '../auth/schemes.ts'
 import type { Connection } from './connection.ts'
 import { endTrial } from './local-sessions.ts'
@@ -29,38 +30,33 @@ export function missingAuth(pipeline: Pipeline, connection: Connection): string 
   return 'no id of an enforced scheme'
 }
 
-/** `int type (ignored); ustring scheme; buffer auth` */
+/** The `type` of the request is ignored. */
 export function handleAuth(
   pipeline: Pipeline,
   connection: Connection,
   xid: number,
   reader: Reader,
 ): boolean {
-  let scheme: string | null
-  let credentials: Uint8Array | null
+  let request: AuthRequest
   try {
-    reader.int()
-    scheme = reader.string()
-    credentials = reader.buffer()
+    request = authRequest.read(reader)
   } catch (error) {
     if (!(error instanceof JuteError)) throw error
     connection.close(`unreadable auth request: ${error.message}`)
     return false
   }
-  const outcome = authenticate(pipeline, connection, scheme ?? '', credentials)
+  const { scheme, auth } = request
+  const outcome = authenticate(pipeline, connection, scheme ?? '', auth)
   switch (outcome.outcome) {
     case 'ok':
       addIds(pipeline, connection, outcome.ids)
-      sendHeader(pipeline, connection, xid, 0n, ErrorCode.ok)
-      return true
+      break
     case 'anyEnsemble':
       pipeline.metrics.ensemble_auth_skip.value++
-      sendHeader(pipeline, connection, xid, 0n, ErrorCode.ok)
-      return true
+      break
     case 'rightEnsemble':
       pipeline.metrics.ensemble_auth_success.value++
-      sendHeader(pipeline, connection, xid, 0n, ErrorCode.ok)
-      return true
+      break
     case 'wrongEnsemble':
       pipeline.metrics.ensemble_auth_fail.value++
       connection.close('the client wants another ensemble')
@@ -76,6 +72,8 @@ export function handleAuth(
       connection.endAfterFlush('authentication failed')
       return false
   }
+  sendHeader(pipeline, connection, xid, 0n, ErrorCode.ok)
+  return true
 }
 
 function authenticate(

@@ -40,7 +40,7 @@ export interface Listener {
 }
 
 /** What connections need from the pipeline. */
-export interface ConnectionOwner extends ConnectionFrames {
+export interface ConnectionOwner {
   readonly outputs: {
     /** The connection has output: it is flushed when the turn ends. */
     readonly borrow: (connection: Connection) => Writer
@@ -53,9 +53,6 @@ export interface ConnectionOwner extends ConnectionFrames {
   closed(connection: Connection, reason: string, isRefused: boolean): void
   readonly time: Pick<TurnTime, 'nowMs' | 'wallMs'>
   readonly config: Config
-}
-
-interface ConnectionFrames {
   /** As FrameHandler, with the connection. */
   onFrame(connection: Connection, bytes: Uint8Array, start: number, end: number): boolean
   onBadLength(connection: Connection, length: number, bytes: Uint8Array): boolean
@@ -76,17 +73,7 @@ class ConnectionStats {
   maxLatencyMs = 0
 
   reset(): void {
-    this.received = 0
-    this.sent = 0
-    this.lastOperation = undefined
-    this.lastCxid = -1
-    this.lastZxid = -1n
-    this.lastResponseAtMs = 0
-    this.latencyCount = 0
-    this.latencyTotalMs = 0
-    this.lastLatencyMs = 0
-    this.minLatencyMs = 0
-    this.maxLatencyMs = 0
+    Object.assign(this, new ConnectionStats(), { lastZxid: -1n })
   }
 
   observe(latencyMs: number): void {
@@ -144,7 +131,8 @@ export class Connection implements Watcher, FrameHandler {
   longestOutputBytes = 0
   /** Output that its socket had not taken at the last check. */
   unsentBytes = 0
-  #isDropped = false
+  /** Set by `drop`. */
+  isDropped = false
   #pauses = 0
   #isSuspended = false
   #isHungUp = false
@@ -250,7 +238,7 @@ export class Connection implements Watcher, FrameHandler {
   }
 
   notify(frame: Uint8Array, length: number): void {
-    if (!this.isOpen || this.#isDropped) return
+    if (!this.isOpen || this.isDropped) return
     const out = this.out().raw(frame, 0, length)
     this.stats.sent++
     // One transaction may cause thousands of events for thousands of clients. Sending them early
@@ -271,16 +259,16 @@ export class Connection implements Watcher, FrameHandler {
     const reusable =
       output.length === 0 ||
       this.phase === Phase.closed ||
-      this.#isDropped ||
+      this.isDropped ||
       this.transport.send(output.bytes, output.length)
     if (reusable) this.#owner.outputs.giveBack(output)
-    if (!this.#isDropped && (!reusable || this.unsentBytes > 0))
+    if (!this.isDropped && (!reusable || this.unsentBytes > 0))
       this.#owner.limits.unread.count(this)
   }
 
   /** Output that its socket has not taken yet. */
   queuedBytes(): number {
-    return this.#isDropped || this.phase === Phase.closed ? 0 : this.transport.queuedBytes()
+    return this.isDropped || this.phase === Phase.closed ? 0 : this.transport.queuedBytes()
   }
 
   /**
@@ -288,12 +276,8 @@ export class Connection implements Watcher, FrameHandler {
    * closed soon after.
    */
   drop(): void {
-    this.#isDropped = true
+    this.isDropped = true
     this.transport.destroy()
-  }
-
-  get isDropped(): boolean {
-    return this.#isDropped
   }
 
   /** Reads nothing more, sends the pending output, then ends the connection. */

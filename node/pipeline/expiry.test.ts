@@ -133,9 +133,9 @@ test('after a pause of the process, sessions that were active meanwhile do not e
 test('a leader that has paused reads from its learners before it expires sessions', () => {
   const member = new TestMember()
   const [spoke, silent] = [member.connect(4000), member.connect(4000)]
-  const { pipeline, database } = member
+  const { pipeline } = member
   loseRole(pipeline, 'leads')
-  assume(pipeline, 'leader', database)
+  assume(pipeline, 'leader')
   adoptSessions(pipeline)
   const timers = new HandTimers()
   new RoleDuties(pipeline, timers).begin('leader')

@@ -1,6 +1,7 @@
 /** ConnectRequest and ConnectResponse (client.md "Handshake"). */
 import { hex, type SessionId, sessionId } from '../../wire/ids.ts'
 import { JuteError, type Reader } from '../../wire/reader.ts'
+import { type ConnectRequest, connectRequest } from '../../wire/records/proto.ts'
 import { isPasswordOf } from '../sessions/ids.ts'
 import { LOCAL_OWNER } from '../sessions/tracker.ts'
 import { attach, refuseSession } from './attach.ts'
@@ -9,32 +10,13 @@ import type { WantedSession } from './limits/connection-throttle.ts'
 import { openLocalSession, reattachLocal } from './local-sessions.ts'
 import type { Pipeline } from './pipeline.ts'
 
-interface ConnectRequest {
-  readonly lastZxidSeen: bigint
-  readonly timeoutMs: number
-  readonly sessionId: SessionId
-  readonly password: Uint8Array | null
-  /** Undefined from old clients, whose response has no such byte either. */
-  readonly readOnly: boolean | undefined
-}
-
-function readConnectRequest(reader: Reader): ConnectRequest {
-  reader.int()
-  const lastZxidSeen = reader.long()
-  const timeoutMs = reader.int()
-  const id = sessionId(reader.long())
-  const password = reader.buffer()
-  const readOnly = reader.remaining > 0 ? reader.boolean() : undefined
-  return { lastZxidSeen, timeoutMs, sessionId: id, password, readOnly }
-}
-
 /** The first frame of a connection. No further frame is taken until the session exists. */
 export function handleConnect(pipeline: Pipeline, connection: Connection, reader: Reader): boolean {
   pipeline.metrics.connection_request_count.value++
   pipeline.metrics.connection_token_deficit.observe(pipeline.limits.connectRequests.deficit)
   let request: ConnectRequest
   try {
-    request = readConnectRequest(reader)
+    request = connectRequest.read(reader)
   } catch (error) {
     if (!(error instanceof JuteError)) throw error
     connection.refuse(`unreadable ConnectRequest: ${error.message}`)
@@ -51,7 +33,7 @@ export function handleConnect(pipeline: Pipeline, connection: Connection, reader
   }
   connection.hasReadOnlyByte = request.readOnly !== undefined
   connection.phase = Phase.attaching
-  const timeoutMs = negotiate(pipeline, request.timeoutMs)
+  const timeoutMs = negotiate(pipeline, request.timeOut)
   if (request.sessionId === 0n) {
     const { limits } = pipeline
     // Re-attaching to a session does not wait.
@@ -60,8 +42,8 @@ export function handleConnect(pipeline: Pipeline, connection: Connection, reader
     } else beginSession(pipeline, connection, timeoutMs)
     return isAttached(connection)
   }
-  const { sessionId: id, password } = request
-  if (password === null || !isPasswordOf(id, password)) {
+  const id = sessionId(request.sessionId)
+  if (request.passwd === null || !isPasswordOf(id, request.passwd)) {
     // Refuse this before closing the owner's connection: a wrong password must not disconnect the
     // owner.
     refuseSession(pipeline, connection, id, 'wrong password')

@@ -4,7 +4,7 @@
  */
 import type { SessionId } from '../../wire/ids.ts'
 import { OpCode } from '../../wire/opcodes.ts'
-import { JuteError } from '../../wire/reader.ts'
+import { intAt, JuteError } from '../../wire/reader.ts'
 import type { Id } from '../../wire/records/data.ts'
 import {
   encodeForwardedRequest,
@@ -20,11 +20,9 @@ import { serveWaiting } from './commit.ts'
 import { type Connection, Phase } from './connection.ts'
 import type { WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
-import { queue } from './replies.ts'
+import { queue, REQUEST_HEADER_BYTES } from './replies.ts'
 import type { OpenSync } from './request.ts'
 
-/** Bytes of the header (xid and type) in a client's frame. */
-const HEADER_BYTES = 8
 /** Bytes of the session id, which precedes the client's frame in a REQUEST packet. */
 const SESSION_BYTES = 8
 
@@ -166,7 +164,6 @@ export function claimSession(
 export function forwardSync(pipeline: Pipeline, connection: Connection, request: Uint8Array): void {
   const sync = beginSync(pipeline, connection, request)
   pipeline.sentToLeader.syncing(connection, sync)
-  const xid = new DataView(request.buffer, request.byteOffset).getInt32(0)
-  const body = request.subarray(HEADER_BYTES)
-  send(pipeline, connection.sessionId, xid, OpCode.sync, body, connection.ids)
+  const body = request.subarray(REQUEST_HEADER_BYTES)
+  send(pipeline, connection.sessionId, intAt(request, 0), OpCode.sync, body, connection.ids)
 }

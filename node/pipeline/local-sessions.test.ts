@@ -172,7 +172,7 @@ function readOnly(localSessions: boolean, localSessionsUpgrading: boolean = fals
   ensemble.settle()
   const member = ensemble.members[1]!
   abandon(member.pipeline, 'no quorum')
-  assume(member.pipeline, 'readOnly', member.database)
+  assume(member.pipeline, 'readOnly')
   member.pipeline.isServing = true
   return member
 }

@@ -27,8 +27,8 @@ export function refuseSync(pipeline: Pipeline, connection: Connection, request: 
 }
 
 /**
- * Only local sessions need no quorum (`beginSession`). Apache answers with a reply header instead of
- * a ConnectResponse, which no client can read.
+ * Only local sessions need no quorum (`beginSession`). Apache answers with a reply header instead
+ * of a ConnectResponse, which no client can read.
  */
 export function refuseNewSession(_pipeline: Pipeline, connection: Connection): void {
   connection.close('a new session needs a quorum')

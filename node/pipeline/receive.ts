@@ -69,7 +69,7 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
     return false
   }
   const { limits, reader } = pipeline
-  const sizeBytes = reader.end - reader.position + REQUEST_HEADER_BYTES
+  const sizeBytes = reader.remaining + REQUEST_HEADER_BYTES
   if (!limits.hasRoomFor(sizeBytes)) {
     pipeline.metrics.large_requests_rejected.value++
     connection.refuse(`a request of ${sizeBytes} bytes while many large ones are on their way`)
@@ -106,7 +106,10 @@ export function executeFrame(pipeline: Pipeline, connection: Connection, bytes: 
   execute(pipeline, connection, operation, xid, type)
 }
 
-/** Executes a request. If it is still in flight afterwards, its bytes count as in flight too. */
+/**
+ * Hands a request to its route, which differs by role for writes and syncs. If it is still in
+ * flight afterwards, its bytes count as in flight too.
+ */
 function execute(
   pipeline: Pipeline,
   connection: Connection,
@@ -114,25 +117,10 @@ function execute(
   xid: number,
   type: number,
 ): void {
-  const { limits, reader } = pipeline
-  const sizeBytes = reader.end - reader.position + REQUEST_HEADER_BYTES
+  const { limits, reader, roleStages: role } = pipeline
+  const sizeBytes = reader.remaining + REQUEST_HEADER_BYTES
   const before = connection.waiting.length
   const beganMs = limits.beginLong(operation)
-  dispatch(pipeline, connection, operation, xid, type)
-  limits.endLong(beganMs)
-  const newest = connection.waiting.at(before)
-  if (newest !== undefined) limits.beginLarge(newest, sizeBytes)
-}
-
-/** Hands the request to its route, which differs by role for writes and syncs. */
-function dispatch(
-  pipeline: Pipeline,
-  connection: Connection,
-  operation: Operation,
-  xid: number,
-  type: number,
-): void {
-  const role = pipeline.roleStages
   if (operation.route === 'write') {
     const err = refusalOf(pipeline, connection, operation, type)
     if (err !== ErrorCode.ok) answerInTurn(pipeline, connection, xid, err)
@@ -143,7 +131,7 @@ function dispatch(
     // Replies to earlier requests are sent first.
     answerInTurn(pipeline, connection, xid, ErrorCode.sessionExpired)
   } else if (operation.route === 'sync' && role.sync !== undefined) {
-    role.sync(pipeline, connection, frameOf(pipeline.reader))
+    role.sync(pipeline, connection, frameOf(reader))
   } else if (operation.route === 'read' || operation.route === 'sync') {
     if (connection.waiting.length === 0) {
       const { cameAtMs } = connection
@@ -154,6 +142,9 @@ function dispatch(
   } else {
     connection.close(`operation ${type} is not for clients`)
   }
+  limits.endLong(beganMs)
+  const newest = connection.waiting.at(before)
+  if (newest !== undefined) limits.beginLarge(newest, sizeBytes)
 }
 
 /** The error that refuses a write without a transaction, or `ok`. */

@@ -20,7 +20,7 @@ import { type Keys, TestMember, type TestMemberSettings } from './testing/member
 function leader(settings: TestMemberSettings = {}): TestMember {
   const member = new TestMember({ ...settings, serverId: 1 })
   member.pipeline.isServing = false
-  assume(member.pipeline, 'leader', member.database)
+  assume(member.pipeline, 'leader')
   startServing(member.pipeline)
   return member
 }
@@ -35,7 +35,7 @@ test('without a leader, an idle client stays connected, and its requests are ans
   const before = client.replies.length
   client.read(OpCode.getData, '/a')
   assert.equal(client.replies.length, before, 'no client is served without a role')
-  assume(member.pipeline, 'leader', member.database)
+  assume(member.pipeline, 'leader')
   startServing(member.pipeline)
   assert.equal(client.replies.length, before + 1)
   assert.equal(client.last.err, ErrorCode.ok)
@@ -64,7 +64,7 @@ test('a connected health probe gets its answer while the member does not serve',
   abandon(member.pipeline, 'serving read-only from now on')
   probes[1]!.push(utf8Bytes('ruok'))
   assert.equal(probes[1]!.text, 'imok')
-  assume(member.pipeline, 'leader', member.database)
+  assume(member.pipeline, 'leader')
   startServing(member.pipeline)
   probes[2]!.push(utf8Bytes('ruok'))
   assert.equal(probes[2]!.text, 'imok')
@@ -86,7 +86,7 @@ test('a connection closes if its session has ended meanwhile, or if the tree was
   const { session } = [...member.pipeline.connections][0]!
   loseRole(member.pipeline, 'no leader')
   member.database.sessions.delete(session!.id)
-  assume(member.pipeline, 'leader', member.database)
+  assume(member.pipeline, 'leader')
   startServing(member.pipeline)
   assert.ok(!ended.isOpen)
   assert.ok(other.isOpen)
@@ -95,7 +95,7 @@ test('a connection closes if its session has ended meanwhile, or if the tree was
   replaced.lastZxid = member.database.lastZxid
   member.pipeline.database = replaced
   loseRole(member.pipeline, 'again')
-  assume(member.pipeline, 'leader', replaced)
+  assume(member.pipeline, 'leader')
   assert.ok(!other.isOpen, 'its watches were on the other tree')
 })
 
@@ -170,7 +170,7 @@ const LAST = new WeakMap<TestMember, EstablishedEpoch>()
 
 function serve(member: TestMember, role: RoleName, epoch: EstablishedEpoch): void {
   LAST.set(member, epoch)
-  assume(member.pipeline, role, member.database, epoch)
+  assume(member.pipeline, role, epoch)
   startServing(member.pipeline)
 }
 
@@ -290,7 +290,7 @@ test('only a write with an unknown outcome closes its connection', () => {
     // The rest of the history may come later.
     member => next(member, 'learner', false),
     member => {
-      assume(member.pipeline, 'learner', member.database)
+      assume(member.pipeline, 'learner')
       startServing(member.pipeline)
     },
   ]

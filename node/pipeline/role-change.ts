@@ -85,21 +85,16 @@ function forgetRequests({ leaderSyncs, limits, proposed, sentToLeader }: Pipelin
 }
 
 /**
- * A role is established, with `database` as it is now. Suspended clients stay connected if their
+ * A role is established, with the database as it is now. Suspended clients stay connected if their
  * session is known, their watches are on this tree, and the outcome of their requests is known.
  */
-export function assume(
-  pipeline: Pipeline,
-  role: RoleName,
-  database: Database,
-  established?: EstablishedEpoch,
-): void {
+export function assume(pipeline: Pipeline, role: RoleName, established?: EstablishedEpoch): void {
   const { connections, lastRole, ports } = pipeline
   invariant(connections.size === 0 || !pipeline.isServing, 'no client is served between two roles')
   pipeline.role = role
   forgetRequests(pipeline)
   pipeline.sentToLeader.begin()
-  pipeline.startOver(database)
+  pipeline.startOver(pipeline.database)
   const nowMs = ports.clock.monotonicMs()
   for (const connection of connections) {
     // A fresh connection has sent no request yet.

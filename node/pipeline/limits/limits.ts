@@ -48,6 +48,8 @@ export class Limits {
   outstanding = 0
   /** On a learner: bytes of writes that the leader has not answered. */
   forwardedBytes = 0
+  /** Bytes of the large requests in flight (largeRequestThreshold). */
+  largeBytes = 0
   /** Connections wait above this number of requests; follows the configuration in force. */
   outstandingLimit: number
   /** Requests that wait to be taken, oldest first. */
@@ -70,9 +72,8 @@ export class Limits {
   /** Larger requests count as large. */
   readonly #largeAboveBytes: number
   readonly #largeMaxBytes: number
-  /** Sizes of the large requests in flight, and their sum. */
+  /** Sizes of the large requests in flight. */
   readonly #large = new Map<object, number>()
-  #largeBytes = 0
   #isRoundOver = false
 
   constructor(
@@ -167,26 +168,21 @@ export class Limits {
 
   // ----------------------------------------------------------------------------- large requests
 
-  /** Bytes of the large requests in flight (largeRequestThreshold). */
-  get largeBytes(): number {
-    return this.#largeBytes
-  }
-
   /** Whether a request of this size fits beside the large ones in flight. */
   hasRoomFor(sizeBytes: number): boolean {
     if (sizeBytes <= this.#largeAboveBytes) return true
-    return this.#largeBytes + sizeBytes <= this.#largeMaxBytes
+    return this.largeBytes + sizeBytes <= this.#largeMaxBytes
   }
 
   /** Counts a large request as in flight, until `endLarge` is called with the same object. */
   beginLarge(request: object, sizeBytes: number): void {
     if (sizeBytes <= this.#largeAboveBytes) return
     this.#large.set(request, sizeBytes)
-    this.#largeBytes += sizeBytes
+    this.largeBytes += sizeBytes
   }
 
   endLarge(request: object): void {
-    this.#largeBytes -= this.#large.get(request) ?? 0
+    this.largeBytes -= this.#large.get(request) ?? 0
     this.#large.delete(request)
   }
 

@@ -1,6 +1,7 @@
 /** Resumes what back-pressure held back (client.md "Limits"), once `Limits` allows it. */
 import { ErrorCode } from '../../../wire/errors.ts'
 import { OpCode } from '../../../wire/opcodes.ts'
+import { intAt } from '../../../wire/reader.ts'
 import { serveWaiting } from '../commit.ts'
 import type { Connection } from '../connection.ts'
 import { beginSession } from '../handshake.ts'
@@ -71,11 +72,10 @@ function goOn(pipeline: Pipeline, connection: Connection, request: ThrottledRequ
     return
   }
   const { bytes } = request
-  const view = new DataView(bytes.buffer, bytes.byteOffset)
   const isLate = throttledOpWaitMs > 0 && waitedMs > throttledOpWaitMs
-  if (isLate && !NEVER_LATE.has(view.getInt32(4))) {
+  if (isLate && !NEVER_LATE.has(intAt(bytes, 4))) {
     metrics.throttled_ops.value++
-    answerInTurn(pipeline, connection, view.getInt32(0), ErrorCode.throttledOp)
+    answerInTurn(pipeline, connection, intAt(bytes, 0), ErrorCode.throttledOp)
   } else {
     executeFrame(pipeline, connection, bytes)
   }

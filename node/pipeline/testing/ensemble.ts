@@ -243,9 +243,9 @@ export class TestEnsemble {
     return this.#toLearner[this.#linkIds.indexOf(id)]
   }
 
-  #assume({ pipeline, database }: TestMember): void {
+  #assume({ pipeline }: TestMember): void {
     const role = pipeline === this.leader.pipeline ? 'leader' : 'learner'
-    assume(pipeline, role, database, { epoch: this.#epoch, isHistoryWhole: true })
+    assume(pipeline, role, { epoch: this.#epoch, isHistoryWhole: true })
   }
 
   /**
