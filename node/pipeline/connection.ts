@@ -2,8 +2,11 @@ import { Ring } from '../../base/ring.ts'
 import type { SaslSide } from '../../wire/digest-md5.ts'
 import { FrameCutter, type FrameHandler } from '../../wire/frame.ts'
 import type { SessionId } from '../../wire/ids.ts'
+import { Perms } from '../../wire/opcodes.ts'
 import { type Acl, type Id, OPEN_ACL } from '../../wire/records/data.ts'
 import type { Writer } from '../../wire/writer.ts'
+import { mayAccess } from '../auth/acl.ts'
+import type { Schemes } from '../auth/schemes.ts'
 import type { Config } from '../config/config.ts'
 import type { Session } from '../sessions/tracker.ts'
 import type { Watcher } from '../tree/watches.ts'
@@ -46,7 +49,7 @@ export interface ConnectionOwner {
     readonly borrow: (connection: Connection) => Writer
     readonly giveBack: (writer: Writer) => void
   }
-  mayRead(connection: Connection, acl: readonly Acl[]): boolean
+  readonly schemes: Schemes
   /** Counts the output that the sockets of clients have not taken. */
   readonly limits: { readonly unread: { readonly count: (connection: Connection) => void } }
   /** The connection ended; called once. `isRefused`: because of what the client has sent. */
@@ -160,6 +163,11 @@ export class Connection implements Watcher, FrameHandler {
     return `${this.remote.address}:${this.remote.port}`
   }
 
+  /** The schemes that give `ids` their meaning. */
+  get schemes(): Schemes {
+    return this.#owner.schemes
+  }
+
   get isOpen(): boolean {
     return this.phase < Phase.ending
   }
@@ -247,7 +255,7 @@ export class Connection implements Watcher, FrameHandler {
   }
 
   mayRead(acl: readonly Acl[]): boolean {
-    return this.isOpen && (acl === OPEN_ACL || this.#owner.mayRead(this, acl))
+    return this.isOpen && (acl === OPEN_ACL || mayAccess(this.schemes, acl, Perms.read, this.ids))
   }
 
   /** Sends the pending output, once per turn. */

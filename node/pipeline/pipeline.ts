@@ -4,16 +4,12 @@ import type { Metrics } from '../../base/metrics.ts'
 import { Ring } from '../../base/ring.ts'
 import { ServerStats } from '../../base/server-stats.ts'
 import type { SessionId, Zxid } from '../../wire/ids.ts'
-import { Perms } from '../../wire/opcodes.ts'
 import { Reader } from '../../wire/reader.ts'
-import type { Acl } from '../../wire/records/data.ts'
 import type { Txn } from '../../wire/records/txn.ts'
 import { Writer } from '../../wire/writer.ts'
-import { mayAccess } from '../auth/acl.ts'
 import type { Schemes } from '../auth/schemes.ts'
 import type { Config } from '../config/config.ts'
 import type { Session } from '../sessions/tracker.ts'
-import type { DataTree } from '../tree/data-tree.ts'
 import type { Database } from '../tree/database.ts'
 import { DigestCheck, DigestLog } from '../tree/digest-check.ts'
 import type { Watches } from '../tree/watches.ts'
@@ -190,11 +186,6 @@ export class Pipeline implements ConnectionOwner {
     return this.#stages.roles[this.role]
   }
 
-  /** The state that reads use. */
-  get tree(): DataTree {
-    return this.database.tree
-  }
-
   get watches(): Watches {
     return this.database.watches
   }
@@ -284,10 +275,6 @@ export class Pipeline implements ConnectionOwner {
 
   onBadLength(connection: Connection, length: number, bytes: Uint8Array): boolean {
     return this.#stages.badLength(this, connection, length, bytes)
-  }
-
-  mayRead(connection: Connection, acl: readonly Acl[]): boolean {
-    return mayAccess(this.schemes, acl, Perms.read, connection.ids)
   }
 
   closed(connection: Connection, reason: string, isRefused: boolean): void {

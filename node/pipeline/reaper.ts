@@ -36,7 +36,7 @@ export class Reaper {
 
   #look(): void {
     if (this.#due.length > 0) return
-    this.#due = reapable(this.#pipeline.tree, this.#rules())
+    this.#due = reapable(this.#pipeline.database.tree, this.#rules())
     if (this.#due.length > 0) this.#reapSome()
   }
 
@@ -49,7 +49,7 @@ export class Reaper {
     const perWakeUp = Math.max(1, Math.floor((this.#options.maxPerMinute * WAKE_UP_MS) / 60_000))
     // Minutes may pass between the scan and the deletion. A TTL znode that was written since then
     // has not expired.
-    const { tree } = this.#pipeline
+    const { tree } = this.#pipeline.database
     const rules = this.#rules()
     const batch = this.#due.splice(0, perWakeUp).filter(path => {
       const node = tree.find(path)

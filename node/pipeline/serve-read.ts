@@ -3,8 +3,9 @@ import { OpCode, Xid } from '../../wire/opcodes.ts'
 import { intAt, JuteError, type Reader } from '../../wire/reader.ts'
 import { STAT_BYTES } from '../../wire/records/data.ts'
 import type { Writer } from '../../wire/writer.ts'
+import type { Database } from '../tree/database.ts'
 import type { Connection } from './connection.ts'
-import type { ReadContext, ReadOperation } from './ops/operation.ts'
+import type { ReadOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
 import {
   beginReply,
@@ -24,17 +25,17 @@ export function serveRead(
   type: number,
   receivedAtMs: number,
 ): void {
-  const { reader } = pipeline
-  const zxid = pipeline.database.lastZxid
+  const { database, reader } = pipeline
+  const zxid = database.lastZxid
   if (!operation.hasBody) {
     // Its events, if any, are sent first; the reply to a ping always has xid -2.
-    const err = run(operation, pipeline, connection, reader, pipeline.scratch)
+    const err = run(operation, database, connection, reader, pipeline.scratch)
     sendHeader(pipeline, connection, type === OpCode.ping ? Xid.ping : xid, zxid, err)
   } else {
     const out = connection.out()
     const mark = beginReply(out, xid, zxid)
     const pathAt = reader.position
-    const err = run(operation, pipeline, connection, reader, out)
+    const err = run(operation, database, connection, reader, out)
     endReply(out, mark, err)
     countReply(pipeline, connection, out.length - mark - 4)
     if (err === ErrorCode.ok && isOfNamespace(type)) {
@@ -72,13 +73,13 @@ function contentBytes(out: Writer, bodyAt: number, type: number): number {
 
 function run(
   operation: ReadOperation,
-  context: ReadContext,
+  database: Database,
   connection: Connection,
   reader: Reader,
   out: Writer,
 ): ErrorCode {
   try {
-    return operation.run(context, connection, reader, out)
+    return operation.run(database, connection, reader, out)
   } catch (error) {
     if (error instanceof JuteError) return ErrorCode.marshallingError
     throw error

@@ -6,15 +6,16 @@ import { OpCode } from '../../../wire/opcodes.ts'
 import { JuteError, type Reader } from '../../../wire/reader.ts'
 import type { Writer } from '../../../wire/writer.ts'
 import { NOT_FOUND } from '../../tree/data-tree.ts'
+import type { Database } from '../../tree/database.ts'
 import { writeChildNames, writeNodeData, writeNodeStat } from '../../tree/replies.ts'
 import type { Connection } from '../connection.ts'
 import { writeErrorResult, writeMultiEnd, writeMultiHeader } from './multi.ts'
-import type { Read, ReadContext } from './operation.ts'
+import type { Read } from './operation.ts'
 
 /** Longest reply: the frame of a request can name the same large value many times. */
 const REPLY_MAX_BYTES: number = 64 << 20
 
-export const multiRead: Read = (context, connection, reader, out) => {
+export const multiRead: Read = (database, connection, reader, out) => {
   const start = out.length
   for (;;) {
     const type = reader.int()
@@ -24,7 +25,7 @@ export const multiRead: Read = (context, connection, reader, out) => {
     if (type !== OpCode.getData && type !== OpCode.getChildren) {
       throw new JuteError(`operation ${type} inside a multiRead`)
     }
-    one(context, connection, type, reader, out)
+    one(database, connection, type, reader, out)
     if (out.length - start > REPLY_MAX_BYTES) {
       throw new JuteError(`a multiRead of more than ${REPLY_MAX_BYTES} bytes`)
     }
@@ -34,13 +35,13 @@ export const multiRead: Read = (context, connection, reader, out) => {
 }
 
 function one(
-  context: ReadContext,
+  database: Database,
   connection: Connection,
   type: typeof OpCode.getData | typeof OpCode.getChildren,
   reader: Reader,
   out: Writer,
 ): void {
-  const { tree } = context
+  const { tree } = database
   const length = reader.range()
   const start = reader.rangeStart
   // The watch flag is read and has no effect.

@@ -5,22 +5,14 @@ import type { Reader } from '../../../wire/reader.ts'
 import type { RawAcl } from '../../../wire/records/data.ts'
 import type { SingleTxn, TxnBody } from '../../../wire/records/txn.ts'
 import type { Writer } from '../../../wire/writer.ts'
-import type { Schemes } from '../../auth/schemes.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
-import type { Watches } from '../../tree/watches.ts'
+import type { Database } from '../../tree/database.ts'
 import type { Connection } from '../connection.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
 
-/** The state that reads use. */
-export interface ReadContext {
-  readonly tree: DataTree
-  readonly watches: Watches
-  readonly schemes: Schemes
-}
-
 /** Answers at once: writes the body of the reply, or returns the error that replaces it. */
 export type Read = (
-  context: ReadContext,
+  database: Database,
   connection: Connection,
   reader: Reader,
   out: Writer,

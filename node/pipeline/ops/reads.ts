@@ -10,6 +10,7 @@ import { writeAcl } from '../../../wire/records/data.ts'
 import { decodeUtf8 } from '../../../wire/utf8.ts'
 import { maskDigests, mayAccess } from '../../auth/acl.ts'
 import { NOT_FOUND } from '../../tree/data-tree.ts'
+import type { Database } from '../../tree/database.ts'
 import {
   countDescendants,
   writeChildNames,
@@ -18,7 +19,7 @@ import {
 } from '../../tree/replies.ts'
 import { WatchMode, type WatchTable } from '../../tree/watches.ts'
 import type { Connection } from '../connection.ts'
-import type { Read, ReadContext } from './operation.ts'
+import type { Read } from './operation.ts'
 
 function watch(
   table: WatchTable,
@@ -30,19 +31,19 @@ function watch(
   table.add(decodeUtf8(reader.bytes, start, start + length), connection, WatchMode.standard)
 }
 
-export const exists: Read = (context, connection, reader, out) => {
+export const exists: Read = (database, connection, reader, out) => {
   const length = reader.range()
   const start = reader.rangeStart
   const watches = reader.boolean()
   if (length < 0) return ErrorCode.marshallingError
   if (reader.bytes.subarray(start, start + length).includes(0)) return ErrorCode.badArguments
-  const { tree } = context
+  const { tree } = database
   const node = tree.findBytes(reader.bytes, start, length)
   const isThere = node !== NOT_FOUND
   if (isThere && !tree.hasOpenAcl(node) && !connection.mayRead(tree.acl(node))) {
     return ErrorCode.noAuth
   }
-  if (watches) watch(context.watches.data, reader, start, length, connection)
+  if (watches) watch(database.watches.data, reader, start, length, connection)
   if (!isThere) return ErrorCode.noNode
   writeNodeStat(tree, out, node)
   return ErrorCode.ok
@@ -53,7 +54,7 @@ export const exists: Read = (context, connection, reader, out) => {
  * Below 0: the ErrorCode of the refusal.
  */
 function askedFor(
-  context: ReadContext,
+  database: Database,
   connection: Connection,
   reader: Reader,
   table: WatchTable,
@@ -62,7 +63,7 @@ function askedFor(
   const start = reader.rangeStart
   const watches = reader.boolean()
   if (length < 0) return ErrorCode.marshallingError
-  const { tree } = context
+  const { tree } = database
   const node = tree.findBytes(reader.bytes, start, length)
   if (node === NOT_FOUND) return ErrorCode.noNode
   if (!tree.hasOpenAcl(node) && !connection.mayRead(tree.acl(node))) return ErrorCode.noAuth
@@ -70,33 +71,33 @@ function askedFor(
   return node
 }
 
-export const getData: Read = (context, connection, reader, out) => {
-  const node = askedFor(context, connection, reader, context.watches.data)
+export const getData: Read = (database, connection, reader, out) => {
+  const node = askedFor(database, connection, reader, database.watches.data)
   if (node < 0) return node as ErrorCode
-  writeNodeData(context.tree, out, node)
-  writeNodeStat(context.tree, out, node)
+  writeNodeData(database.tree, out, node)
+  writeNodeStat(database.tree, out, node)
   return ErrorCode.ok
 }
 
-export const getChildren: Read = (context, connection, reader, out) => {
-  const node = askedFor(context, connection, reader, context.watches.child)
+export const getChildren: Read = (database, connection, reader, out) => {
+  const node = askedFor(database, connection, reader, database.watches.child)
   if (node < 0) return node as ErrorCode
-  writeChildNames(context.tree, out, node)
+  writeChildNames(database.tree, out, node)
   return ErrorCode.ok
 }
 
-export const getChildren2: Read = (context, connection, reader, out) => {
-  const node = askedFor(context, connection, reader, context.watches.child)
+export const getChildren2: Read = (database, connection, reader, out) => {
+  const node = askedFor(database, connection, reader, database.watches.child)
   if (node < 0) return node as ErrorCode
-  writeChildNames(context.tree, out, node)
-  writeNodeStat(context.tree, out, node)
+  writeChildNames(database.tree, out, node)
+  writeNodeStat(database.tree, out, node)
   return ErrorCode.ok
 }
 
-export const getAllChildrenNumber: Read = (context, connection, reader, out) => {
+export const getAllChildrenNumber: Read = (database, connection, reader, out) => {
   const length = reader.range()
   if (length < 0) return ErrorCode.marshallingError
-  const { tree } = context
+  const { tree } = database
   const node = tree.findBytes(reader.bytes, reader.rangeStart, length)
   if (node === NOT_FOUND) return ErrorCode.noNode
   if (!connection.mayRead(tree.acl(node))) return ErrorCode.noAuth
@@ -104,26 +105,27 @@ export const getAllChildrenNumber: Read = (context, connection, reader, out) => 
   return ErrorCode.ok
 }
 
-export const getAcl: Read = (context, connection, reader, out) => {
+export const getAcl: Read = (database, connection, reader, out) => {
   const length = reader.range()
   if (length < 0) return ErrorCode.marshallingError
-  const { tree, schemes } = context
+  const { tree } = database
+  const { schemes, ids } = connection
   const node = tree.findBytes(reader.bytes, reader.rangeStart, length)
   if (node === NOT_FOUND) return ErrorCode.noNode
   const acl = tree.acl(node)
-  if (!mayAccess(schemes, acl, Perms.read | Perms.admin, connection.ids)) return ErrorCode.noAuth
-  const isAdmin = mayAccess(schemes, acl, Perms.admin, connection.ids)
+  if (!mayAccess(schemes, acl, Perms.read | Perms.admin, ids)) return ErrorCode.noAuth
+  const isAdmin = mayAccess(schemes, acl, Perms.admin, ids)
   out.vector(isAdmin ? acl : maskDigests(acl), writeAcl)
   writeNodeStat(tree, out, node)
   return ErrorCode.ok
 }
 
-export const getEphemerals: Read = (context, connection, reader, out) => {
+export const getEphemerals: Read = (database, connection, reader, out) => {
   const prefix = reader.string() ?? ''
   const all = ['', '/'].includes(prefix.trim())
   const paths: string[] = []
-  for (const node of context.tree.ephemerals.of(connection.sessionId)) {
-    const path = context.tree.path(node)
+  for (const node of database.tree.ephemerals.of(connection.sessionId)) {
+    const path = database.tree.path(node)
     if (all || path.startsWith(prefix)) paths.push(path)
   }
   out.strings(paths)
@@ -131,7 +133,7 @@ export const getEphemerals: Read = (context, connection, reader, out) => {
 }
 
 /** Echoes the path, which may be any string. */
-export const sync: Read = (_context, _connection, reader, out) => {
+export const sync: Read = (_database, _connection, reader, out) => {
   const length = reader.range()
   if (length < 0) out.int(-1)
   else out.range(reader.bytes, reader.rangeStart, length)
@@ -140,9 +142,7 @@ export const sync: Read = (_context, _connection, reader, out) => {
 
 export const ping: Read = () => ErrorCode.ok
 
-export const whoAmI: Read = (context, connection, _reader, out) => {
-  out.vector(connection.ids, (writer, id) =>
-    writer.string(id.scheme).string(context.schemes.userName(id)),
-  )
+export const whoAmI: Read = (_database, { schemes, ids }, _reader, out) => {
+  out.vector(ids, (writer, id) => writer.string(id.scheme).string(schemes.userName(id)))
   return ErrorCode.ok
 }

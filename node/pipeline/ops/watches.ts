@@ -8,14 +8,15 @@ import type { Reader } from '../../../wire/reader.ts'
 import { Writer } from '../../../wire/writer.ts'
 import { Field } from '../../tree/columns.ts'
 import { NOT_FOUND } from '../../tree/data-tree.ts'
+import type { Database } from '../../tree/database.ts'
 import { WatchMode, writeNotification } from '../../tree/watches.ts'
 import type { Connection } from '../connection.ts'
-import type { Read, ReadContext } from './operation.ts'
+import type { Read } from './operation.ts'
 
-export const addWatch: Read = (context, connection, reader, out) => {
+export const addWatch: Read = (database, connection, reader, out) => {
   const path = reader.text()
   const mode = reader.int()
-  const { data, child } = context.watches
+  const { data, child } = database.watches
   if (mode === AddWatchMode.persistent) {
     data.add(path, connection, WatchMode.persistent)
     child.add(path, connection, WatchMode.persistent)
@@ -39,16 +40,16 @@ const MODES = new Map<number, { readonly data: number; readonly child: number }>
   [WatcherType.persistentRecursive, { data: WatchMode.recursive, child: 0 }],
 ])
 
-export const checkWatches: Read = (context, connection, reader) => {
-  return checkOrRemove(context, connection, reader, false)
+export const checkWatches: Read = (database, connection, reader) => {
+  return checkOrRemove(database, connection, reader, false)
 }
 
-export const removeWatches: Read = (context, connection, reader) => {
-  return checkOrRemove(context, connection, reader, true)
+export const removeWatches: Read = (database, connection, reader) => {
+  return checkOrRemove(database, connection, reader, true)
 }
 
 function checkOrRemove(
-  context: ReadContext,
+  database: Database,
   connection: Connection,
   reader: Reader,
   remove: boolean,
@@ -56,7 +57,7 @@ function checkOrRemove(
   const path = reader.text()
   const modes = MODES.get(reader.int())
   if (modes === undefined) return ErrorCode.marshallingError
-  const { data, child } = context.watches
+  const { data, child } = database.watches
   const held =
     (data.modes(path, connection) & modes.data) | (child.modes(path, connection) & modes.child)
   if (held === 0) return ErrorCode.noWatcher
@@ -67,17 +68,17 @@ function checkOrRemove(
   return ErrorCode.ok
 }
 
-export const setWatches: Read = (context, connection, reader) => {
-  return rearm(context, connection, reader, false)
+export const setWatches: Read = (database, connection, reader) => {
+  return rearm(database, connection, reader, false)
 }
 
-export const setWatches2: Read = (context, connection, reader) => {
-  return rearm(context, connection, reader, true)
+export const setWatches2: Read = (database, connection, reader) => {
+  return rearm(database, connection, reader, true)
 }
 
 /** Reads the whole request before it changes anything: a truncated request has no effect. */
 function rearm(
-  context: ReadContext,
+  database: Database,
   connection: Connection,
   reader: Reader,
   withPersistent: boolean,
@@ -90,24 +91,24 @@ function rearm(
   const recursive = withPersistent ? reader.strings() : []
   if (data === null || exist === null || child === null) return ErrorCode.marshallingError
   if (persistent === null || recursive === null) return ErrorCode.marshallingError
-  const { tree, watches } = context
+  const { tree, watches } = database
   for (const path of data) {
     const node = tree.find(path)
     if (node === NOT_FOUND) tell(connection, EventType.nodeDeleted, path)
     else if (tree.long(node, Field.mzxid) > since) {
-      tellReader(context, connection, EventType.nodeDataChanged, path, node)
+      tellReader(database, connection, EventType.nodeDataChanged, path, node)
     } else watches.data.add(path, connection, WatchMode.standard)
   }
   for (const path of exist) {
     const node = tree.find(path)
     if (node === NOT_FOUND) watches.data.add(path, connection, WatchMode.standard)
-    else tellReader(context, connection, EventType.nodeCreated, path, node)
+    else tellReader(database, connection, EventType.nodeCreated, path, node)
   }
   for (const path of child) {
     const node = tree.find(path)
     if (node === NOT_FOUND) tell(connection, EventType.nodeDeleted, path)
     else if (tree.long(node, Field.pzxid) > since) {
-      tellReader(context, connection, EventType.nodeChildrenChanged, path, node)
+      tellReader(database, connection, EventType.nodeChildrenChanged, path, node)
     } else watches.child.add(path, connection, WatchMode.standard)
   }
   for (const path of persistent) {
@@ -128,11 +129,11 @@ function tell(connection: Connection, type: EventType, path: string): void {
 }
 
 function tellReader(
-  context: ReadContext,
+  database: Database,
   connection: Connection,
   type: EventType,
   path: string,
   node: number,
 ): void {
-  if (connection.mayRead(context.tree.acl(node))) tell(connection, type, path)
+  if (connection.mayRead(database.tree.acl(node))) tell(connection, type, path)
 }
