@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers'
+import { playSeeds } from './io/play.ts'
 import { playScene } from './run.ts'
 import { CRASH_POINTS } from './scenes/crash-points.ts'
 import { wrongOracle } from './scenes/oracle.ts'
-import { playSeeds } from './scenes/play.ts'
 import { SCENES } from './scenes/table.ts'
 import { Violation } from './violation.ts'
 
 for (const scene of SCENES) {
   // They take long, and have a file of their own.
-  if (!CRASH_POINTS.includes(scene)) test(scene.name, () => playSeeds(scene, setImmediate))
+  if (!CRASH_POINTS.includes(scene)) test(scene.name, () => playSeeds(scene))
 }
 
 test('no two scenes have the same name', () => {
