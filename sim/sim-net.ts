@@ -120,7 +120,7 @@ export class SimNet {
   }
 
   isCut(from: PeerId, to: PeerId): boolean {
-    return this.#cuts.has(`${from}>${to}`)
+    return this.#cuts.size > 0 && this.#cuts.has(`${from}>${to}`)
   }
 
   /** Resets every link between the two members. Both ends notice at once. */

@@ -13,7 +13,7 @@ import { utf8Bytes } from '../../wire/utf8.ts'
 import type { Machine } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
 import type { World } from '../world.ts'
-import type { Question, Witness } from './history.ts'
+import { answerTo, type Question, type Witness } from './history.ts'
 import { operationOf, type Request, readReply } from './requests.ts'
 import { type ClientEnd, Socket } from './socket.ts'
 
@@ -85,7 +85,11 @@ export class Client implements ClientEnd {
   ask(request: Request): void {
     const xid = ++this.#xid
     const question: Question = {
-      ...request,
+      kind: request.kind,
+      path: request.path,
+      value: request.value,
+      expected: request.expected,
+      mustFail: request.mustFail,
       client: this.id,
       session: this.session,
       order: xid,
@@ -172,7 +176,8 @@ export class Client implements ClientEnd {
     this.#isSuper = false
     this.#socket = undefined
     for (const { question } of pending) {
-      this.#witness.onAnswer({ ...question, error: undefined, zxid: 0n })
+      const reply = { error: undefined }
+      this.#witness.onAnswer(answerTo(question, reply, 0n, question.isSuper, undefined))
     }
     this.#world.after(this.#world.random.int(RETRY_MS_BELOW), () => this.#connect())
   }
@@ -250,8 +255,7 @@ export class Client implements ClientEnd {
     const place = changesParent ? parentOf(path) : path
     const watchedSince = watches.get(place)
     // A member may judge a question that waited by the rights that the client has gained since.
-    const isSuper = this.#isSuper
-    this.#witness.onAnswer({ ...question, ...reply, isSuper, zxid, watchedSince })
+    this.#witness.onAnswer(answerTo(question, reply, zxid, this.#isSuper, watchedSince))
     if (isWatched && reply.error === ErrorCode.ok && watchedSince === undefined) {
       watches.set(place, zxid)
     }

@@ -28,15 +28,15 @@ export interface Question {
   /** As asked; of a sequential znode without its number. */
   readonly path: string
   /** Written value. No value is written twice. */
-  readonly value?: string
+  readonly value?: string | undefined
   /** The version that the znode must have. */
-  readonly expected?: number
+  readonly expected?: number | undefined
   /** Why it cannot succeed. */
   readonly mustFail?: Obstacle | undefined
   /** The client has the rights of an administrator. */
   readonly isSuper: boolean
   /** The read follows a `sync` on the same connection, for which a quorum was asked. */
-  readonly isSynced?: boolean
+  readonly isSynced?: boolean | undefined
   /** The newest write that any client knew to be acknowledged at the time of the question. */
   readonly known: bigint
   readonly askedAtMs: number
@@ -50,15 +50,49 @@ export interface Answer extends Question {
   /** Of the transaction for a write, of the member's tree for a read. */
   readonly zxid: bigint
   /** Of a sequential znode with its number. */
-  readonly madePath?: string
+  readonly madePath?: string | undefined
   /** Read value. */
-  readonly data?: string
-  readonly stat?: Stat
+  readonly data?: string | undefined
+  readonly stat?: Stat | undefined
   /**
    * The zxid of the reply that set the client's watch on this znode, if no event has arrived since
    * then.
    */
   readonly watchedSince?: bigint | undefined
+}
+
+/** What the body of a reply says. */
+export type Reply = Pick<Answer, 'error' | 'data' | 'stat' | 'madePath'>
+
+/** Names each field, so that all answers have one shape: twenty properties read each of them. */
+export function answerTo(
+  question: Question,
+  reply: Reply,
+  zxid: bigint,
+  isSuper: boolean,
+  watchedSince: bigint | undefined,
+): Required<Answer> {
+  return {
+    client: question.client,
+    session: question.session,
+    order: question.order,
+    kind: question.kind,
+    path: question.path,
+    value: question.value,
+    expected: question.expected,
+    mustFail: question.mustFail,
+    isSynced: question.isSynced,
+    known: question.known,
+    askedAtMs: question.askedAtMs,
+    leader: question.leader,
+    error: reply.error,
+    data: reply.data,
+    stat: reply.stat,
+    madePath: reply.madePath,
+    zxid,
+    isSuper,
+    watchedSince,
+  }
 }
 
 export function isWrite({ kind }: Question): boolean {

@@ -6,7 +6,7 @@ import { OPEN_ACL, type RawAcl, readStat } from '../../wire/records/data.ts'
 import { requestOf } from '../../wire/records/operations.ts'
 import * as proto from '../../wire/records/proto.ts'
 import { decodeUtf8, utf8Bytes } from '../../wire/utf8.ts'
-import type { Answer, Kind, Question } from './history.ts'
+import type { Kind, Question, Reply } from './history.ts'
 
 type Added = 'client' | 'session' | 'order' | 'known' | 'isSuper' | 'askedAtMs' | 'leader'
 
@@ -73,11 +73,7 @@ function partsOf(request: Request): proto.MultiOp[] {
 }
 
 /** The reader stands behind the header of the reply. */
-export function readReply(
-  kind: Kind,
-  error: number,
-  reader: Reader,
-): Pick<Answer, 'error' | 'data' | 'stat' | 'madePath'> {
+export function readReply(kind: Kind, error: number, reader: Reader): Reply {
   if (error !== ErrorCode.ok) return { error }
   switch (kind) {
     case 'read': {

@@ -78,16 +78,16 @@ export class SimulatedDisk implements Disk {
   writeFile(path: string, bytes: Uint8Array, options: { sync: boolean }): Promise<void> {
     return this.#write(bytes.length, () => {
       const file = this.#volume.create(path)
-      file.write(bytes, 0)
-      if (options.sync) file.sync()
+      if (options.sync) file.writeAndSync(bytes, 0)
+      else file.write(bytes, 0)
     })
   }
 
   overwrite(path: string, bytes: Uint8Array, options: { sync: boolean }): Promise<void> {
     return this.#write(bytes.length, () => {
       const file = this.#volume.files.get(path) ?? this.#volume.create(path)
-      file.write(bytes, 0)
-      if (options.sync) file.sync()
+      if (options.sync) file.writeAndSync(bytes, 0)
+      else file.write(bytes, 0)
     })
   }
 
@@ -151,8 +151,9 @@ export class SimulatedDisk implements Disk {
     const file = await this.#write(0, () => this.#volume.create(path))
     const finish = (bytes: Uint8Array, at: number): Error | undefined => {
       const error = this.#refusal(bytes.length)
-      file.write(error === undefined ? bytes : this.#partOf(bytes), at)
-      if (options.sync && error === undefined) file.sync()
+      if (error !== undefined) file.write(this.#partOf(bytes), at)
+      else if (options.sync) file.writeAndSync(bytes, at)
+      else file.write(bytes, at)
       return error
     }
     return {

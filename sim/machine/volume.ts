@@ -21,11 +21,18 @@ export class File {
   #bytes: Uint8Array = NOTHING
   length = 0
   #unsynced: Write[] = []
+  #unchangedBytes = 0
 
   write(bytes: Uint8Array, at: number): void {
     const before = this.#bytes.slice(at, Math.min(this.length, at + bytes.length))
     this.#unsynced.push({ at, bytes: bytes.slice(), before, lengthBefore: this.length })
     this.#put(bytes, at)
+  }
+
+  /** As `write` and then `sync`, without the copies that a power loss between them would need. */
+  writeAndSync(bytes: Uint8Array, at: number): void {
+    this.#put(bytes, at)
+    this.sync()
   }
 
   read(at: number, length: number, room?: Uint8Array): Uint8Array {
@@ -40,11 +47,19 @@ export class File {
     return this.#bytes.subarray(0, this.length)
   }
 
+  /** How many bytes at the start of the file have not changed since the previous call. */
+  takeUnchangedBytes(): number {
+    const unchanged = this.#unchangedBytes
+    this.#unchangedBytes = this.length
+    return unchanged
+  }
+
   /** Makes the file shorter, or longer with zeros. The new length is durable with the next sync. */
   resize(length: number): void {
     const before = this.#bytes.slice(length, this.length)
     const at = Math.min(length, this.length)
     this.#unsynced.push({ at, bytes: NOTHING, before, lengthBefore: this.length })
+    this.#changeFrom(at)
     this.#reserve(length)
     if (length < this.length) this.#bytes.fill(0, length, this.length)
     this.length = length
@@ -64,6 +79,7 @@ export class File {
     const unsynced = this.#unsynced
     this.#unsynced = []
     for (const { at, before, lengthBefore } of unsynced.toReversed()) {
+      this.#changeFrom(Math.min(at, lengthBefore))
       this.#bytes.fill(0, Math.min(at, lengthBefore), this.length)
       this.#put(before, at)
       this.length = lengthBefore
@@ -78,6 +94,7 @@ export class File {
   }
 
   flip(at: number, bit: number): void {
+    this.#changeFrom(at)
     this.#bytes[at]! ^= 1 << bit
   }
 
@@ -95,9 +112,14 @@ export class File {
 
   #put(bytes: Uint8Array, at: number): void {
     if (bytes.length === 0) return
+    this.#changeFrom(at)
     this.#reserve(at + bytes.length)
     this.#bytes.set(bytes, at)
     this.length = Math.max(this.length, at + bytes.length)
+  }
+
+  #changeFrom(at: number): void {
+    this.#unchangedBytes = Math.min(this.#unchangedBytes, at)
   }
 
   #reserve(length: number): void {
