@@ -68,8 +68,10 @@ test('bytes outside of the range have no influence', () => {
 })
 
 test('each character of ordinary UTF-8 takes one sequence', () => {
+  // The same characters as the unit 'binary', for which fast-check builds a table of all of them.
+  const codePoint = fc.integer({ min: 0, max: 0x10ffff }).filter(n => n < 0xd800 || n > 0xdfff)
   fc.assert(
-    fc.property(fc.string({ unit: 'binary' }), text => {
+    fc.property(fc.string({ unit: codePoint.map(String.fromCodePoint) }), text => {
       assert.deepEqual(plainUtf8Bytes(text), new TextEncoder().encode(text))
     }),
   )
