@@ -190,7 +190,7 @@ export class TestClient implements Transport {
       return false
     }
     if (this.session === undefined && !this.#isConnecting) {
-      for (let i = 0; i < length; i++) this.text += String.fromCharCode(bytes[i]!)
+      this.text += latin1(bytes.subarray(0, length))
       return true
     }
     take(this.#answers, bytes.slice(0, length))
@@ -258,6 +258,15 @@ export function take(answers: AnswerFrames, bytes: Uint8Array): void {
     if (!(error instanceof JuteError)) throw error
     failInvariant('a member sends valid frames', { error: error.message })
   }
+}
+
+/** In pieces, because a string that grows by single characters keeps an object for each. */
+function latin1(bytes: Uint8Array): string {
+  let text = ''
+  for (let at = 0; at < bytes.length; at += 4096) {
+    text += String.fromCharCode(...bytes.subarray(at, at + 4096))
+  }
+  return text
 }
 
 function isSame(held: Uint8Array, bytes: Uint8Array): boolean {
