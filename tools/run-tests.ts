@@ -1,5 +1,5 @@
 /**
- * Runs the tests of one kind: `unit` (pure code, one process per processor, because it has no
+ * Runs the tests of one kind: `unit` (pure code, many files in one process, because it has no
  * global state), `io` (sockets and files, one process per file) or `interop` (other programs, one
  * test file at a time).
  */
@@ -29,13 +29,11 @@ const KINDS: Readonly<Record<string, Kind>> = {
   interop: { files: 'interop/**/*.test.ts', flags: ['--test-concurrency=1'], processes: 1 },
 }
 
-/** Each has its own process and starts first, so that no processor is idle at the end. */
-const LONGEST: readonly string[] = [
-  'sim/ensemble.test.ts',
-  'sim/scenes.test.ts',
-  'sim/crash-points.test.ts',
-  'operator/controller/chaos.test.ts',
-]
+/**
+ * The tests of each of these folders have one process, because each process optimises the code that
+ * it runs anew. The longest start first, so that no processor is idle at the end.
+ */
+const LONGEST: readonly string[] = ['sim/', 'operator/', 'node/']
 
 /** Tests start many processes. With this folder, each module is compiled once for all of them. */
 const COMPILED = join(import.meta.dirname, '..', 'build', 'compiled')
@@ -65,12 +63,9 @@ process.exitCode = Math.max(...statuses)
 
 function sharesOf(files: readonly string[], count: number): readonly (readonly string[])[] {
   if (count === 1) return [files]
-  const alone = LONGEST.filter(file => files.includes(file))
-  const others = files.filter(file => !alone.includes(file))
-  const shares = Array.from({ length: count }, (_, share) =>
-    others.filter((_, index) => index % count === share),
-  )
-  return [...alone.map(file => [file]), ...shares.filter(share => share.length > 0)]
+  const shares = LONGEST.map(folder => files.filter(file => file.startsWith(folder)))
+  const others = files.filter(file => !LONGEST.some(folder => file.startsWith(folder)))
+  return [...shares, others].filter(share => share.length > 0)
 }
 
 /**
