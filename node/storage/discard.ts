@@ -5,8 +5,13 @@
 import { type Zxid, zxid } from '../../wire/ids.ts'
 import type { Database } from '../tree/database.ts'
 import { listLogs, listSnapshots, type SnapshotFile } from './file-names.ts'
-import { type LogPosition, loadSnapshot, type RecoveryOptions, replay } from './recovery.ts'
-import { startSnapshot } from './snapshot.ts'
+import {
+  type LogPosition,
+  loadSnapshot,
+  type RecoveryOptions,
+  replay,
+  writeBase,
+} from './recovery.ts'
 import { cutLogs, removeSnapshotsAfter } from './truncate.ts'
 import { scanLogs } from './txn-log.ts'
 
@@ -30,7 +35,7 @@ async function discardAfter(options: RecoveryOptions, after: Zxid): Promise<void
     from: zxid(after + 1n),
     visit: record => {
       if (record.zxid <= after) return true
-      cut = { file: record.file, offset: record.offset }
+      cut = { path: record.file.path, offset: record.offset }
       return false
     },
   })
@@ -46,16 +51,7 @@ async function discardAfter(options: RecoveryOptions, after: Zxid): Promise<void
  */
 export async function installDatabase(options: RecoveryOptions, database: Database): Promise<void> {
   await discardAfter(options, database.lastZxid)
-  const file = await startSnapshot({
-    disk: options.disk,
-    dir: options.dirs.snapshots,
-    database,
-    method: options.snapshotMethod,
-    compression: options.compression,
-    timers: options.timers,
-    // The stream was fuzzy: transactions whose traces it may show arrive after it.
-    exact: false,
-  }).done
+  const file = await writeBase(options, database)
   // As in a purge, no interruption may leave an older snapshot whose log is gone.
   await removeSnapshots(options, file)
   await removeLogs(options)

@@ -12,8 +12,7 @@
  */
 import type { Log } from '../../base/ports.ts'
 import { epochOf, hex, type Zxid, zxid } from '../../wire/ids.ts'
-import { decodeUtf8 } from '../../wire/utf8.ts'
-import { type Disk, writeAtomically } from './disk.ts'
+import { type Disk, readText, writeAtomically } from './disk.ts'
 import { StorageError } from './storage-error.ts'
 
 export const PAST_FILES = {
@@ -31,7 +30,7 @@ export class DiskPast {
   readonly #log: Log
   #ensembleId: bigint | undefined
   #committed: Zxid | undefined
-  #isIncomplete: boolean
+  #isIncomplete = false
   /** The value of `committed` in the file. */
   #noted: Zxid | undefined
   #isNoteDurable = true
@@ -41,28 +40,26 @@ export class DiskPast {
   #writing: Promise<void> = Promise.resolve()
   #hasComplained = false
 
-  private constructor(disk: Disk, dir: string, log: Log, found: FoundPast) {
+  private constructor(disk: Disk, dir: string, log: Log) {
     this.#disk = disk
     this.#dir = dir
     this.#log = log
-    this.#ensembleId = found.ensembleId
-    this.#committed = found.committed
-    this.#noted = found.committed
-    this.#isIncomplete = found.isIncomplete
   }
 
   /** Rejects with StorageError when the identity cannot be read: it is never guessed. */
   static async load(disk: Disk, dir: string, log: Log): Promise<DiskPast> {
-    const ensembleId = readId(await textOf(disk, dir, PAST_FILES.ensemble), dir)
-    const note = await textOf(disk, dir, PAST_FILES.committed)
-    const committed = note === undefined ? undefined : readNote(note)
-    if (note !== undefined && committed === undefined) {
-      log.warn('the record of the last commit is torn and counts as missing', {
-        file: `${dir}/${PAST_FILES.committed}`,
-      })
+    const past = new DiskPast(disk, dir, log)
+    const id = await readText(disk, `${dir}/${PAST_FILES.ensemble}`, FILE_MAX_BYTES)
+    if (id !== undefined) past.#ensembleId = readId(id, dir)
+    const file = `${dir}/${PAST_FILES.committed}`
+    const note = await readText(disk, file, FILE_MAX_BYTES)
+    past.#committed = note === undefined ? undefined : readNote(note)
+    past.#noted = past.#committed
+    if (note !== undefined && past.#committed === undefined) {
+      log.warn('the record of the last commit is torn and counts as missing', { file })
     }
-    const isIncomplete = (await disk.size(`${dir}/${PAST_FILES.incomplete}`)) !== undefined
-    return new DiskPast(disk, dir, log, { ensembleId, committed, isIncomplete })
+    past.#isIncomplete = (await disk.size(`${dir}/${PAST_FILES.incomplete}`)) !== undefined
+    return past
   }
 
   get ensembleId(): bigint | undefined {
@@ -162,22 +159,7 @@ export class DiskPast {
   }
 }
 
-interface FoundPast {
-  readonly ensembleId: bigint | undefined
-  readonly committed: Zxid | undefined
-  readonly isIncomplete: boolean
-}
-
-async function textOf(disk: Disk, dir: string, name: string): Promise<string | undefined> {
-  const path = `${dir}/${name}`
-  const size = await disk.size(path)
-  if (size === undefined) return undefined
-  const bytes = await disk.read(path, 0, Math.min(size, FILE_MAX_BYTES))
-  return decodeUtf8(bytes, 0, bytes.length)
-}
-
-function readId(text: string | undefined, dir: string): bigint | undefined {
-  if (text === undefined) return undefined
+function readId(text: string, dir: string): bigint {
   const digits = text.trim()
   if (/^0x[0-9a-f]{1,16}$/.test(digits)) return BigInt(digits)
   const what = `found ${digits || 'nothing'}, valid is the hexadecimal id of an ensemble`

@@ -4,6 +4,7 @@
  * an operation, the promise rejects with an Error that names the operation.
  */
 
+import { decodeUtf8 } from '../../wire/utf8.ts'
 import type { VolumeRoom } from './room.ts'
 
 /** A stream of bytes; null at the end. A chunk belongs to the caller. */
@@ -108,6 +109,18 @@ export function fileSource(
       return bytes.length === 0 ? null : bytes
     },
   }
+}
+
+/** The first `maxBytes` of a small file as text; undefined when the file is missing. */
+export async function readText(
+  disk: Disk,
+  file: string,
+  maxBytes: number,
+): Promise<string | undefined> {
+  const size = await disk.size(file)
+  if (size === undefined) return undefined
+  const bytes = await disk.read(file, 0, Math.min(size, maxBytes))
+  return decodeUtf8(bytes, 0, bytes.length)
 }
 
 /**

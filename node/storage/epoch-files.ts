@@ -1,8 +1,8 @@
 /** acceptedEpoch and currentEpoch (disk.md "Epoch files"): decimal text without a newline. */
 import type { Log } from '../../base/ports.ts'
 import { epochOf, isPlausibleEpoch, type Zxid } from '../../wire/ids.ts'
-import { decodeUtf8 } from '../../wire/utf8.ts'
-import { type Disk, writeAtomically } from './disk.ts'
+import { utf8Bytes } from '../../wire/utf8.ts'
+import { type Disk, readText, writeAtomically } from './disk.ts'
 import { StorageError } from './storage-error.ts'
 
 export const EPOCH_FILES = { accepted: 'acceptedEpoch', current: 'currentEpoch' } as const
@@ -32,10 +32,9 @@ export async function readEpoch(
   name: string,
 ): Promise<number | undefined> {
   const path = `${dir}/${name}`
-  const size = await disk.size(path)
-  if (size === undefined) return undefined
-  const bytes = await disk.read(path, 0, Math.min(size, FILE_MAX_BYTES))
-  const text = decodeUtf8(bytes, 0, bytes.length).split('\n')[0]!.replace(/\r$/, '')
+  const content = await readText(disk, path, FILE_MAX_BYTES)
+  if (content === undefined) return undefined
+  const text = content.split('\n')[0]!.replace(/\r$/, '')
   const epoch = Number(text)
   if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(epoch)) {
     const what = `found ${text || 'nothing'}, valid is a decimal epoch`
@@ -49,9 +48,7 @@ export async function readEpoch(
  * memory change.
  */
 export function writeEpoch(disk: Disk, dir: string, name: EpochFile, epoch: number): Promise<void> {
-  const text = String(epoch)
-  const bytes = Uint8Array.from(text, digit => digit.charCodeAt(0))
-  return writeAtomically(disk, dir, name, bytes)
+  return writeAtomically(disk, dir, name, utf8Bytes(String(epoch)))
 }
 
 /** What the files contain; undefined for a missing one. */

@@ -145,10 +145,6 @@ export class LogWriter {
     return this.#filling.writer.length
   }
 
-  get failed(): boolean {
-    return this.#failed
-  }
-
   /** Serialises into the current batch; returns the bytes of the entry. No I/O happens here. */
   append(txn: Txn): number {
     const mark = this.#begin(txn.zxid)
@@ -156,10 +152,10 @@ export class LogWriter {
     return endRecord(this.#filling.writer, mark)
   }
 
-  /** The same for an entry that is serialised already: bytes[start, start + length). */
-  appendEntry(zxid: Zxid, bytes: Uint8Array, start: number = 0, length?: number): number {
+  /** The same for an entry that is serialised already. */
+  appendEntry(zxid: Zxid, bytes: Uint8Array): number {
     const mark = this.#begin(zxid)
-    this.#filling.writer.raw(bytes, start, length ?? bytes.length - start)
+    this.#filling.writer.raw(bytes, 0, bytes.length)
     return endRecord(this.#filling.writer, mark)
   }
 
@@ -335,8 +331,7 @@ export class LogWriter {
           if (this.#refused(file, error)) return
           waits -= 1
           if (waits > 0) return
-          file.position = bytes.length
-          file.size = Math.max(file.size, bytes.length)
+          this.#wrote(file, bytes.length)
           next()
         }
         this.#put(file, bytes, one)

@@ -48,7 +48,6 @@ interface PendingWrite {
 export class MemoryDisk implements Disk {
   /** Calls of LogFile.write and writeNow, failed ones included. */
   logWrites = 0
-  dirSyncs = 0
   /** Writes that would exceed this are refused. */
   capacityBytes: number = Number.MAX_SAFE_INTEGER
   /** Files whose bytes cannot be written or created. */
@@ -180,7 +179,6 @@ export class MemoryDisk implements Disk {
   }
 
   async syncDir(dir: string): Promise<void> {
-    this.dirSyncs += 1
     if (this.broken.has(dir)) throw new Error(`EIO, fsync '${dir}'`)
     for (const path of this.#durableEntries.keys()) {
       if (parentOf(path) === dir && !this.#entries.has(path)) this.#durableEntries.delete(path)

@@ -16,18 +16,13 @@ export const PURGE_RETAIN_MIN = 3
  * Returns the paths removed. Safe while snapshots and logs are being written.
  */
 export async function purge(disk: Disk, dirs: DataDirs, retain: number): Promise<string[]> {
-  const snapshots = await listSnapshots(disk, dirs.snapshots)
   const keep = Math.max(retain, PURGE_RETAIN_MIN)
   let valid = 0
-  let oldestKept: StorageFile | null = null
-  for (const file of snapshots) {
-    if (!(await maybeValid(disk, file))) continue
-    valid += 1
-    oldestKept = file
-    if (valid === keep) break
+  for (const file of await listSnapshots(disk, dirs.snapshots)) {
+    if (await maybeValid(disk, file)) valid += 1
+    if (valid === keep) return purgeBefore(disk, dirs, file)
   }
-  if (oldestKept === null || valid < keep) return []
-  return purgeBefore(disk, dirs, oldestKept)
+  return []
 }
 
 /**

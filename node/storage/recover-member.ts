@@ -38,12 +38,11 @@ async function cutBefore(
   damage: StorageError,
   last: Zxid,
 ): Promise<void> {
-  const { path, offset } = { path: damage.file, offset: damage.offset ?? 0 }
   const base = await loadSnapshot(options, last).catch(() => null)
   if (base === null) throw damage
   const why = `${damage.message}; the member continues from ${hex(last)}`
   await setAside(options, why)
   await past.lose(why)
   await removeSnapshotsAfter(options, last)
-  await cutLogs(options, { file: { path }, offset })
+  await cutLogs(options, { path: damage.file, offset: damage.offset ?? 0 })
 }

@@ -285,16 +285,18 @@ test('after a torn record, recovery continues with the next file if nothing is m
   joined.set(second.subarray(16), at)
   await disk.remove(`${DIR}/log.10000000d`)
   disk.poke(`${DIR}/log.10000000c`, joined)
-  const recovered = await recover(recoveryOptions(disk))
+  const log = new RecordingLog()
+  const recovered = await recover(recoveryOptions(disk, { log }))
   assert.equal(hex(recovered.database.tree.digest), '0x8fd088fb7')
-  assert.equal(recovered.torn?.file.name, 'log.100000001')
+  assert.match(log.events.join('\n'), /incomplete last record is ignored \S+\/log\.100000001 /)
 })
 
 test('transactions that were logged twice are applied once', async () => {
   const disk = diskOf('13-two-files')
   disk.poke(`${DIR}/log.10000000c`, readFileSync(new URL('13-two-files/log.100000001', CASES)))
   const recovered = await recover(recoveryOptions(disk))
-  assert.equal(recovered.repeatedTxns, 12)
+  const withoutCopy = await recover(recoveryOptions(diskOf('13-two-files')))
+  assert.equal(recovered.txnsReplayed, withoutCopy.txnsReplayed)
   assert.equal(hex(recovered.database.tree.digest), '0x8fd088fb7')
 })
 

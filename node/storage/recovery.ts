@@ -64,14 +64,10 @@ export interface Recovered {
   readonly lastZxid: Zxid
   readonly snapshot: SnapshotFile | null
   readonly txnsReplayed: number
-  /** Records that repeated a zxid: they are skipped, the first one counts. */
-  readonly repeatedTxns: number
   /** Transactions after which the tree differed from the leader's (quorum.md "Tree digest"). */
   readonly digestMismatches: number
   /** The marker `initialize` was there: the administrator says that this member is new. */
   readonly isMarkedNew: boolean
-  /** The incomplete last record, which was skipped; it cannot have been acked. */
-  readonly torn: LogPosition | null
 }
 
 /**
@@ -184,8 +180,9 @@ export function newestTrace(file: SnapshotFile, trailer: SnapshotTrailer): Zxid 
   return newest
 }
 
+/** The beginning of a record in a log file. */
 export interface LogPosition {
-  readonly file: StorageFile
+  readonly path: string
   readonly offset: number
 }
 
@@ -221,7 +218,7 @@ export async function replay(
   }
   run.digests.end()
   run.gaps?.end()
-  return { recovered: run.result(result.torn), cut: run.cut }
+  return { recovered: run.result(), cut: run.cut }
 }
 
 /**
@@ -247,7 +244,6 @@ class Replay {
   /** Values need no copy: a transaction is applied before the window of the scan moves on. */
   readonly #reader: Reader = new Reader(undefined, ANY_FIELD, true)
   #txns = 0
-  #repeated = 0
 
   constructor(options: RecoveryOptions, base: LoadedSnapshot, notAfter: Zxid | null) {
     this.#options = options
@@ -261,17 +257,13 @@ class Replay {
 
   take(record: LogRecord): boolean {
     if (this.#notAfter !== null && record.zxid > this.#notAfter) {
-      this.cut = { file: record.file, offset: record.offset }
+      this.cut = { path: record.file.path, offset: record.offset }
       return false
     }
     const { database } = this.#base
     const previous = database.lastZxid
-    if (record.zxid <= previous) {
-      // An equal zxid means the same transaction. Applying an older one again would undo newer
-      // ones.
-      this.#repeated += 1
-      return true
-    }
+    // An equal zxid means the same transaction. Applying an older one again would undo newer ones.
+    if (record.zxid <= previous) return true
     if (!follows(previous, record.zxid)) throw gapBefore(record, previous)
     const txn = this.#parse(record)
     this.gaps?.before(record)
@@ -283,17 +275,15 @@ class Replay {
     return true
   }
 
-  result(torn: Recovered['torn']): Recovered {
+  result(): Recovered {
     const { database, file } = this.#base
     return {
       database,
       lastZxid: database.lastZxid,
       snapshot: file,
       txnsReplayed: this.#txns,
-      repeatedTxns: this.#repeated,
       digestMismatches: this.digests.mismatches,
       isMarkedNew: false,
-      torn,
     }
   }
 
@@ -367,29 +357,20 @@ async function removeEmptyLog(options: RecoveryOptions, file: StorageFile | null
 }
 
 async function startEmpty(options: RecoveryOptions, isMarkedNew: boolean): Promise<Recovered> {
-  const { disk, dirs, compression, timers } = options
   const database = options.newDatabase()
   let snapshot: SnapshotFile | null = null
-  if (isMarkedNew || options.autocreate) {
-    snapshot = await startSnapshot({
-      disk,
-      dir: dirs.snapshots,
-      database,
-      method: options.snapshotMethod,
-      compression,
-      timers,
-    }).done
-  } else {
-    database.lastZxid = zxid(-1n)
-  }
-  return {
-    database,
-    lastZxid: database.lastZxid,
-    snapshot,
-    txnsReplayed: 0,
-    repeatedTxns: 0,
-    digestMismatches: 0,
-    isMarkedNew,
-    torn: null,
-  }
+  if (isMarkedNew || options.autocreate) snapshot = await writeBase(options, database)
+  else database.lastZxid = zxid(-1n)
+  const { lastZxid } = database
+  return { database, lastZxid, snapshot, txnsReplayed: 0, digestMismatches: 0, isMarkedNew }
+}
+
+/**
+ * Writes the snapshot with which the files begin: of an empty database, or of a received one. It
+ * states no digest, because a received tree may show traces of transactions that arrive later.
+ */
+export function writeBase(options: RecoveryOptions, database: Database): Promise<SnapshotFile> {
+  const { disk, dirs, snapshotMethod: method, compression, timers } = options
+  const dir = dirs.snapshots
+  return startSnapshot({ disk, dir, database, method, compression, timers, exact: false }).done
 }

@@ -6,8 +6,7 @@
 
 import { ADLER_START, adler32 } from '../../base/adler32.ts'
 import { unreachable } from '../../base/invariant.ts'
-import type { Zxid } from '../../wire/ids.ts'
-import { zxid } from '../../wire/ids.ts'
+import { type Zxid, zxid } from '../../wire/ids.ts'
 import { JuteError, Reader } from '../../wire/reader.ts'
 import { DIGEST_VERSION } from '../../wire/records/txn.ts'
 import type { Writer } from '../../wire/writer.ts'

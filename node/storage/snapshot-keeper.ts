@@ -1,5 +1,5 @@
 import type { Clock, Log, Random, Timers } from '../../base/ports.ts'
-import { hex, type Zxid } from '../../wire/ids.ts'
+import { hex } from '../../wire/ids.ts'
 import type { Config } from '../config/config.ts'
 import type { Database } from '../tree/database.ts'
 import { SNAPSHOT_NODE_BYTES } from '../tree/snapshot-node.ts'
@@ -209,7 +209,7 @@ export class SnapshotKeeper {
     write.done.then(
       file => {
         this.#txnsSinceLast -= covered
-        this.#taken(file, write.zxid, clock.monotonicMs() - startedMs)
+        this.#taken(file, clock.monotonicMs() - startedMs)
       },
       (error: unknown) => this.#failed(error),
     )
@@ -220,14 +220,14 @@ export class SnapshotKeeper {
     return 1 - this.#options.random.int(500) / 1000
   }
 
-  #taken(file: SnapshotFile, zxid: Zxid, durationMs: number): void {
+  #taken(file: SnapshotFile, durationMs: number): void {
     const { log, onTaken } = this.#options
     this.#running = undefined
     this.#last = file
     this.#isOwed = false
     onTaken(durationMs)
     log.info('snapshot written', {
-      zxid: hex(zxid),
+      zxid: hex(file.zxid),
       file: file.path,
       durationMs: Math.round(durationMs),
     })

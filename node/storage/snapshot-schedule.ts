@@ -22,7 +22,7 @@ export class SnapshotSchedule {
     this.#snapCount = Math.max(SNAP_COUNT_MIN, snapCount)
     this.#snapSizeKb = snapSizeKb
     this.#random = random
-    this.reset()
+    this.#reset()
   }
 
   /** Returns true when a snapshot is due: roll the log and start one. The count begins again. */
@@ -30,12 +30,11 @@ export class SnapshotSchedule {
     this.#txns += 1
     this.#bytes += entryBytes
     if (this.#txns <= this.#txnsLimit && this.#bytes <= this.#bytesLimit) return false
-    this.reset()
+    this.#reset()
     return true
   }
 
-  /** Call this after a snapshot for another reason. */
-  reset(): void {
+  #reset(): void {
     this.#txns = 0
     this.#bytes = 0
     const half = Math.floor(this.#snapCount / 2)

@@ -261,11 +261,11 @@ export class TreeParser {
     for (;;) {
       this.#position = at
       if (at + 5 > limit) return false
-      const pathLength = this.#length(view.getInt32(at))
+      const pathLength = checkedLength(view.getInt32(at), this.#maxField)
       if (pathLength === 1 && this.#bytes[at + 4] === SLASH) break
       const dataAt = at + 4 + Math.max(0, pathLength)
       if (dataAt + 4 > limit) return false
-      const dataLength = this.#length(view.getInt32(dataAt))
+      const dataLength = checkedLength(view.getInt32(dataAt), this.#maxField)
       const next = dataAt + 4 + Math.max(0, dataLength) + NODE_TAIL_BYTES
       if (next > limit) {
         this.#neededBytes = next - at
@@ -282,11 +282,6 @@ export class TreeParser {
 
   #available(): number {
     return this.#bytes.length - this.#position
-  }
-
-  #length(length: number): number {
-    if (length < -1 || length > this.#maxField) throw new JuteError(`unreasonable length ${length}`)
-    return length
   }
 }
 
@@ -328,11 +323,15 @@ class AclWalk {
 
   #skipString(view: DataView, at: number): number {
     if (at + 4 > view.byteLength) return -1
-    const length = view.getInt32(at)
-    if (length < -1 || length > this.#maxField) throw new JuteError(`unreasonable length ${length}`)
-    const next = at + 4 + Math.max(0, length)
+    const next = at + 4 + Math.max(0, checkedLength(view.getInt32(at), this.#maxField))
     return next > view.byteLength ? -1 : next
   }
+}
+
+/** The length of a string or a buffer; -1 is null. */
+function checkedLength(length: number, maxField: number): number {
+  if (length < -1 || length > maxField) throw new JuteError(`unreasonable length ${length}`)
+  return length
 }
 
 function count(value: number): number {

@@ -5,8 +5,9 @@
  * (ZOOKEEPER-4837). Files are removed newest first, and every step is made durable.
  */
 import { hex, type Zxid } from '../../wire/ids.ts'
-import { listLogs, listSnapshots, type StorageFile } from './file-names.ts'
+import { listLogs, listSnapshots } from './file-names.ts'
 import {
+  type LogPosition,
   loadSnapshot,
   newestTrace,
   type Recovered,
@@ -62,24 +63,19 @@ export async function removeSnapshotsAfter(options: RecoveryOptions, target: Zxi
   if (removed) await disk.syncDir(dirs.snapshots)
 }
 
-interface Cut {
-  readonly file: Pick<StorageFile, 'path'>
-  readonly offset: number
-}
-
 /** `cut` is the position of the first record that is newer than the target. */
-export async function cutLogs(options: RecoveryOptions, cut: Cut): Promise<void> {
+export async function cutLogs(options: RecoveryOptions, cut: LogPosition): Promise<void> {
   const { disk, dirs } = options
   const whole = cut.offset <= LOG_HEADER_BYTES
   let removed = false
   for (const file of (await listLogs(disk, dirs.logs)).reverse()) {
-    if (file.path === cut.file.path && !whole) break
+    if (file.path === cut.path && !whole) break
     await disk.remove(file.path)
     removed = true
-    if (file.path === cut.file.path) break
+    if (file.path === cut.path) break
   }
   if (removed) await disk.syncDir(dirs.logs)
-  if (!whole) await disk.truncate(cut.file.path, cut.offset)
+  if (!whole) await disk.truncate(cut.path, cut.offset)
 }
 
 function refused(file: string, target: Zxid, why: string): StorageError {

@@ -8,8 +8,7 @@
  */
 
 import { ADLER_START, adler32 } from '../../base/adler32.ts'
-import type { Zxid } from '../../wire/ids.ts'
-import { NO_ZXID, zxid } from '../../wire/ids.ts'
+import { NO_ZXID, type Zxid, zxid } from '../../wire/ids.ts'
 import type { Writer } from '../../wire/writer.ts'
 import { type Disk, READ_CHUNK_BYTES } from './disk.ts'
 import { listLogs, type StorageFile } from './file-names.ts'
@@ -57,9 +56,8 @@ export interface LogRecord {
   readonly start: number
   readonly end: number
   readonly file: StorageFile
-  /** Offsets in the file of this record and of the next one. */
+  /** Offset of the record in the file. */
   readonly offset: number
-  readonly nextOffset: number
 }
 
 /** Magic and version. */
@@ -173,15 +171,7 @@ export class FileScan {
     this.#visit = options.visit
     this.#visitDamaged = options.visitDamaged
     this.#chunkBytes = options.chunkBytes ?? READ_CHUNK_BYTES
-    this.#record = {
-      zxid: file.zxid,
-      bytes: this.#window,
-      start: 0,
-      end: 0,
-      file,
-      offset: 0,
-      nextOffset: 0,
-    }
+    this.#record = { zxid: file.zxid, bytes: this.#window, start: 0, end: 0, file, offset: 0 }
   }
 
   async run(last: boolean): Promise<FileEnd> {
@@ -227,13 +217,13 @@ export class FileScan {
       if (next > this.#size) return this.#tornRecord(at, this.#size)
       if (!this.#holds(at, next - at)) await this.#load(at, next - at)
       if (this.#window[next - 1 - this.#base] !== RECORD_END) return this.#tornRecord(at, next)
-      if (!this.#take(at, length, next)) return 'stopped'
+      if (!this.#take(at, length)) return 'stopped'
       this.position = next
     }
   }
 
   /** Checks the record in the window and shows it; false when the visitor stops. */
-  #take(at: number, length: number, next: number): boolean {
+  #take(at: number, length: number): boolean {
     const start = at - this.#base + RECORD_HEAD_BYTES
     const end = start + length
     const sum = adler32(ADLER_START, this.#window, start, end, this.#view)
@@ -251,7 +241,6 @@ export class FileScan {
     record.start = start
     record.end = end
     record.offset = at
-    record.nextOffset = next
     return isDamaged ? this.#visitDamaged!(record) : this.#visit(record)
   }
 
