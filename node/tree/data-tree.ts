@@ -227,18 +227,19 @@ export class DataTree extends Znodes {
    * Begins a scan and returns the root. Freed ids are not reused during a scan, so its cursor
    * stays valid. Only one scan at a time may have a witness.
    */
-  override beginScan(witness?: ChangeWitness): number {
+  beginScan(witness?: ChangeWitness): number {
     if (witness !== undefined) {
       invariant(this.#witness === undefined, 'one scan at a time has a witness')
       this.#witness = witness
     }
-    return super.beginScan()
+    this.columns.beginScan()
+    return ROOT
   }
 
   /** `witness`: the one that was given to `beginScan`, if any. */
-  override endScan(witness?: ChangeWitness): void {
+  endScan(witness?: ChangeWitness): void {
     if (witness !== undefined) this.#witness = undefined
-    super.endScan()
+    this.columns.endScan()
   }
 
   /** Reads the ACL lists of a snapshot into a new tree; the records come next. */

@@ -42,172 +42,150 @@ export class Database {
   /** Applies a transaction, which is the only way to change anything. */
   apply(txn: Txn, applied?: Applied): void {
     this.tree.begin(txn.zxid, txn.timeMs)
-    if (txn.body.type === OpCode.multi) applyMulti(this, txn, txn.body, applied)
-    else applySingle(this, txn, txn.body, applied)
+    if (txn.body.type === OpCode.multi) this.#applyMulti(txn, txn.body, applied)
+    else this.#applySingle(txn, txn.body, applied)
     if (txn.zxid > this.lastZxid) this.lastZxid = txn.zxid
   }
-}
 
-function applyMulti(
-  database: Database,
-  txn: Txn,
-  body: MultiTxn,
-  applied: Applied | undefined,
-): void {
-  // All or nothing: if one part is an error, no part is applied.
-  const failed = body.txns.some(part => part.type === OpCode.error)
-  for (const part of body.txns) {
-    if (failed)
-      applied?.(
-        part,
-        NOT_FOUND,
-        part.type === OpCode.error ? (part.err as ErrorCode) : ErrorCode.ok,
-      )
-    else applySingle(database, txn, part, applied)
+  #applyMulti(txn: Txn, body: MultiTxn, applied?: Applied): void {
+    // All or nothing: if one part is an error, no part is applied.
+    const failed = body.txns.some(part => part.type === OpCode.error)
+    for (const part of body.txns) {
+      if (!failed) this.#applySingle(txn, part, applied)
+      else if (part.type === OpCode.error) applied?.(part, NOT_FOUND, part.err as ErrorCode)
+      else applied?.(part, NOT_FOUND, ErrorCode.ok)
+    }
   }
-}
 
-function applySingle(
-  database: Database,
-  txn: Txn,
-  body: SingleTxn,
-  applied: Applied | undefined,
-): void {
-  switch (body.type) {
-    case OpCode.create:
-    case OpCode.create2:
-    case OpCode.createContainer:
-    case OpCode.createTtl:
-      applyCreate(database, txn, body, applied)
-      return
-    case OpCode.delete:
-    case OpCode.deleteContainer: {
-      const err = deleteNode(database, txn, body.path)
-      applied?.(body, NOT_FOUND, err)
+  #applySingle(txn: Txn, body: SingleTxn, applied?: Applied): void {
+    switch (body.type) {
+      case OpCode.create:
+      case OpCode.create2:
+      case OpCode.createContainer:
+      case OpCode.createTtl:
+        this.#applyCreate(txn, body, applied)
+        return
+      case OpCode.delete:
+      case OpCode.deleteContainer: {
+        const err = this.#deleteNode(txn, body.path)
+        applied?.(body, NOT_FOUND, err)
+        return
+      }
+      case OpCode.setData:
+      case OpCode.reconfig:
+        this.#applySetData(txn, body, applied)
+        return
+      case OpCode.setAcl:
+        this.#applySetAcl(body, applied)
+        return
+      case OpCode.check:
+        applied?.(body, NOT_FOUND, ErrorCode.ok)
+        return
+      case OpCode.createSession:
+        this.sessions.set(txn.clientId, body.timeoutMs)
+        applied?.(body, NOT_FOUND, ErrorCode.ok)
+        return
+      case OpCode.closeSession:
+        this.#applyCloseSession(txn, body)
+        applied?.(body, NOT_FOUND, ErrorCode.ok)
+        return
+      case OpCode.error:
+        applied?.(body, NOT_FOUND, body.err as ErrorCode)
+        return
+      default:
+        unreachable(body)
+    }
+  }
+
+  #applyCreate(txn: Txn, body: CreateTxn, applied?: Applied): void {
+    const { tree } = this
+    const parentPath = parentOf(body.path)
+    const parent = tree.find(parentPath)
+    if (parent === NOT_FOUND) {
+      // Replay: the parent is deleted later in the log.
+      applied?.(body, NOT_FOUND, ErrorCode.noNode)
       return
     }
-    case OpCode.setData:
-    case OpCode.reconfig:
-      applySetData(database, txn, body, applied)
+    const cversion =
+      body.parentCVersion === -1
+        ? tree.columns.get(parent, Field.cversion) + 1
+        : body.parentCVersion
+    const existing = tree.find(body.path)
+    if (existing !== NOT_FOUND) {
+      // Replay over a fuzzy snapshot: the snapshot has the znode in a later state (ZOOKEEPER-1269),
+      // but perhaps not its parent.
+      tree.replaceAcl(existing, body.acl)
+      tree.raiseCversion(parent, cversion)
+      applied?.(body, existing, ErrorCode.nodeExists)
       return
-    case OpCode.setAcl:
-      applySetAcl(database, body, applied)
-      return
-    case OpCode.check:
-      applied?.(body, NOT_FOUND, ErrorCode.ok)
-      return
-    case OpCode.createSession:
-      database.sessions.set(txn.clientId, body.timeoutMs)
-      applied?.(body, NOT_FOUND, ErrorCode.ok)
-      return
-    case OpCode.closeSession:
-      applyCloseSession(database, txn, body)
-      applied?.(body, NOT_FOUND, ErrorCode.ok)
-      return
-    case OpCode.error:
-      applied?.(body, NOT_FOUND, body.err as ErrorCode)
-      return
-    default:
-      unreachable(body)
-  }
-}
-
-function applyCreate(
-  database: Database,
-  txn: Txn,
-  body: CreateTxn,
-  applied: Applied | undefined,
-): void {
-  const { tree } = database
-  const parentPath = parentOf(body.path)
-  const parent = tree.find(parentPath)
-  if (parent === NOT_FOUND) {
-    // Replay: the parent is deleted later in the log.
-    applied?.(body, NOT_FOUND, ErrorCode.noNode)
-    return
-  }
-  const cversion =
-    body.parentCVersion === -1 ? tree.columns.get(parent, Field.cversion) + 1 : body.parentCVersion
-  const existing = tree.find(body.path)
-  if (existing !== NOT_FOUND) {
-    // Replay over a fuzzy snapshot: the snapshot has the znode in a later state (ZOOKEEPER-1269),
-    // but perhaps not its parent.
-    tree.replaceAcl(existing, body.acl)
+    }
+    const [ownerHigh, ownerLow] = ownerWords(body, txn.clientId)
+    const node = tree.create(parent, body.path, body.data, body.acl, ownerHigh, ownerLow)
     tree.raiseCversion(parent, cversion)
-    applied?.(body, existing, ErrorCode.nodeExists)
-    return
+    tree.quotas.created(body.path, body.data?.length ?? 0)
+    this.watches.created(body.path, body.acl, clientPath(parentPath), tree.acl(parent), txn.zxid)
+    applied?.(body, node, ErrorCode.ok)
   }
-  const [ownerHigh, ownerLow] = ownerWords(body, txn.clientId)
-  const node = tree.create(parent, body.path, body.data, body.acl, ownerHigh, ownerLow)
-  tree.raiseCversion(parent, cversion)
-  tree.quotas.created(body.path, body.data?.length ?? 0)
-  database.watches.created(body.path, body.acl, clientPath(parentPath), tree.acl(parent), txn.zxid)
-  applied?.(body, node, ErrorCode.ok)
-}
 
-function deleteNode(database: Database, txn: Txn, path: string): ErrorCode {
-  const { tree, watches } = database
-  const node = tree.find(path)
-  const parentPath = parentOf(path)
-  const parent = tree.find(parentPath)
-  if (node === NOT_FOUND || node === ROOT) {
-    // Replay: the znode is deleted already, but the parent may have an earlier state.
-    if (parent !== NOT_FOUND) tree.raisePzxid(parent)
-    return ErrorCode.noNode
+  #deleteNode(txn: Txn, path: string): ErrorCode {
+    const { tree, watches } = this
+    const node = tree.find(path)
+    const parentPath = parentOf(path)
+    const parent = tree.find(parentPath)
+    if (node === NOT_FOUND || node === ROOT) {
+      // Replay: the znode is deleted already, but the parent may have an earlier state.
+      if (parent !== NOT_FOUND) tree.raisePzxid(parent)
+      return ErrorCode.noNode
+    }
+    const acl = tree.acl(node)
+    const dataLength = Math.max(0, tree.columns.get(node, Field.dataLength))
+    // Replay over a fuzzy snapshot may find a child that is created later in the log. The child is
+    // deleted with its parent, and the log creates it again where it belongs.
+    if (tree.childCount(node) > 0)
+      for (const name of tree.childNames(node)) this.#deleteNode(txn, `${path}/${name}`)
+    tree.delete(node)
+    tree.raisePzxid(parent)
+    tree.quotas.deleted(path, dataLength)
+    watches.deleted(path, acl, clientPath(parentPath), tree.acl(parent), txn.zxid)
+    return ErrorCode.ok
   }
-  const acl = tree.acl(node)
-  const dataLength = Math.max(0, tree.columns.get(node, Field.dataLength))
-  // Replay over a fuzzy snapshot may find a child that is created later in the log. The child is
-  // deleted with its parent, and the log creates it again where it belongs.
-  if (tree.childCount(node) > 0)
-    for (const name of tree.childNames(node)) deleteNode(database, txn, `${path}/${name}`)
-  tree.delete(node)
-  tree.raisePzxid(parent)
-  tree.quotas.deleted(path, dataLength)
-  watches.deleted(path, acl, clientPath(parentPath), tree.acl(parent), txn.zxid)
-  return ErrorCode.ok
-}
 
-function applySetData(
-  database: Database,
-  txn: Txn,
-  body: SetDataRecord,
-  applied: Applied | undefined,
-): void {
-  const { tree, watches } = database
-  const { bytes, pathStart, pathLength, dataStart, dataLength, version } = body
-  const node = tree.findBytes(bytes, pathStart, pathLength)
-  if (node === NOT_FOUND) {
-    applied?.(body, NOT_FOUND, ErrorCode.noNode)
-    return
+  #applySetData(txn: Txn, body: SetDataRecord, applied?: Applied): void {
+    const { tree, watches } = this
+    const { bytes, pathStart, pathLength, dataStart, dataLength, version } = body
+    const node = tree.findBytes(bytes, pathStart, pathLength)
+    if (node === NOT_FOUND) {
+      applied?.(body, NOT_FOUND, ErrorCode.noNode)
+      return
+    }
+    const before = Math.max(0, tree.columns.get(node, Field.dataLength))
+    tree.setRange(node, bytes, dataStart, dataLength, version)
+    // The path is decoded only if quotas or watches need it.
+    if (!tree.quotas.isEmpty) {
+      tree.quotas.dataChanged(body.path, Math.max(0, dataLength) - before)
+    }
+    if (watches.size > 0) watches.dataChanged(clientPath(body.path), tree.acl(node), txn.zxid)
+    applied?.(body, node, ErrorCode.ok)
   }
-  const before = Math.max(0, tree.columns.get(node, Field.dataLength))
-  tree.setRange(node, bytes, dataStart, dataLength, version)
-  // The path is decoded only if quotas or watches need it.
-  if (!tree.quotas.isEmpty) {
-    tree.quotas.dataChanged(body.path, Math.max(0, dataLength) - before)
-  }
-  if (watches.size > 0) watches.dataChanged(clientPath(body.path), tree.acl(node), txn.zxid)
-  applied?.(body, node, ErrorCode.ok)
-}
 
-function applySetAcl(database: Database, body: SetAclTxn, applied: Applied | undefined): void {
-  const node = database.tree.find(body.path)
-  if (node === NOT_FOUND) {
-    applied?.(body, NOT_FOUND, ErrorCode.noNode)
-    return
+  #applySetAcl(body: SetAclTxn, applied?: Applied): void {
+    const node = this.tree.find(body.path)
+    if (node === NOT_FOUND) {
+      applied?.(body, NOT_FOUND, ErrorCode.noNode)
+      return
+    }
+    this.tree.setAcl(node, body.acl, body.version)
+    applied?.(body, node, ErrorCode.ok)
   }
-  database.tree.setAcl(node, body.acl, body.version)
-  applied?.(body, node, ErrorCode.ok)
-}
 
-function applyCloseSession(database: Database, txn: Txn, body: CloseSessionTxn): void {
-  const { tree } = database
-  database.sessions.delete(txn.clientId)
-  for (const path of body.paths ?? []) deleteNode(database, txn, path)
-  // What the session still owns: some logs have no list, and replay starts from fuzzy snapshots.
-  const rest = [...tree.ephemerals.of(txn.clientId)].map(node => tree.path(node))
-  for (const path of rest) deleteNode(database, txn, path)
+  #applyCloseSession(txn: Txn, body: CloseSessionTxn): void {
+    const { tree } = this
+    this.sessions.delete(txn.clientId)
+    for (const path of body.paths ?? []) this.#deleteNode(txn, path)
+    // What the session still owns: some logs have no list, and replay starts from fuzzy snapshots.
+    const rest = [...tree.ephemerals.of(txn.clientId)].map(node => tree.path(node))
+    for (const path of rest) this.#deleteNode(txn, path)
+  }
 }
 
 /** The root is '' in transactions and '/' to clients. */

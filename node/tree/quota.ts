@@ -73,11 +73,6 @@ export class Quotas {
     return this.#read(`${QUOTA_PATH}${subject}/${STATS_NAME}`)
   }
 
-  /** Whether the subject has a limits znode, readable or not. */
-  hasLimits(subject: string): boolean {
-    return this.#znodes.find(`${QUOTA_PATH}${subject}/${LIMITS_NAME}`) >= 0
-  }
-
   /** A znode was created: it may define a quota, and it counts towards one. */
   created(path: string, dataLength: number): void {
     this.#resize(path, 1, dataLength)
@@ -107,8 +102,8 @@ export class Quotas {
     this.#sizes.clear()
     const top = this.#znodes.find(QUOTA_PATH)
     if (top < 0) return
-    for (const path of descendants(this.#znodes, top)) {
-      const subject = quotaSubject(path, LIMITS_NAME)
+    for (const id of subtree(this.#znodes, top)) {
+      const subject = quotaSubject(this.#znodes.path(id), LIMITS_NAME)
       if (subject === undefined) continue
       this.#subjects.add(subject)
       this.#recount(subject)
@@ -124,7 +119,7 @@ export class Quotas {
     countDifference: number,
     bytesDifference: number,
   ): QuotaExcess | 'unreadable' | undefined {
-    if (!this.hasLimits(subject)) return undefined
+    if (this.#znodes.find(`${QUOTA_PATH}${subject}/${LIMITS_NAME}`) < 0) return undefined
     const limits = this.limits(subject)
     if (limits === undefined) return 'unreadable'
     const usage = this.usage(subject)
@@ -222,8 +217,4 @@ function* subtree(znodes: Znodes, top: number): Generator<number> {
       open.push(child)
     }
   }
-}
-
-function* descendants(znodes: Znodes, top: number): Generator<string> {
-  for (const id of subtree(znodes, top)) if (id !== top) yield znodes.path(id)
 }

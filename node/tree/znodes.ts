@@ -150,16 +150,7 @@ export class Znodes {
     return this.columns.get(id, field) * 0x100000000 + (this.columns.get(id, field + 1) >>> 0)
   }
 
-  /**
-   * Begins a scan and returns the root. Freed ids are not reused during a scan, so its cursor
-   * stays valid.
-   */
-  beginScan(): number {
-    this.columns.beginScan()
-    return ROOT
-  }
-
-  /** Depth first, parent before child; -1 at the end. Skips znodes deleted meanwhile. */
+  /** Depth first, parent before child; -1 at the end. Skips znodes deleted since `beginScan`. */
   nextInScan(id: number): number {
     let at = id
     let descend = !this.columns.isFree(at)
@@ -174,10 +165,6 @@ export class Znodes {
       at = next
       descend = false
     }
-  }
-
-  endScan(): void {
-    this.columns.endScan()
   }
 
   /** The parent of a znode that may have been deleted: a freed record keeps it in `firstChild`. */
