@@ -20,17 +20,14 @@ export class Belonging {
   /** Epoch of LEADERINFO. */
   #epoch = -1
   /** From ANCESTRY, which Apache's leaders do not send. */
-  #leaderId: bigint | undefined
-  #isSnapshot: boolean
+  #leaderId: bigint | undefined = undefined
+  #isSnapshot = false
   /** The leader has a different transaction with the same zxid. */
-  #isAlien: boolean
+  #isAlien = false
 
   constructor(core: Core, decision: Decision) {
     this.#core = core
     this.#decision = decision
-    this.#leaderId = undefined
-    this.#isSnapshot = false
-    this.#isAlien = false
   }
 
   /**

@@ -17,21 +17,21 @@ export class Broadcast {
   readonly #core: Core
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #syncs: SyncRequests
-  readonly #configs: Map<Zxid, Membership>
+  readonly #configs = new Map<Zxid, Membership>()
   readonly #hasAcked: (id: PeerId) => boolean
   readonly #deferred: DeferredProposals
   #lastProposed: Zxid
   #ownDurable: Zxid
-  #isDiskQuick: boolean
+  #isDiskQuick = false
   /** The zxid that `#hasAcked` checks: a field, so that no closure is created for each ack. */
   #asked: Zxid
   /**
    * Links of all followers; of those that need every COMMIT; of those that need only the last one.
    */
-  #followers: readonly LinkId[]
-  #eachCommit: readonly LinkId[]
-  #lastCommit: readonly LinkId[]
-  #observers: readonly LinkId[]
+  #followers: readonly LinkId[] = []
+  #eachCommit: readonly LinkId[] = []
+  #lastCommit: readonly LinkId[] = []
+  #observers: readonly LinkId[] = []
 
   constructor(
     core: Core,
@@ -42,16 +42,10 @@ export class Broadcast {
     this.#core = core
     this.#handles = handles
     this.#syncs = syncs
-    this.#configs = new Map()
     this.#lastProposed = epochZxid(epoch)
     this.#deferred = new DeferredProposals(core, this.#lastProposed)
     this.#ownDurable = core.history.last
-    this.#isDiskQuick = false
     this.#asked = this.#lastProposed
-    this.#followers = []
-    this.#eachCommit = []
-    this.#lastCommit = []
-    this.#observers = []
     this.#hasAcked = id => {
       if (id === core.me) return this.#ownDurable >= this.#asked
       return handles.get(id)?.hasAcked(this.#asked) ?? false

@@ -167,64 +167,64 @@ export class Core {
   /** Identity of the ensemble that the data belongs to; 0: unknown. */
   ensembleId: bigint
   /** Everything up to here is known to be committed. */
-  committed: Zxid
+  committed: Zxid = NO_ZXID
   /** The disk has lost transactions that it held. */
-  isIncomplete: boolean
+  isIncomplete = false
   /**
    * Every other voter was heard in this election. So the best remaining history is known, and a
    * member that has lost its own may vote for it.
    */
-  hasHeardAll: boolean
-  readonly refusals: Refusals
+  hasHeardAll = false
+  readonly refusals: Refusals = new Refusals()
   /**
    * Epoch of an established leader that is lower than one promised to another leader. This member
    * can only observe there, until the next epoch.
    */
-  observedEpoch: number | undefined
+  observedEpoch: number | undefined = undefined
   /** The recorded commits include a transaction of the current epoch. */
-  isEpochNoted: boolean
+  isEpochNoted = false
   /** The last epoch in which a snapshot replaced a wrong tree. */
-  repairedEpoch: number
+  repairedEpoch = -1
   /** Why the local history must be set aside before the leader's replaces it. */
-  divergence: string | undefined
+  divergence: string | undefined = undefined
   /**
    * The epoch that a voter had accepted when this leader ended its own epoch for it. The next epoch
    * is higher and admits the voter, even if the voter connects too late to report its epoch again.
    */
-  epochHeardOf: number
+  epochHeardOf = 0
   /** Election round ("logical clock"); valid in this process only. */
-  round: bigint
+  round = 0n
   /** The vote sent to members that ask which leader this member follows. */
   vote: Vote
   /** This member's vote when a quorum last agreed. */
-  elected: Vote | undefined
+  elected: Vote | undefined = undefined
   /**
    * The next sync must start from nothing, for instance because the log could not be truncated
    * where a leader demanded it.
    */
-  mustResync: boolean
-  departure: Departure | undefined
+  mustResync = false
+  departure: Departure | undefined = undefined
   /** This member gave up the leadership: other members take precedence in the next election. */
-  isResigned: boolean
+  isResigned = false
   /** Another voter holds transactions, so the ensemble is not new. */
-  hasSeenHistory: boolean
+  hasSeenHistory = false
   readonly quorumWait: QuorumWait
   /** Selects the next observer master: observers try one follower after the other. */
   masterAttempts: number
   /** Observer masters tried since this observer was last accepted. */
-  failedMasters: number
+  failedMasters = 0
   /**
    * Members whose data this member or its leader has synchronised, and that were not restarted
    * since: the election connection to them is still the same. So their disks are the same, too.
    */
-  readonly sameDisks: Set<PeerId>
+  readonly sameDisks: Set<PeerId> = new Set()
   /** Numbers connection attempts and persist tokens, unique for this process. */
-  #counter: number
+  #counter = 0
   /** Members of other ensembles that were reported already, and whether they still are. */
-  readonly #foreigners: Map<PeerId, boolean>
+  readonly #foreigners = new Map<PeerId, boolean>()
   #configText: string
   #configOf: Membership
-  #out: Effect[]
+  #out: Effect[] = []
 
   constructor(
     options: ZabOptions,
@@ -239,34 +239,14 @@ export class Core {
     this.acceptedEpoch = state.acceptedEpoch
     this.currentEpoch = state.currentEpoch
     this.ensembleId = state.ensembleId ?? NO_ID
-    this.committed = NO_ZXID
-    this.isIncomplete = false
-    this.hasHeardAll = false
-    this.refusals = new Refusals()
-    this.observedEpoch = undefined
-    this.isEpochNoted = false
-    this.repairedEpoch = -1
-    this.divergence = undefined
-    this.elected = undefined
-    this.epochHeardOf = 0
-    this.round = 0n
-    this.mustResync = false
-    this.departure = undefined
-    this.isResigned = false
-    this.hasSeenHistory = false
     this.quorumWait = new QuorumWait(
       options.tickTimeMs,
       options.initLimitTicks,
       options.epochWaitMs,
     )
     this.masterAttempts = options.me
-    this.failedMasters = 0
-    this.sameDisks = new Set()
-    this.#counter = 0
-    this.#foreigners = new Map()
     this.#configText = printMembership(committed)
     this.#configOf = committed
-    this.#out = []
     this.takeState(state)
     this.vote = this.ownVote()
   }

@@ -20,27 +20,22 @@ const TERM_FACTOR = 32
 
 export class DeferredProposals {
   readonly #core: Core
-  #followers: readonly LearnerHandle[]
+  #followers: readonly LearnerHandle[] = []
   /** Links that get a proposal at once, and links that get it with its commit. */
-  #asked: readonly LinkId[]
-  #spared: readonly LinkId[]
+  #asked: readonly LinkId[] = []
+  #spared: readonly LinkId[] = []
   /** Spared followers were sent everything up to here. */
   #sentTo: Zxid
   /** Must be committed when the alarm fires; undefined: the alarm is not set. */
-  #watched: Zxid | undefined
+  #watched: Zxid | undefined = undefined
   /** Below 0 no follower is spared. */
-  #credit: number
+  #credit = 0
   /** Commits until a choice is due, or until the present one ends. */
   #left: number
 
   constructor(core: Core, lastProposed: Zxid) {
     this.#core = core
-    this.#followers = []
-    this.#asked = []
-    this.#spared = []
     this.#sentTo = lastProposed
-    this.#watched = undefined
-    this.#credit = 0
     this.#left = core.options.deferAfterCommits
   }
 

@@ -17,11 +17,10 @@ const SLICES_AT_A_TIME = 2
 export class Delivery {
   readonly #core: Core
   /** The newest configuration that was delivered. */
-  #config: Membership | undefined
+  #config: Membership | undefined = undefined
 
   constructor(core: Core) {
     this.#core = core
-    this.#config = undefined
   }
 
   /**

@@ -52,8 +52,8 @@ export class Election {
   #turns = 0
   #proposal: Vote
   #intervalMs: number
-  #isWaiting: boolean
-  #decided: Decision | undefined
+  #isWaiting = false
+  #decided: Decision | undefined = undefined
   readonly #oracle: Oracle
 
   constructor(core: Core, unreachable: ReadonlySet<PeerId>) {
@@ -61,8 +61,6 @@ export class Election {
     this.#unreachable = unreachable
     this.#proposal = core.ownVote()
     this.#intervalMs = core.options.minNotificationMs
-    this.#isWaiting = false
-    this.#decided = undefined
     this.#oracle = new Oracle(core)
   }
 

@@ -22,12 +22,11 @@ export class EpochProposal {
   readonly #me: PeerId
   readonly #offers = new Set<PeerId>()
   #epoch: number
-  #isDecided: boolean
+  #isDecided = false
 
   constructor(me: PeerId, ownAcceptedEpoch: number) {
     this.#me = me
     this.#epoch = ownAcceptedEpoch + 1
-    this.#isDecided = false
     this.#offers.add(me)
   }
 

@@ -10,14 +10,12 @@ import type { ObserverMaster } from './observer-master.ts'
 export class Follower {
   readonly #core: Core
   /** Passes on what is delivered, if this member serves observers. */
-  relay: ObserverMaster | undefined
+  relay: ObserverMaster | undefined = undefined
   /** Whether a COMMIT from the leader also commits all proposals before it. */
-  takesRuns: boolean
+  takesRuns = false
 
   constructor(core: Core) {
     this.#core = core
-    this.relay = undefined
-    this.takesRuns = false
   }
 
   /**

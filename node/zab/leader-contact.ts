@@ -19,23 +19,20 @@ export class LeaderContact extends Silence {
   readonly #core: Core
   /** The member on the other end: the leader, or a voter that serves observers in its place. */
   #to: PeerId
-  #port: 'quorum' | 'observerMaster'
+  #port: 'quorum' | 'observerMaster' = 'quorum'
   /** The connection attempt that tests a silent leader and has no answer yet; -1: none. */
-  #attempt: number
+  #attempt = -1
   /**
    * Whether pings arrive just when this member checks. A ping that is a little late then misses two
    * checks.
    */
-  #isInStep: boolean
+  #isInStep = true
 
   constructor(core: Core, leader: PeerId) {
     super(core.options.connectLimitTicks || core.options.initLimitTicks)
     this.#core = core
     this.#to = leader
-    this.#port = 'quorum'
-    this.#attempt = -1
     // Leader and learner both started when the election ended.
-    this.#isInStep = true
   }
 
   /** Called when something was received. */

@@ -42,16 +42,14 @@ export class LearnerSync {
   /**
    * Learners whose DIFF from the log on disk broke off: another DIFF would fail at the same place.
    */
-  readonly #stranded: Set<PeerId>
+  readonly #stranded = new Set<PeerId>()
   /** Learners that were told to truncate their logs and return for a snapshot. */
-  readonly #truncated: Set<PeerId>
+  readonly #truncated = new Set<PeerId>()
 
   constructor(core: Core, handles: ReadonlyMap<LinkId, LearnerHandle>, source: SyncSource) {
     this.#core = core
     this.#handles = handles
     this.#source = source
-    this.#stranded = new Set()
-    this.#truncated = new Set()
   }
 
   /**

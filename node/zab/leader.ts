@@ -32,8 +32,8 @@ import { SyncRequests } from './sync-requests.ts'
 export class Leader {
   readonly #core: Core
   /** Every open link, and the current link of each member. */
-  readonly #links: Map<LinkId, LearnerHandle>
-  readonly #handles: Map<PeerId, LearnerHandle>
+  readonly #links = new Map<LinkId, LearnerHandle>()
+  readonly #handles = new Map<PeerId, LearnerHandle>()
   readonly #proposal: EpochProposal
   readonly #summary: Summary
   readonly #promises: Set<PeerId>
@@ -41,15 +41,13 @@ export class Leader {
   readonly #syncs: SyncRequests
   readonly #learnerSync: LearnerSync
   #broadcast: Broadcast
-  #phase: LeaderPhase
-  #epoch: number
-  #token: number
-  #handOverTo: PeerId | undefined
+  #phase: LeaderPhase = 'discovery'
+  #epoch = -1
+  #token = -1
+  #handOverTo: PeerId | undefined = undefined
 
   constructor(core: Core) {
     this.#core = core
-    this.#links = new Map()
-    this.#handles = new Map()
     this.#proposal = new EpochProposal(core.me, Math.max(core.acceptedEpoch, core.epochHeardOf))
     this.#summary = { currentEpoch: core.statedEpoch, lastZxid: core.history.last }
     this.#promises = new Set([core.me])
@@ -68,10 +66,6 @@ export class Leader {
       onSyncing: () => this.#broadcast.refresh(),
     })
     this.#broadcast = new Broadcast(core, this.#handles, this.#syncs, core.acceptedEpoch)
-    this.#phase = 'discovery'
-    this.#epoch = -1
-    this.#token = -1
-    this.#handOverTo = undefined
   }
 
   get phase(): LeaderPhase {

@@ -26,22 +26,19 @@ export class Leadership {
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #leader: LeaderState
   /** Voters that were heard looking for a leader and have not connected since. */
-  readonly #searching: Set<PeerId>
+  readonly #searching = new Set<PeerId>()
   readonly #oracle: Oracle
   /** In its last answer the oracle spoke for the other of two voters. */
   #isAlone: boolean
-  #halfTicks: number
-  #phaseHalfTicks: number
+  #halfTicks = 0
+  #phaseHalfTicks = 0
 
   constructor(core: Core, handles: ReadonlyMap<PeerId, LearnerHandle>, leader: LeaderState) {
     this.#core = core
     this.#handles = handles
     this.#leader = leader
-    this.#searching = new Set()
     this.#oracle = new Oracle(core)
     this.#isAlone = core.members.isAlone
-    this.#halfTicks = 0
-    this.#phaseHalfTicks = 0
   }
 
   /** A phase begins, or a long transfer makes progress. */

@@ -42,67 +42,47 @@ const PINGS_MAX = 1024
 export class LearnerHandle {
   readonly link: LinkId
   readonly silence: Silence
-  phase: HandlePhase
-  id: PeerId
-  isObserver: boolean
-  features: number
+  phase: HandlePhase = 'connected'
+  id: PeerId = -1
+  isObserver = false
+  features = 0
   /** Identity of the ensemble that its data belongs to; 0: unknown. */
-  ensembleId: bigint
+  ensembleId = 0n
   /** Zxid of its ACKEPOCH. */
-  lastLogged: Zxid
+  lastLogged: Zxid = NO_ZXID
   /** How the learner is synchronised, once that is decided. */
-  means: SyncMeans | undefined
+  means: SyncMeans | undefined = undefined
   /** Token for reading the log on its behalf; -1: the log is not read. */
-  feed: number
-  isAwaitingLog: boolean
+  feed = -1
+  isAwaitingLog = false
   /** The last zxid sent as history, and the size of the history sent. */
-  sentTo: Zxid
-  historyBytes: number
+  sentTo: Zxid = NO_ZXID
+  historyBytes = 0
   /** Once NEWLEADER is acknowledged, the learner has everything up to here. */
-  syncedTo: Zxid
+  syncedTo: Zxid = NO_ZXID
   /**
    * Highest proposal that the learner acknowledged on this link; those before it are durable too.
    */
-  acked: Zxid
+  acked: Zxid = NO_ZXID
   /** Its disk has space for more writes, as far as is known: it may lead. */
-  hasRoom: boolean
+  hasRoom = true
   /** How many of the latest commits the learner had acknowledged in time. */
-  commitsInTime: number
+  commitsInTime = 0
   /**
    * An earlier end of the leader's log that the learner has yet to reach, and the half ticks since.
    */
-  #owed: Zxid
-  #owedHalfTicks: number
+  #owed: Zxid = NO_ZXID
+  #owedHalfTicks = 0
   /** Number of the latest round of pings that it answered. */
-  confirmedRound: number
+  confirmedRound = 0
   /** Rounds of the pings in flight, oldest first. */
-  readonly #pings: number[]
+  readonly #pings: number[] = []
   /** Pings in flight behind those. Their answers confirm nothing. */
-  #furtherPings: number
+  #furtherPings = 0
 
   constructor(link: LinkId, limitTicks: number) {
     this.link = link
     this.silence = new Silence(limitTicks)
-    this.phase = 'connected'
-    this.id = -1
-    this.isObserver = false
-    this.features = 0
-    this.ensembleId = 0n
-    this.lastLogged = NO_ZXID
-    this.means = undefined
-    this.feed = -1
-    this.isAwaitingLog = false
-    this.sentTo = NO_ZXID
-    this.historyBytes = 0
-    this.syncedTo = NO_ZXID
-    this.acked = NO_ZXID
-    this.hasRoom = true
-    this.commitsInTime = 0
-    this.#owed = NO_ZXID
-    this.#owedHalfTicks = 0
-    this.confirmedRound = 0
-    this.#pings = []
-    this.#furtherPings = 0
   }
 
   /**

@@ -46,21 +46,21 @@ export class Learner {
   readonly #contact: LeaderContact
   readonly #stream: Follower | Observer
   /** Serves observers while this member follows. */
-  #master: ObserverMaster | undefined
-  #servedBy: PeerId | undefined
+  #master: ObserverMaster | undefined = undefined
+  #servedBy: PeerId | undefined = undefined
   /** The observer master is an Apache member. */
-  #isMasterSlow: boolean
-  #phase: LearnerPhase
-  #link: LinkId
-  #attempt: number
-  #attempts: number
-  #token: number
-  #epoch: number
+  #isMasterSlow = false
+  #phase: LearnerPhase = 'connecting'
+  #link: LinkId = -1
+  #attempt = -1
+  #attempts = 0
+  #token = -1
+  #epoch = -1
   #buffer: SyncBuffer
   readonly #delivery: Delivery
-  #isUpToDate: boolean
+  #isUpToDate = false
   /** The configuration that NEWLEADER named. */
-  #config: Membership | undefined
+  #config: Membership | undefined = undefined
 
   constructor(core: Core, decision: Decision) {
     const leader = Number(decision.leader)
@@ -71,19 +71,8 @@ export class Learner {
       core.isObserver || (decision.isEstablished && core.observedEpoch !== undefined)
     this.#contact = new LeaderContact(core, leader)
     this.#stream = this.isObserving ? new Observer(core) : new Follower(core)
-    this.#master = undefined
-    this.#servedBy = undefined
-    this.#isMasterSlow = false
-    this.#phase = 'connecting'
-    this.#link = -1
-    this.#attempt = -1
-    this.#attempts = 0
-    this.#token = -1
-    this.#epoch = -1
     this.#buffer = new SyncBuffer('diff', core.history.last)
     this.#delivery = new Delivery(core)
-    this.#isUpToDate = false
-    this.#config = undefined
   }
 
   get phase(): LearnerPhase {

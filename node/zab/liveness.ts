@@ -3,11 +3,10 @@
  * one late alarm, not a dead link (quorum.md "Liveness").
  */
 export class Silence {
-  #halfTicks: number
+  #halfTicks = 0
   #limitTicks: number
 
   constructor(limitTicks: number) {
-    this.#halfTicks = 0
     this.#limitTicks = limitTicks
   }
 

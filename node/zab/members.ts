@@ -57,11 +57,11 @@ export class Members {
   /** In force according to this member's own history, or to a leader that synchronised it. */
   #committed: Membership
   /** Newer, but in force only according to another member. */
-  #heard: Membership | undefined
+  #heard: Membership | undefined = undefined
   #lastSeen: Membership
-  #rules: readonly QuorumRule[]
-  #voters: readonly PeerId[]
-  #isAlone: boolean
+  #rules: readonly QuorumRule[] = []
+  #voters: readonly PeerId[] = []
+  #isAlone = false
 
   /**
    * With reconfig disabled `lastSeen` is ignored: it comes from a file that was left behind when
@@ -70,11 +70,7 @@ export class Members {
   constructor(committed: Membership, lastSeen: Membership, isReconfigEnabled: boolean) {
     this.#isReconfigEnabled = isReconfigEnabled
     this.#committed = committed
-    this.#heard = undefined
     this.#lastSeen = isReconfigEnabled ? lastSeen : committed
-    this.#rules = []
-    this.#voters = []
-    this.#isAlone = false
     this.#refresh()
   }
 

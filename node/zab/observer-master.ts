@@ -32,33 +32,29 @@ export class ObserverMaster {
   readonly #core: Core
   readonly #epoch: number
   readonly #leaderLink: LinkId
-  readonly #handles: Map<LinkId, LearnerHandle>
+  readonly #handles = new Map<LinkId, LearnerHandle>()
   readonly #learnerSync: LearnerSync
   /** Origin of each open request, oldest first; undefined: this member itself. */
-  readonly #syncs: Route[]
-  readonly #revalidations: Route[]
+  readonly #syncs: Route[] = []
+  readonly #revalidations: Route[] = []
   /**
    * Apache members accept the answer to a sync only at its place among the commits (SyncRequests).
    * A zkcluster leader confirms syncs later than that, so transactions that it commits meanwhile
    * are held back.
    */
-  readonly #held: Map<LinkId, Held>
+  readonly #held = new Map<LinkId, Held>()
   readonly #routes = new SessionRoutes()
 
   constructor(core: Core, epoch: number, leaderLink: LinkId) {
     this.#core = core
     this.#epoch = epoch
     this.#leaderLink = leaderLink
-    this.#handles = new Map()
     this.#learnerSync = new LearnerSync(core, this.#handles, {
       epoch: () => epoch,
       committedTo: () => core.history.delivered,
       close: (handle, why) => this.#close(handle, why),
       onSyncing: () => undefined,
     })
-    this.#syncs = []
-    this.#revalidations = []
-    this.#held = new Map()
   }
 
   /** The observers that are connected to this member. */

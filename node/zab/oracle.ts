@@ -12,11 +12,10 @@ import type { Core } from './core.ts'
 export class Oracle {
   readonly #core: Core
   /** Token of the open question; -1: none. */
-  #token: number
+  #token = -1
 
   constructor(core: Core) {
     this.#core = core
-    this.#token = -1
   }
 
   /** Asks unless a question is open. Returns whether an answer will come. */

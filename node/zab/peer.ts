@@ -72,24 +72,24 @@ const WAITING_MAX = 1024
 
 export class Peer {
   readonly #core: Core
-  readonly #unreachable: Set<PeerId>
+  readonly #unreachable = new Set<PeerId>()
   /**
    * Votes for an election that has not begun here: the newest of each member that arrived while the
    * old role was ending, or in its last two half ticks. An early vote counts as soon as the
    * election begins, not at its next repeat.
    */
-  #waiting: Map<PeerId, Notification>
+  #waiting = new Map<PeerId, Notification>()
   /** Votes of the half tick before. */
-  #formerlyWaiting: Map<PeerId, Notification>
-  #active: Election | Leader | Learner | undefined
-  #role: Role
-  #generation: number
-  #isSettling: boolean
-  #isStarted: boolean
+  #formerlyWaiting = new Map<PeerId, Notification>()
+  #active: Election | Leader | Learner | undefined = undefined
+  #role: Role = 'looking'
+  #generation = 0
+  #isSettling = false
+  #isStarted = false
   /** The role that ends was that of an observer. */
-  #wasObserving: boolean
+  #wasObserving = false
   /** The next leader if it is appointed without an election. */
-  #appointed: PeerId | undefined
+  #appointed: PeerId | undefined = undefined
 
   constructor(
     options: ZabOptions,
@@ -98,16 +98,6 @@ export class Peer {
     lastSeen: Membership = committed,
   ) {
     this.#core = new Core(options, state, committed, lastSeen)
-    this.#unreachable = new Set()
-    this.#waiting = new Map()
-    this.#formerlyWaiting = new Map()
-    this.#active = undefined
-    this.#role = 'looking'
-    this.#generation = 0
-    this.#isSettling = false
-    this.#isStarted = false
-    this.#wasObserving = false
-    this.#appointed = undefined
   }
 
   /** Zxid of the next proposal; only an established leader may use it. */

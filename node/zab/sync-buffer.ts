@@ -16,14 +16,13 @@ export class SyncBuffer {
   readonly kind: SyncKind
   /** The transaction directly before the history that follows. */
   readonly start: Zxid
-  readonly #entries: Entry[]
+  readonly #entries: Entry[] = []
   #last: Zxid
   #committed: Zxid
 
   constructor(kind: SyncKind, start: Zxid) {
     this.kind = kind
     this.start = start
-    this.#entries = []
     this.#last = start
     this.#committed = start
   }

@@ -31,20 +31,16 @@ interface OpenSync {
 export class SyncRequests {
   readonly #core: Core
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
-  readonly #open: OpenSync[]
+  readonly #open: OpenSync[] = []
   /** Oldest first; each waits for a later commit. */
-  readonly #plain: PlainSync[]
+  readonly #plain: PlainSync[] = []
   /** Latest round of pings sent, and latest round that a quorum has answered. */
-  #round: number
-  #confirmed: number
+  #round = 0
+  #confirmed = 0
 
   constructor(core: Core, handles: ReadonlyMap<PeerId, LearnerHandle>) {
     this.#core = core
     this.#handles = handles
-    this.#open = []
-    this.#plain = []
-    this.#round = 0
-    this.#confirmed = 0
   }
 
   /** A sync arrives; everything up to `lastProposed` was proposed before it. */
