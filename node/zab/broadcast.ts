@@ -118,14 +118,14 @@ export class Broadcast {
     this.#time(this.#core.me, this.#ownDurable, upTo)
     if (upTo > this.#ownDurable) this.#ownDurable = upTo
     this.#isDiskQuick = isQuick
-    this.#commit()
+    this.commit()
   }
 
   onAck(handle: LearnerHandle, zxid: Zxid): void {
     if (zxid > this.#lastProposed || counterOf(zxid) === 0) return
     this.#time(handle.id, handle.acked, zxid)
     if (zxid > handle.acked) handle.acked = zxid
-    this.#commit()
+    this.commit()
   }
 
   /** `by` has acknowledged everything above `before` up to `zxid`. Reports every n-th of them. */
@@ -139,16 +139,12 @@ export class Broadcast {
     if (index < history.count) this.#core.emit({ do: 'acked', by, entry: history.at(index) })
   }
 
-  /** Earlier acks of a learner begin to count, or a smaller quorum is enough. */
-  reconsider(): void {
-    this.#commit()
-  }
-
   /**
    * Commits in zxid order. Stops at the first proposal that lacks a quorum in any configuration
-   * that counts.
+   * that counts. Also call this when earlier acks of a learner begin to count, or when a smaller
+   * quorum becomes enough.
    */
-  #commit(): void {
+  commit(): void {
     const { history, members } = this.#core
     let entries: Entry[] = []
     for (let next = history.nextToDeliver; next !== undefined; next = history.nextToDeliver) {

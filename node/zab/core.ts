@@ -11,7 +11,7 @@ import { Feature, PacketType, type QuorumPacket, UNUSED_ZXID } from '../../wire/
 import type { Effect, Envelope, Facts, Step } from './effects.ts'
 import { confirmedId, NO_ID } from './ensemble-id.ts'
 import { History } from './history.ts'
-import type { DurableState, LinkId } from './inputs.ts'
+import type { AlarmName, DurableState, LinkId } from './inputs.ts'
 import { configOfTxn, Members } from './members.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { QuorumWait } from './quorum-wait.ts'
@@ -326,6 +326,10 @@ export class Core {
     if (to.length > 0) this.#out.push({ do: 'send', to, packet })
   }
 
+  clearAlarms(...names: readonly AlarmName[]): void {
+    for (const name of names) this.#out.push({ do: 'clearAlarm', name })
+  }
+
   nextNumber(): number {
     return ++this.#counter
   }
@@ -462,15 +466,14 @@ export class Core {
 
   /** quorum.md "Initial vote". The vote names the last zxid of the durable log, not of the tree. */
   ownVote(): Vote {
+    if (this.isObserver) {
+      return { leader: NO_VOTE, zxid: zxid(NO_VOTE), round: this.round, peerEpoch: NO_VOTE }
+    }
     const mayLead =
       this.members.isCommittedVoter(this.me) && !this.isResigned && !this.isOutnumbered
     // An empty member may help a member with history to lead, but must not stand itself.
     const isHelper = this.hasHeardAll && this.hasSeenHistory && this.isUnprovenEmpty
-    const isCandidate = mayLead && !isHelper
-    const leader = isCandidate ? BigInt(this.me) : NO_VOTE
-    if (this.isObserver) {
-      return { leader: NO_VOTE, zxid: zxid(NO_VOTE), round: this.round, peerEpoch: NO_VOTE }
-    }
+    const leader = mayLead && !isHelper ? BigInt(this.me) : NO_VOTE
     const peerEpoch = BigInt(this.statedEpoch)
     return { leader, zxid: this.statedLast, round: this.round, peerEpoch }
   }
@@ -488,7 +491,7 @@ export class Core {
 
   /** Puts a committed configuration into force. */
   activate(config: Membership): void {
-    if (this.members.activate(config) === 'nothing') return
+    if (!this.members.activate(config)) return
     this.emit({ do: 'activate', membership: this.members.committed, isProven: true })
   }
 

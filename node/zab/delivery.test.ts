@@ -11,7 +11,7 @@ import { Core, DEFAULT_ZAB_OPTIONS, epochZxid, packet } from './core.ts'
 import { isHistoryWhole } from './delivery.ts'
 import type { Effect } from './effects.ts'
 import { History } from './history.ts'
-import { AlarmName, type Input } from './inputs.ts'
+import { AlarmName, type RoleInput } from './inputs.ts'
 import { Learner } from './learner.ts'
 import { membership } from './testing/configs.ts'
 
@@ -68,7 +68,7 @@ class Stage {
     this.did.length = 0
   }
 
-  input(input: Input): void {
+  input(input: RoleInput): void {
     this.#run(() => this.learner.on(input))
   }
 

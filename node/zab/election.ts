@@ -69,10 +69,6 @@ export class Election {
     return this.#decided
   }
 
-  get proposal(): Vote {
-    return this.#proposal
-  }
-
   start(): void {
     this.#core.round += 1n
     this.#received.clear()
@@ -200,18 +196,20 @@ export class Election {
   #onBallot(from: PeerId, notification: Notification): void {
     const { round } = this.#core
     // -1: the sender has no vote and is no candidate (disk.md "Recovery").
-    if (notification.zxid === -1n) this.#voteless.add(from)
-    else this.#voteless.delete(from)
-    if (notification.zxid === -1n) return
+    if (notification.zxid === -1n) {
+      this.#voteless.add(from)
+      return
+    }
+    this.#voteless.delete(from)
     if (notification.round > round) {
       this.#core.round = notification.round
       this.#received.clear()
-      const own = { ...this.#core.ownVote(), round: notification.round }
+      const own = this.#core.ownVote()
       this.#propose(this.#isBetter(notification, own) ? notification : own, 'newer round')
     } else if (this.#isBetter(notification, this.#proposal)) {
       this.#propose(notification, reasonOf(notification, this.#proposal))
     }
-    this.#received.set(from, ballotOf(notification))
+    this.#received.set(from, notification)
     this.#evaluate()
   }
 
@@ -226,7 +224,7 @@ export class Election {
       this.#overheard.delete(from)
     } else {
       this.#voteless.delete(from)
-      this.#overheard.set(from, ballotOf(notification))
+      this.#overheard.set(from, notification)
     }
     this.#helpTheBest()
   }
@@ -244,15 +242,14 @@ export class Election {
     for (const [id, ballot] of this.#overheard) {
       if (ballot.round === this.#core.round) this.#received.set(id, ballot)
     }
-    const own = { ...this.#core.ownVote(), round: this.#core.round }
+    const own = this.#core.ownVote()
     const best = ballots.reduce<Vote>((a, b) => (this.#isBetter(b, a) ? b : a), own)
     this.#propose(best, 'best that is left')
     this.#evaluate()
   }
 
-  #onEstablished(from: PeerId, notification: Notification): void {
-    const ballot = ballotOf(notification)
-    const leader = Number(notification.leader)
+  #onEstablished(from: PeerId, ballot: Ballot): void {
+    const leader = Number(ballot.leader)
     this.#established.set(from, ballot)
     if (this.#core.refusals.hasFollowed(ballot)) return
     if (this.#isFollowed(ballot) && this.#isLed(this.#established, leader, ballot)) {
@@ -261,7 +258,7 @@ export class Election {
       return
     }
     if (this.#core.refusals.has(ballot, true)) return
-    if (notification.round !== this.#core.round) return
+    if (ballot.round !== this.#core.round) return
     this.#received.set(from, ballot)
     if (this.#counts(this.#received, ballot) && this.#isLed(this.#received, leader, ballot)) {
       this.#decide(ballot, false)
@@ -354,8 +351,7 @@ export class Election {
   #evaluate(): void {
     const target = this.#ownBallot()
     if (!this.#counts(this.#received, target)) {
-      if (this.#isWaiting) this.#core.emit({ do: 'clearAlarm', name: AlarmName.finalize })
-      this.#isWaiting = false
+      this.#stopWaiting()
       return
     }
     // A voter that cannot be reached yet may hold the data that an empty member has lost.
@@ -383,15 +379,14 @@ export class Election {
   #decide(vote: Omit<Decision, 'isEstablished'>, isEstablished: boolean): void {
     const { leader, zxid, round, peerEpoch, ensembleId } = vote
     this.#decided = { leader, zxid, round, peerEpoch, ensembleId, isEstablished }
-    this.#core.emit({ do: 'clearAlarm', name: AlarmName.notify })
-    if (this.#isWaiting) this.#core.emit({ do: 'clearAlarm', name: AlarmName.finalize })
+    this.#core.clearAlarms(AlarmName.notify)
+    this.#stopWaiting()
+  }
+
+  #stopWaiting(): void {
+    if (this.#isWaiting) this.#core.clearAlarms(AlarmName.finalize)
     this.#isWaiting = false
   }
-}
-
-function ballotOf(notification: Notification): Ballot {
-  const { leader, zxid, round, peerEpoch, state, version, ensembleId } = notification
-  return { leader, zxid, round, peerEpoch, state, version, ensembleId }
 }
 
 function reasonOf(better: Vote, than: Vote): string {

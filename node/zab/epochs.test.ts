@@ -39,10 +39,10 @@ test('the epoch is above every accepted one of the quorum that decides it', () =
 })
 
 test('a learner refuses an epoch below the one that it has accepted', () => {
-  assert.deepEqual(answerEpoch(4, 5), { kind: 'refuse' })
-  assert.deepEqual(answerEpoch(5, 5), { kind: 'known' })
-  assert.deepEqual(answerEpoch(6, 5), { kind: 'accept' })
-  assert.deepEqual(answerEpoch(0x80000000, 5), { kind: 'refuse' })
+  assert.equal(answerEpoch(4, 5), 'refuse')
+  assert.equal(answerEpoch(5, 5), 'known')
+  assert.equal(answerEpoch(6, 5), 'accept')
+  assert.equal(answerEpoch(0x80000000, 5), 'refuse')
 })
 
 test('a vote with a newer epoch wins against one with a longer log', () => {

@@ -19,13 +19,11 @@ export const EPOCH_MAX = 0x7fff_ffff
 
 /** Leader: finds an epoch that a quorum has never accepted ("getEpochToPropose"). */
 export class EpochProposal {
-  readonly #me: PeerId
   readonly #offers = new Set<PeerId>()
   #epoch: number
   #isDecided = false
 
   constructor(me: PeerId, ownAcceptedEpoch: number) {
-    this.#me = me
     this.#epoch = ownAcceptedEpoch + 1
     this.#offers.add(me)
   }
@@ -49,7 +47,7 @@ export class EpochProposal {
 
   /** Decides if a quorum that includes the leader has made offers. */
   decide(rules: readonly QuorumRule[]): boolean {
-    if (this.#isDecided || !this.#offers.has(this.#me)) return false
+    if (this.#isDecided) return false
     this.#isDecided = isQuorumOfAll(rules, id => this.#offers.has(id))
     return this.#isDecided
   }
@@ -75,13 +73,13 @@ export function loneEpoch(next: number, place: number): number {
 /** Learner: what to do with the epoch of LEADERINFO. */
 export type EpochAnswer =
   /** The leader's epoch is lower than one that this member promised to another leader. */
-  | { readonly kind: 'refuse' }
+  | 'refuse'
   /** Accepted before: this member's promise does not count again (-1 on the wire). */
-  | { readonly kind: 'known' }
+  | 'known'
   /** acceptedEpoch must be durable before the answer leaves. */
-  | { readonly kind: 'accept' }
+  | 'accept'
 
 export function answerEpoch(offered: number, acceptedEpoch: number): EpochAnswer {
-  if (offered < acceptedEpoch || offered > EPOCH_MAX) return { kind: 'refuse' }
-  return { kind: offered === acceptedEpoch ? 'known' : 'accept' }
+  if (offered < acceptedEpoch || offered > EPOCH_MAX) return 'refuse'
+  return offered === acceptedEpoch ? 'known' : 'accept'
 }

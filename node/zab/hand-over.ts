@@ -8,7 +8,6 @@
 import { hex, type PeerId } from '../../wire/ids.ts'
 import { encodeDesignatedLeader, Feature, PacketType } from '../../wire/records/quorum.ts'
 import { type Core, packet } from './core.ts'
-import type { LinkId } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 
 function understands(handle: LearnerHandle): boolean {
@@ -27,20 +26,19 @@ export function handOver(
     .filter(id => members.isCommittedVoter(id) && members.mayLead(id))
     .filter(id => to === undefined || to === id)
     .map(id => handles.get(id))
-    .filter(handle => handle !== undefined && understands(handle))
+    .filter(handle => handle !== undefined)
+    .filter(understands)
   if (candidates.length === 0) {
     core.isResigned = true
     core.leave('hands over by an election')
     return
   }
   // A member without disk space would refuse writes, or hand over again.
-  const roomy = candidates.filter(handle => handle?.hasRoom)
-  const next = (roomy.length > 0 ? roomy : candidates)
-    .filter(handle => handle?.hasSynced(history.last))
-    .at(-1)
+  const roomy = candidates.filter(handle => handle.hasRoom)
+  const preferred = roomy.length > 0 ? roomy : candidates
+  const next = preferred.findLast(handle => handle.hasSynced(history.last))
   if (next === undefined) return
-  const told: LinkId[] = []
-  for (const handle of handles.values()) if (understands(handle)) told.push(handle.link)
+  const told = [...handles.values()].filter(understands).map(({ link }) => link)
   core.send(
     told,
     packet(PacketType.handOver, history.last, encodeDesignatedLeader(next.id, undefined)),

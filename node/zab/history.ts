@@ -131,7 +131,7 @@ export class History {
   truncate(log: Zxid, tree: Zxid): void {
     invariant(tree <= log, 'the tree is not ahead of the log')
     if (!this.has(log) || !this.has(tree)) {
-      this.#restart(log)
+      this.reset(log)
       return
     }
     this.#cut(this.indexAfter(log))
@@ -141,7 +141,11 @@ export class History {
 
   /** Forgets everything; the history ends at `zxid`, and the tree stands there too. */
   reset(zxid: Zxid): void {
-    this.#restart(zxid)
+    this.#past.clear()
+    this.#open.clear()
+    this.#base = zxid
+    this.#last = zxid
+    this.#delivered = zxid
   }
 
   /** Takes over that the log ends at `last` and that the tree stands at `delivered`. */
@@ -153,7 +157,7 @@ export class History {
         delivered: hex(delivered),
         base: hex(this.#base),
       }))
-      this.#restart(last)
+      this.reset(last)
       return
     }
     this.truncate(last, last)
@@ -162,10 +166,10 @@ export class History {
 
   /** Takes over the entries that recovery has read. */
   load(base: Zxid, entries: readonly Entry[], delivered: Zxid): void {
-    this.#restart(base)
+    this.reset(base)
     for (const entry of entries) {
       // An older release may have left a gap: entries before it are not offered to learners.
-      if (!isSuccessor(this.#last, entry.zxid)) this.#restart((entry.zxid - 1n) as Zxid)
+      if (!isSuccessor(this.#last, entry.zxid)) this.reset((entry.zxid - 1n) as Zxid)
       this.append(entry)
     }
     this.settle(this.#last, delivered)
@@ -199,14 +203,6 @@ export class History {
     while (this.#past.count > count) this.#past.pop()
     const kept = takeAll(this.#open).slice(0, count - this.#past.count)
     for (const entry of kept) this.#open.push(entry)
-  }
-
-  #restart(zxid: Zxid): void {
-    this.#past.clear()
-    this.#open.clear()
-    this.#base = zxid
-    this.#last = zxid
-    this.#delivered = zxid
   }
 
   #trim(): void {

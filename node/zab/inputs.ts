@@ -133,3 +133,9 @@ export type Input =
   | { readonly on: 'sync'; readonly token: number; readonly link: LinkId | undefined }
   /** Leader: hand over the leadership, to `to` or to any synchronised voter. */
   | { readonly on: 'handOver'; readonly to: PeerId | undefined }
+
+/** The inputs that `Peer` passes to the current role. It handles the others itself. */
+export type RoleInput = Exclude<
+  Input,
+  { on: 'start' | 'vote' | 'peerDown' | 'peerUp' | 'settled' | 'diskFailed' | 'replaced' }
+>

@@ -21,7 +21,7 @@ import type { Step } from './effects.ts'
 import { isConfirmed, isForeign, NO_ID, proposedId } from './ensemble-id.ts'
 import { EPOCH_MAX, EpochProposal, isAhead, loneEpoch, type Summary } from './epochs.ts'
 import { handOver } from './hand-over.ts'
-import { AlarmName, type Input, type LinkId } from './inputs.ts'
+import { AlarmName, type LinkId, type RoleInput } from './inputs.ts'
 import type { LeaderPhase } from './leader-phase.ts'
 import { LearnerSync } from './leader-sync.ts'
 import { Leadership } from './leadership.ts'
@@ -101,7 +101,7 @@ export class Leader {
     } else if (this.#phase === 'promises') this.#countPromises()
     else if (this.#phase === 'synchronisation') this.#tryEstablish()
     else if (this.isEstablished) {
-      this.#broadcast.reconsider()
+      this.#broadcast.commit()
       this.#syncs.onPingAnswer(this.lastProposed)
       this.#afterCommits()
     }
@@ -109,10 +109,7 @@ export class Leader {
 
   stop(): void {
     if (this.isEstablished) this.#core.rememberCommitted()
-    this.#core.emit({ do: 'clearAlarm', name: AlarmName.tick })
-    this.#core.emit({ do: 'clearAlarm', name: AlarmName.catchUp })
-    this.#core.emit({ do: 'clearAlarm', name: AlarmName.deferred })
-    this.#core.emit({ do: 'clearAlarm', name: AlarmName.quorum })
+    this.#core.clearAlarms(AlarmName.tick, AlarmName.catchUp, AlarmName.deferred, AlarmName.quorum)
     for (const [link, { id }] of this.#links) {
       this.#core.emit({ do: 'close', link, why: 'the role ended', member: id })
     }
@@ -120,7 +117,7 @@ export class Leader {
     this.#handles.clear()
   }
 
-  on(input: Input): void {
+  on(input: RoleInput): void {
     switch (input.on) {
       case 'accepted':
         this.#links.set(
@@ -175,17 +172,10 @@ export class Leader {
       case 'connected':
         this.#core.emit({ do: 'close', link: input.link, why: 'this member leads' })
         return
-      case 'start':
-      case 'vote':
-      case 'peerDown':
-      case 'peerUp':
       case 'connectFailed':
       case 'snapshot':
       case 'notTruncated':
       case 'wrongTree':
-      case 'diskFailed':
-      case 'replaced':
-      case 'settled':
       case 'forward':
         return
       default:
@@ -255,7 +245,7 @@ export class Leader {
       this.#close(handle, 'has our own id')
       return
     }
-    if (this.#isForeign(handle, received.zxid)) return
+    if (this.#closeIfForeign(handle, received.zxid)) return
     const former = this.#handles.get(handle.id)
     if (former !== undefined) this.#close(former, 'replaced by a newer link')
     this.#handles.set(handle.id, handle)
@@ -264,13 +254,12 @@ export class Leader {
     this.#onAcceptedEpoch(handle, epochOf(received.zxid))
   }
 
-  #isForeign({ ensembleId, id, link }: LearnerHandle, accepted: Zxid): boolean {
+  #closeIfForeign(handle: LearnerHandle, accepted: Zxid): boolean {
+    const { ensembleId, id } = handle
     if (!isForeign(ensembleId, this.#core.ensembleId)) return false
     const peerEpoch = BigInt(epochOf(accepted))
     this.#core.onForeigner(id, { ensembleId, peerEpoch }, false)
-    const why = 'its data belongs to another ensemble'
-    this.#core.emit({ do: 'close', link, why, member: id })
-    this.#drop(link)
+    this.#close(handle, 'its data belongs to another ensemble')
     return true
   }
 
@@ -333,16 +322,11 @@ export class Leader {
     const currentEpoch = readAckEpoch(received.data)
     handle.lastLogged = received.zxid
     if (this.#phase === 'promises' && currentEpoch !== -1) {
-      const peer: Summary = { currentEpoch, lastZxid: received.zxid }
-      if (
-        received.zxid !== -1n &&
-        received.zxid < this.#core.committed &&
-        isAhead(peer, this.#summary)
-      ) {
-        this.#close(handle, 'has a later epoch, and not what was committed before: a wrong disk')
-        return
-      }
-      if (isAhead(peer, this.#summary)) {
+      if (isAhead({ currentEpoch, lastZxid: received.zxid }, this.#summary)) {
+        if (received.zxid !== -1n && received.zxid < this.#core.committed) {
+          this.#close(handle, 'has a later epoch, and not what was committed before: a wrong disk')
+          return
+        }
         this.#close(handle, 'has history that this member lacks')
         // A voter with newer history should lead: a new election finds it.
         if (this.#core.members.isVoter(handle.id)) this.#core.leave(`${handle.id} is ahead`)
@@ -425,7 +409,7 @@ export class Leader {
       this.#learnerSync.onSynced(handle)
       if (this.isEstablished) {
         this.#upToDate(handle)
-        this.#broadcast.reconsider()
+        this.#broadcast.commit()
         this.#afterCommits()
       } else {
         this.#tryEstablish()

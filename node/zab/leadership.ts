@@ -68,10 +68,8 @@ export class Leadership {
    * restored within moments.
    */
   onLinkLost(): void {
-    const { members, options } = this.#core
-    if (!this.#leader.isEstablished()) return
-    if (isQuorumOfAll(members.rules, id => this.#leader.isSynced(id))) return
-    const afterMs = options.tickTimeMs / 4
+    if (!this.#leader.isEstablished() || this.#isFollowed) return
+    const afterMs = this.#core.options.tickTimeMs / 4
     this.#core.emit({ do: 'setAlarm', name: AlarmName.quorum, afterMs })
   }
 
@@ -106,6 +104,11 @@ export class Leadership {
     }
   }
 
+  /** Whether the synchronised members are a quorum. */
+  get #isFollowed(): boolean {
+    return isQuorumOfAll(this.#core.members.rules, id => this.#leader.isSynced(id))
+  }
+
   /** Whether another voter follows or, before the leader is established, has connected. */
   get #isAccompanied(): boolean {
     const { me, members } = this.#core
@@ -126,10 +129,10 @@ export class Leadership {
   }
 
   #checkQuorum(): void {
-    const { members, options } = this.#core
+    const { options } = this.#core
     const phase = this.#leader.phase()
     if (this.#leader.isEstablished()) {
-      if (!isQuorumOfAll(members.rules, id => this.#leader.isSynced(id))) {
+      if (!this.#isFollowed) {
         if (this.#isAccompanied || !this.#oracle.ask()) {
           this.#core.leave('fewer than a quorum follow')
         }

@@ -26,7 +26,7 @@ import { Delivery, isHistoryWhole } from './delivery.ts'
 import type { Step } from './effects.ts'
 import { answerEpoch } from './epochs.ts'
 import { Follower } from './follower.ts'
-import { AlarmName, type Input, type LinkId } from './inputs.ts'
+import { AlarmName, type Input, type LinkId, type RoleInput } from './inputs.ts'
 import { LeaderContact } from './leader-contact.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import type { LearnerPhase } from './learner-phase.ts'
@@ -40,8 +40,8 @@ import type { Decision } from './vote.ts'
 export class Learner {
   /** This member receives committed transactions, but its acks do not count. */
   readonly isObserving: boolean
+  readonly leader: PeerId
   readonly #core: Core
-  readonly #leader: PeerId
   readonly #belonging: Belonging
   readonly #contact: LeaderContact
   readonly #stream: Follower | Observer
@@ -65,7 +65,7 @@ export class Learner {
   constructor(core: Core, decision: Decision) {
     const leader = Number(decision.leader)
     this.#core = core
-    this.#leader = leader
+    this.leader = leader
     this.#belonging = new Belonging(core, decision)
     this.isObserving =
       core.isObserver || (decision.isEstablished && core.observedEpoch !== undefined)
@@ -77,10 +77,6 @@ export class Learner {
 
   get phase(): LearnerPhase {
     return this.#phase
-  }
-
-  get leader(): PeerId {
-    return this.#leader
   }
 
   get epoch(): number {
@@ -117,11 +113,9 @@ export class Learner {
   /** Closes the links and clears the alarms of this role. */
   stop(): void {
     if (this.#phase === 'serving') this.#core.rememberCommitted()
-    this.#core.emit({ do: 'clearAlarm', name: AlarmName.tick })
-    this.#core.emit({ do: 'clearAlarm', name: AlarmName.connect })
-    this.#core.emit({ do: 'clearAlarm', name: AlarmName.catchUp })
+    this.#core.clearAlarms(AlarmName.tick, AlarmName.connect, AlarmName.catchUp)
     if (this.#link >= 0) {
-      const member = this.#servedBy ?? this.#leader
+      const member = this.#servedBy ?? this.leader
       this.#core.emit({ do: 'close', link: this.#link, why: 'the role ended', member })
     }
     this.#link = -1
@@ -129,7 +123,7 @@ export class Learner {
     this.#master = undefined
   }
 
-  on(input: Input): void {
+  on(input: RoleInput): void {
     switch (input.on) {
       case 'connected':
         if (this.#contact.isProof(input.attempt, input.link)) return
@@ -179,14 +173,7 @@ export class Learner {
         if (this.#master !== undefined) this.#master.onAccepted(input.link)
         else this.#core.emit({ do: 'close', link: input.link, why: 'this member does not lead' })
         return
-      case 'start':
-      case 'vote':
-      case 'peerDown':
-      case 'peerUp':
       case 'durable':
-      case 'diskFailed':
-      case 'replaced':
-      case 'settled':
       case 'propose':
       case 'answer':
       case 'sync':
@@ -203,7 +190,7 @@ export class Learner {
     this.#servedBy = this.#nextMaster()
     this.#attempt =
       this.#servedBy === undefined
-        ? this.#contact.connect(this.#leader, 'quorum')
+        ? this.#contact.connect(this.leader, 'quorum')
         : this.#contact.connect(this.#servedBy, 'observerMaster')
   }
 
@@ -224,7 +211,7 @@ export class Learner {
   #masters(): readonly PeerId[] {
     const { isObserver, members, options } = this.#core
     if (!isObserver || !options.hasObserverMasters) return []
-    return members.rules[0]!.voters.filter(id => id !== this.#leader)
+    return members.rules[0]!.voters.filter(id => id !== this.leader)
   }
 
   #forward(request: QuorumPacket): void {
@@ -238,7 +225,7 @@ export class Learner {
     const waitMs = connectRetryMs[this.#attempts - 1]
     this.#attempt = -1
     if (waitMs === undefined) {
-      this.#core.leave(`leader ${this.#leader} cannot be reached`)
+      this.#core.leave(`leader ${this.leader} cannot be reached`)
       return
     }
     const isTurnOver = this.#servedBy !== undefined && this.#attempts % this.#masters().length === 0
@@ -249,7 +236,7 @@ export class Learner {
   #onLinkDown(): void {
     this.#link = -1
     if (this.#phase !== 'registered') {
-      this.#core.leave(`the link to leader ${this.#leader} broke`)
+      this.#core.leave(`the link to leader ${this.leader} broke`)
       return
     }
     // The leader has sent nothing yet: a proxy or a service mesh may accept before the leader does.
@@ -297,7 +284,7 @@ export class Learner {
 
   #giveUp(trouble: string | undefined): boolean {
     if (trouble === undefined) return false
-    this.#core.leave(`leader ${this.#leader} ${trouble} (${this.#phase})`)
+    this.#core.leave(`leader ${this.leader} ${trouble} (${this.#phase})`)
     return true
   }
 
@@ -324,7 +311,7 @@ export class Learner {
         return
       case PacketType.handOver: {
         const next = readDesignatedLeader(received.data ?? new Uint8Array(0))
-        this.#core.leave(`leader ${this.#leader} hands over to ${next}`, next)
+        this.#core.leave(`leader ${this.leader} hands over to ${next}`, next)
         return
       }
       default:
@@ -355,8 +342,8 @@ export class Learner {
     const epoch = epochOf(received.zxid)
     const { acceptedEpoch, observedEpoch, statedEpoch } = this.#core
     const answer = answerEpoch(epoch, acceptedEpoch)
-    if (answer.kind === 'refuse' && !this.#belonging.mayObserve(epoch)) return
-    if (answer.kind !== 'refuse' && observedEpoch !== undefined) {
+    if (answer === 'refuse' && !this.#belonging.mayObserve(epoch)) return
+    if (answer !== 'refuse' && observedEpoch !== undefined) {
       this.#core.observedEpoch = undefined
       if (this.isObserving && !this.#core.isObserver) {
         this.#core.leave(`epoch ${epoch} has begun: this member counts again`)
@@ -370,7 +357,7 @@ export class Learner {
     const both = features & this.#core.options.features
     if (this.#stream instanceof Follower) this.#stream.takesRuns = (both & Feature.runs) !== 0
     const last = this.#core.mustResync ? NO_ZXID : this.#core.statedLast
-    const known = answer.kind !== 'accept'
+    const known = answer !== 'accept'
     const ack = packet(PacketType.ackEpoch, last, encodeAckEpoch(known ? -1 : statedEpoch))
     if (known) {
       this.#phase = 'promised'
@@ -418,7 +405,7 @@ export class Learner {
     this.#buffer = buffer
     this.#phase = 'syncing'
     this.#belonging.onStart(buffer.kind, buffer.start)
-    this.#core.note('sync', { kind: buffer.kind, zxid: hex(buffer.start), leader: this.#leader })
+    this.#core.note('sync', { kind: buffer.kind, zxid: hex(buffer.start), leader: this.leader })
   }
 
   #onHistory(received: QuorumPacket): void {
@@ -532,7 +519,7 @@ export class Learner {
     const config = this.#delivery.configInForce(this.#config)
     if (config !== undefined) this.#core.activate(config)
     if (this.#core.isObserver !== isObserver) {
-      this.#core.leave('the configuration gives this member another role', this.#leader)
+      this.#core.leave('the configuration gives this member another role', this.leader)
       return
     }
     if (this.#stream instanceof Follower && this.#core.options.hasObserverMasters) {

@@ -53,18 +53,18 @@ test('while a newer configuration is proposed, decisions need a quorum of both, 
   assert.deepEqual(members.voters, [1, 2, 3, 4])
   assert.ok(members.isVoter(4) && !members.isCommittedVoter(4))
   assert.equal(members.isObserver(3), false)
-  assert.equal(members.activate(FOUR), 'members')
+  assert.equal(members.activate(FOUR), true)
   assert.deepEqual(members.voters, [1, 2, 4])
   assert.equal(members.isObserver(3), true)
   assert.equal(members.isObserver(9), undefined)
-  assert.equal(members.activate(THREE), 'nothing', 'an older version is ignored')
-  assert.equal(members.activate({ ...FOUR, version: 0x200000001n }), 'version')
+  assert.equal(members.activate(THREE), false, 'an older version is ignored')
+  assert.equal(members.activate({ ...FOUR, version: 0x200000001n }), true)
 })
 
 test('with reconfig disabled, configurations from other members are ignored (3829)', () => {
   const members = new Members(THREE, THREE, false)
   assert.ok(!members.see(FOUR))
-  assert.equal(members.activate(FOUR), 'nothing')
+  assert.equal(members.activate(FOUR), false)
   assert.deepEqual(members.voters, [1, 2, 3])
 })
 
@@ -87,18 +87,10 @@ test('a configuration learned from another member applies until a leader confirm
   assert.equal(members.rulesOfOthers.length, 2, 'the former configuration may still have a leader')
   assert.deepEqual(members.voters, [1, 2, 3, 4])
   assert.equal(members.hear(THREE), 'nothing')
-  assert.equal(
-    members.activate(THREE),
-    'members',
-    'the leader does not have the learned configuration',
-  )
+  assert.equal(members.activate(THREE), true, 'the leader does not have the learned configuration')
   assert.deepEqual([members.committed, members.lastSeen], [THREE, THREE])
   members.hear(FOUR)
-  assert.equal(
-    members.activate(FOUR),
-    'version',
-    'the leader has confirmed it, so it must be written',
-  )
+  assert.equal(members.activate(FOUR), true, 'the leader has confirmed it, so it must be written')
   assert.equal(members.proven, FOUR)
   assert.deepEqual(members.voters, [1, 2, 4])
 })
@@ -107,7 +99,7 @@ test("a proposal in the member's own log stays when a learned configuration is r
   const members = new Members(THREE, FOUR, true)
   members.hear({ ...THREE, version: FOUR.version + 1n })
   assert.equal(members.rules.length, 1)
-  assert.equal(members.activate(THREE), 'version')
+  assert.equal(members.activate(THREE), true)
   assert.equal(members.proposed, FOUR)
   assert.equal(members.rules.length, 2)
 })

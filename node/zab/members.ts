@@ -53,7 +53,7 @@ export function isOpenReconfig({ version }: Membership, delivered: Zxid): boolea
 }
 
 export class Members {
-  readonly #isReconfigEnabled: boolean
+  readonly isReconfigEnabled: boolean
   /** In force according to this member's own history, or to a leader that synchronised it. */
   #committed: Membership
   /** Newer, but in force only according to another member. */
@@ -68,14 +68,10 @@ export class Members {
    * reconfig was still enabled (quorum.md "Configuration text").
    */
   constructor(committed: Membership, lastSeen: Membership, isReconfigEnabled: boolean) {
-    this.#isReconfigEnabled = isReconfigEnabled
+    this.isReconfigEnabled = isReconfigEnabled
     this.#committed = committed
     this.#lastSeen = isReconfigEnabled ? lastSeen : committed
     this.#refresh()
-  }
-
-  get isReconfigEnabled(): boolean {
-    return this.#isReconfigEnabled
   }
 
   /** In force, as far as this member knows. */
@@ -164,7 +160,7 @@ export class Members {
 
   /** With reconfig disabled configurations from the wire are ignored (ZOOKEEPER-3829). */
   see(membership: Membership): boolean {
-    if (!this.#isReconfigEnabled || membership.version <= this.#lastSeen.version) return false
+    if (!this.isReconfigEnabled || membership.version <= this.#lastSeen.version) return false
     this.#lastSeen = membership
     this.#refresh()
     return true
@@ -182,7 +178,7 @@ export class Members {
    * with ours.
    */
   seeLeaders(membership: Membership): 'nothing' | 'older' | 'newer' {
-    if (!this.#isReconfigEnabled || membership.version < this.#committed.version) return 'nothing'
+    if (!this.isReconfigEnabled || membership.version < this.#committed.version) return 'nothing'
     const former = this.#lastSeen.version
     if (membership.version === former) return 'nothing'
     this.#lastSeen = membership
@@ -196,7 +192,7 @@ export class Members {
    */
   hear(membership: Membership): 'nothing' | 'version' | 'members' {
     const before = this.committed
-    if (!this.#isReconfigEnabled || membership.version <= before.version) return 'nothing'
+    if (!this.isReconfigEnabled || membership.version <= before.version) return 'nothing'
     this.#heard = membership
     this.#refresh()
     return hasSameMembers(membership, before) ? 'version' : 'members'
@@ -204,17 +200,16 @@ export class Members {
 
   /**
    * A configuration is committed. It comes into force if it is the newest one, and a configuration
-   * that was only reported is dropped. Returns what changed.
+   * that was only reported is dropped. Returns whether anything changed.
    */
-  activate(membership: Membership): 'nothing' | 'version' | 'members' {
-    const before = this.committed
+  activate(membership: Membership): boolean {
     const isNewer = membership.version > this.#committed.version
-    if (!this.#isReconfigEnabled || (!isNewer && this.#heard === undefined)) return 'nothing'
+    if (!this.isReconfigEnabled || (!isNewer && this.#heard === undefined)) return false
     if (isNewer) this.#committed = membership
     this.#heard = undefined
     if (this.#lastSeen.version < this.#committed.version) this.#lastSeen = this.#committed
     this.#refresh()
-    return hasSameMembers(this.#committed, before) ? 'version' : 'members'
+    return true
   }
 
   /** Whether `id` is to follow as an observer; undefined when it is not listed. */

@@ -75,7 +75,9 @@ export class ObserverMaster {
   }
 
   onLinkDown(link: LinkId): void {
-    this.#forget(link)
+    this.#handles.delete(link)
+    this.#held.delete(link)
+    this.#routes.linkDown(link)
   }
 
   onProgress(link: LinkId): void {
@@ -240,14 +242,11 @@ export class ObserverMaster {
     ) {
       this.#close(handle, 'knows a newer configuration')
     } else {
-      const id = Number(info?.serverId ?? -1n)
-      handle.id = id < 0 || id > 0x7fff_ffff ? -1 - handle.link : id
+      handle.introduce(received)
       const former = [...this.#handles.values()].find(
         each => each !== handle && each.id === handle.id,
       )
       if (former !== undefined) this.#close(former, 'replaced by a newer link')
-      handle.isObserver = true
-      handle.features = info?.features ?? 0
       handle.phase = 'offered'
       // Tells zkcluster observers that this member delivers all earlier epochs before it serves.
       const features = handle.features === 0 ? 0 : options.features
@@ -258,12 +257,6 @@ export class ObserverMaster {
 
   #close(handle: LearnerHandle, why: string): void {
     this.#core.emit({ do: 'close', link: handle.link, why, member: handle.id })
-    this.#forget(handle.link)
-  }
-
-  #forget(link: LinkId): void {
-    this.#handles.delete(link)
-    this.#held.delete(link)
-    this.#routes.linkDown(link)
+    this.onLinkDown(handle.link)
   }
 }

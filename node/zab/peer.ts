@@ -8,15 +8,15 @@
  * Between two roles lies `settle`: every write of the old role ends before the next role reads the
  * disk (ZOOKEEPER-4712, 4541). So the vote names the last zxid that is durable.
  */
-import { invariant, unreachable } from '../../base/invariant.ts'
+import { invariant } from '../../base/invariant.ts'
 import type { Membership } from '../../wire/config-string.ts'
 import { epochOf, type PeerId, type Zxid } from '../../wire/ids.ts'
 import { type Notification, SenderState } from '../../wire/notification.ts'
-import { Core, type ZabOptions } from './core.ts'
+import { Core, type Departure, type ZabOptions } from './core.ts'
 import type { Effect, Role } from './effects.ts'
 import { Election } from './election.ts'
 import { isForeign } from './ensemble-id.ts'
-import { AlarmName, type DurableState, type Input, type LinkId } from './inputs.ts'
+import { AlarmName, type DurableState, type Input, type LinkId, type RoleInput } from './inputs.ts'
 import { Leader } from './leader.ts'
 import type { LeaderPhase } from './leader-phase.ts'
 import { Learner } from './learner.ts'
@@ -131,7 +131,7 @@ export class Peer {
       leader: isLeader ? this.#core.me : isLearner ? active.leader : undefined,
       isAppointed: this.#core.vote.round === APPOINTED_ROUND,
       observerMaster: isLearner ? active.observerMaster : undefined,
-      isServing: isLeader ? active.isEstablished : isLearner && active.phase === 'serving',
+      isServing: this.#isServing,
       epoch: isLeader || isLearner ? active.epoch : -1,
       acceptedEpoch: this.#core.acceptedEpoch,
       currentEpoch: this.#core.currentEpoch,
@@ -154,6 +154,12 @@ export class Peer {
             }))
           : [],
     }
+  }
+
+  get #isServing(): boolean {
+    const active = this.#active
+    if (active instanceof Leader) return active.isEstablished
+    return active instanceof Learner && active.phase === 'serving'
   }
 
   #phase(): PeerDescription['phase'] {
@@ -197,28 +203,8 @@ export class Peer {
       case 'oracle':
         this.#onVerdict(input)
         return
-      case 'accepted':
-      case 'connected':
-      case 'connectFailed':
-      case 'linkDown':
-      case 'packet':
-      case 'snapshot':
-      case 'progress':
-      case 'durable':
-      case 'persisted':
-      case 'notTruncated':
-      case 'logRead':
-      case 'wrongTree':
-      case 'alarm':
-      case 'propose':
-      case 'forward':
-      case 'answer':
-      case 'sync':
-      case 'handOver':
-        this.#toRole(input)
-        return
       default:
-        unreachable(input)
+        this.#toRole(input)
     }
   }
 
@@ -231,7 +217,7 @@ export class Peer {
     if (verdict.mayGoOn) members.standTogether()
   }
 
-  #toRole(input: Input): void {
+  #toRole(input: RoleInput): void {
     const active = this.#active
     if (input.on === 'alarm' && input.name === AlarmName.tick) {
       this.#formerlyWaiting = this.#waiting
@@ -259,7 +245,7 @@ export class Peer {
     if (isForeigner) {
       // The answer tells the sender why no member elects it.
       const isAsked = notification.state === SenderState.looking && !this.#isSettling
-      if (isAsked && !(this.#active instanceof Election)) this.#answer(from, this.#core.vote)
+      if (isAsked && !(this.#active instanceof Election)) this.#answer(from)
       return
     }
     this.#unreachable.delete(from)
@@ -274,14 +260,14 @@ export class Peer {
       return
     }
     if (!this.#core.members.isVoter(from)) {
-      this.#answer(from, this.#core.vote)
+      this.#answer(from)
       return
     }
     if (active instanceof Election) {
       active.onNotification(from, notification)
     } else if (notification.state === SenderState.looking) {
       this.#waiting.set(from, notification)
-      this.#answer(from, this.#core.vote)
+      this.#answer(from)
       if (active instanceof Leader) active.onLookingVoter(from)
     }
   }
@@ -308,31 +294,16 @@ export class Peer {
     return config !== undefined && this.#core.hear(config)
   }
 
-  #answer(to: PeerId, vote: Vote): void {
-    const notification = this.#core.notification(vote, this.#senderState())
+  #answer(to: PeerId): void {
+    const notification = this.#core.notification(this.#core.vote, SenderState[this.#role])
     this.#core.emit({ do: 'notify', to: [to], notification })
-  }
-
-  #senderState(): SenderState {
-    switch (this.#role) {
-      case 'looking':
-        return SenderState.looking
-      case 'leading':
-        return SenderState.leading
-      case 'following':
-        return SenderState.following
-      case 'observing':
-        return SenderState.observing
-      default:
-        return unreachable(this.#role)
-    }
   }
 
   #afterInput(): void {
     const active = this.#active
     if (!this.#core.isEpochNoted) this.#noteEpoch()
     if (active instanceof Election && active.decided !== undefined) this.#begin(active.decided)
-    if (this.#core.departure !== undefined) this.#depart()
+    if (this.#core.departure !== undefined) this.#depart(this.#core.departure)
   }
 
   /**
@@ -340,12 +311,9 @@ export class Peer {
    */
   #noteEpoch(): void {
     const { currentEpoch, history } = this.#core
-    const active = this.#active
-    const isServing =
-      active instanceof Leader
-        ? active.isEstablished
-        : active instanceof Learner && active.phase === 'serving'
-    if (isServing && epochOf(history.delivered) === currentEpoch) this.#core.rememberCommitted()
+    if (this.#isServing && epochOf(history.delivered) === currentEpoch) {
+      this.#core.rememberCommitted()
+    }
   }
 
   #look(why: string): void {
@@ -377,23 +345,18 @@ export class Peer {
     active.start()
   }
 
-  #depart(): void {
-    const { departure } = this.#core
-    if (departure === undefined) return
+  #depart({ next, reload, why }: Departure): void {
     this.#core.departure = undefined
     const active = this.#active
     if (active instanceof Leader || active instanceof Learner) active.stop()
-    else if (active !== undefined) {
-      this.#core.emit({ do: 'clearAlarm', name: AlarmName.notify })
-      this.#core.emit({ do: 'clearAlarm', name: AlarmName.finalize })
-    } else this.#core.emit({ do: 'clearAlarm', name: AlarmName.look })
+    else if (active !== undefined) this.#core.clearAlarms(AlarmName.notify, AlarmName.finalize)
+    else this.#core.clearAlarms(AlarmName.look)
     this.#wasObserving = active instanceof Learner && this.#core.isObserver
     this.#active = undefined
     this.#role = 'looking'
     this.#isSettling = true
     this.#generation++
-    this.#appointed = departure.next
-    const { why, reload } = departure
+    this.#appointed = next
     this.#core.emit({ do: 'become', role: 'looking', leader: undefined, why })
     this.#core.emit({ do: 'settle', generation: this.#generation, reload })
   }

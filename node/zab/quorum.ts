@@ -4,7 +4,6 @@ import type { PeerId } from '../../wire/ids.ts'
 
 /** What one configuration demands. */
 export interface QuorumRule {
-  readonly version: bigint
   /** Ascending. */
   readonly voters: readonly PeerId[]
   readonly weights: ReadonlyMap<PeerId, number>
@@ -22,7 +21,7 @@ export function quorumRule(membership: Membership): QuorumRule {
     .map(group => group.members.filter(id => weights.has(id)))
     .filter(ids => ids.some(id => weightOf(id) > 0))
   const isHierarchical = membership.groups.length > 0
-  return { version: membership.version, voters, weights, isHierarchical, groups }
+  return { voters, weights, isHierarchical, groups }
 }
 
 /** Weight of a voter, 0 for every other member. Members of weight 0 cannot lead. */

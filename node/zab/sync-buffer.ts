@@ -34,13 +34,7 @@ export class SyncBuffer {
 
   /** Proposals whose commit has not come yet. */
   get uncommitted(): Zxid[] {
-    const open: Zxid[] = []
-    for (let i = this.#entries.length - 1; i >= 0; i--) {
-      const { zxid } = this.#entries[i]!
-      if (zxid <= this.#committed) break
-      open.push(zxid)
-    }
-    return open.reverse()
+    return this.#entries.filter(({ zxid }) => zxid > this.#committed).map(({ zxid }) => zxid)
   }
 
   /** Returns what is wrong with the packet, if anything. */

@@ -5,6 +5,7 @@
  */
 import type { Ensemble } from '../ensemble.ts'
 import type { Scene } from './scene.ts'
+import { breakLinks, leaderOf, others } from './stage.ts'
 
 const TURNS = 4
 
@@ -22,25 +23,25 @@ async function depose(ensemble: Ensemble): Promise<void> {
   const { machines, net, workload, world } = ensemble
   const { random } = world
   await ensemble.settle(machines)
-  const leader = machines.find(({ server }) => server?.ensemble?.describe().role === 'leading')
-  const others = machines.filter(machine => machine !== leader)
-  for (const { id } of others) if (leader !== undefined) net.cut(leader.id, id)
+  const leader = leaderOf(ensemble)
+  const followers = others(ensemble, leader)
+  for (const { id } of followers) net.cut(leader.id, id)
   workload.only = 'set'
   workload.isOn = true
   await ensemble.run(30 + random.int(100))
   workload.isOn = false
   // What is on its way would arrive once the cut is healed.
-  for (const { id } of others) if (leader !== undefined) net.breakLinks(leader.id, id)
-  leader?.keepOff(random.chance(50))
+  breakLinks(ensemble, leader)
+  leader.keepOff(random.chance(50))
   // Otherwise they send the writes that their clients wait for to the new leader.
-  if (random.chance(80)) for (const other of others) other.end(false)
+  if (random.chance(80)) for (const follower of followers) follower.end(false)
   net.heal()
   await ensemble.until('the others have a leader', () => {
-    const roles = others.map(({ serving }) => serving?.ensemble?.describe().role)
+    const roles = followers.map(({ serving }) => serving?.ensemble?.describe().role)
     return roles.includes('leading') && !roles.includes(undefined)
   })
-  leader?.start()
-  if (leader !== undefined && random.chance(50)) {
+  leader.start()
+  if (random.chance(50)) {
     // It loses power while its history is replaced.
     leader.device.slowestMs = 10
     await ensemble.run(5000, () => leader.isLogging)
@@ -48,7 +49,7 @@ async function depose(ensemble: Ensemble): Promise<void> {
     leader.end(true)
     leader.device.heal()
   }
-  await ensemble.until('the old leader follows', () => leader?.serving !== undefined)
+  await ensemble.until('the old leader follows', () => leader.serving !== undefined)
   // Clients read before the next write, which would show the difference to the member itself.
   workload.only = 'read'
   workload.isOn = true
@@ -56,5 +57,5 @@ async function depose(ensemble: Ensemble): Promise<void> {
   workload.only = undefined
   await ensemble.run(random.int(300))
   // What is left on its disk comes back with a restart.
-  if (random.chance(70)) leader?.end(random.chance(50))
+  if (random.chance(70)) leader.end(random.chance(50))
 }

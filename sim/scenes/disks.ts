@@ -104,7 +104,7 @@ async function lostQuorum(ensemble: Ensemble): Promise<void> {
  */
 async function lostPromise(ensemble: Ensemble): Promise<void> {
   const [forgetful, third, old] = ensemble.machines as [Machine, Machine, Machine]
-  for (const machine of ensemble.machines) machine.keepOff(false)
+  stopAll(ensemble, false)
   start(forgetful, old)
   await ensemble.until('it leads', () => old.isLeading && forgetful.serving !== undefined)
   isolate(ensemble, old)
@@ -120,18 +120,27 @@ async function lostPromise(ensemble: Ensemble): Promise<void> {
 }
 
 /**
+ * The leader logs `count` proposals that no other member gets, and is stopped after `ms`. Then only
+ * a snapshot has them.
+ */
+async function strandInSnapshot(ensemble: Ensemble, count: number, ms: number): Promise<Machine> {
+  const leader = leaderOf(ensemble)
+  isolate(ensemble, leader)
+  ask(ensemble, leader, count)
+  await ensemble.run(ms)
+  leader.keepOff(false)
+  breakLinks(ensemble, leader)
+  await moveToSnapshot(ensemble, leader)
+  ensemble.net.heal()
+  return leader
+}
+
+/**
  * The transactions to truncate are in the only snapshot, so the member asks for a new one (3701,
  * 4837).
  */
 async function nothingToCutBackTo(ensemble: Ensemble): Promise<void> {
-  const old = leaderOf(ensemble)
-  isolate(ensemble, old)
-  ask(ensemble, old, 3)
-  await ensemble.run(60)
-  old.keepOff(false)
-  breakLinks(ensemble, old)
-  await moveToSnapshot(ensemble, old)
-  ensemble.net.heal()
+  const old = await strandInSnapshot(ensemble, 3, 60)
   await anotherLeads(ensemble, old)
   const roles = listen(old, 'role')
   old.start()
@@ -149,14 +158,7 @@ async function nothingToCutBackTo(ensemble: Ensemble): Promise<void> {
  */
 async function refusedCut(ensemble: Ensemble): Promise<void> {
   const { workload } = ensemble
-  const stale = leaderOf(ensemble)
-  isolate(ensemble, stale)
-  ask(ensemble, stale, 4)
-  await ensemble.run(40)
-  stale.keepOff(false)
-  breakLinks(ensemble, stale)
-  await moveToSnapshot(ensemble, stale)
-  ensemble.net.heal()
+  const stale = await strandInSnapshot(ensemble, 4, 40)
   const syncs = listen(await anotherLeads(ensemble, stale), 'sync')
   slowLog(stale, 15)
   stale.device.slowestMs = 20

@@ -46,7 +46,7 @@ async function lose(ensemble: Ensemble, backups: readonly Volume[]): Promise<voi
   const serves = (machine: Machine): boolean => machine.serving !== undefined
   if (await ensemble.run(STAYS_OUT_MS, () => machines.every(serves))) return
   for (const machine of machines) {
-    if (machine.server?.ensemble?.describe().refusal === undefined) continue
+    if (machine.peer?.refusal === undefined) continue
     world.trace(`${machine.id} stays out, and its disk is emptied`)
     machine.keepOff(false)
     machine.volume.become(new Volume())

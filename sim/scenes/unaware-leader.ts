@@ -24,7 +24,7 @@ async function replace(ensemble: Ensemble): Promise<void> {
   workload.isOn = true
   workload.only = 'split'
   await ensemble.run(50)
-  const leader = machines.find(({ server }) => server?.ensemble?.describe().role === 'leading')
+  const leader = machines.find(({ peer }) => peer?.role === 'leading')
   for (const other of machines) {
     if (leader === undefined || other === leader) continue
     net.cut(leader.id, other.id)

@@ -6,6 +6,7 @@
 import { invariant } from '../../base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Scene } from './scene.ts'
+import { leaderOf, others } from './stage.ts'
 
 const TURNS = 4
 
@@ -23,11 +24,10 @@ async function prove(ensemble: Ensemble): Promise<void> {
   const { machines, net, workload, world } = ensemble
   const { random } = world
   await ensemble.settle(machines)
-  const leader = machines.find(({ server }) => server?.ensemble?.describe().role === 'leading')
-  const [follower, third] = random.chance(50)
-    ? machines.filter(machine => machine !== leader)
-    : machines.filter(machine => machine !== leader).reverse()
-  invariant(leader !== undefined && follower !== undefined && third !== undefined, 'three voters')
+  const leader = leaderOf(ensemble)
+  const followers = others(ensemble, leader)
+  const [follower, third] = random.chance(50) ? followers : followers.toReversed()
+  invariant(follower !== undefined && third !== undefined, 'three voters')
   for (const { id } of [follower, third]) net.cut(leader.id, id)
   workload.only = 'set'
   workload.isOn = true
