@@ -19,7 +19,7 @@ export interface CommonPoint {
 
 export const NO_COMMON_POINT: CommonPoint = { zxid: UNUSED_ZXID, checksum: 0 }
 
-/** For a learner whose log ends with `peer`, and a history that is sent up to `max`. */
+/** `peer` is the end of the learner's log, and `max` the last transaction that it will be sent. */
 export function commonPoint(history: History, peer: Zxid, max: Zxid): CommonPoint {
   const newest = peer < max ? peer : max
   if (newest < history.base) return NO_COMMON_POINT

@@ -31,9 +31,10 @@ export class Belonging {
   }
 
   /**
-   * Identity of the data once it is synchronised with the leader. If the leader has none, nothing
-   * proves that the former one is that of this ensemble, so it must keep no member out. It stays as
-   * a proposal: a later leader that chose a new one would keep out the members that were away.
+   * Identity of the data once it is synchronised with the leader. If the leader has none, this
+   * member cannot prove that its former identity is the ensemble's, so that identity is no longer
+   * final and excludes no member. The member still keeps it as a proposal. Otherwise a later leader
+   * would choose a new identity, which would exclude the members that were away.
    */
   get ensembleId(): bigint {
     const { divergence, ensembleId } = this.#core
@@ -42,7 +43,7 @@ export class Belonging {
     return divergence === undefined ? proposedId(ensembleId) : NO_ID
   }
 
-  /** Only such a leader makes an identity final. */
+  /** Only a leader that has an identity can make this member's identity final. */
   get hasLeaderId(): boolean {
     return (this.#leaderId ?? NO_ID) !== NO_ID
   }
@@ -66,7 +67,7 @@ export class Belonging {
     if (epoch < currentEpoch && this.#core.divergence === undefined) {
       // A quorum follows that leader, so no quorum can have entered the epoch recorded here.
       const what = `the ensemble is in epoch ${epoch}, the data here is of epoch ${currentEpoch}`
-      // Epoch files without any transaction are no data that could be lost.
+      // If the log is empty, no data can be lost, whatever the epoch files say.
       const isOurs = isSameEnsemble(this.#core.ensembleId, this.#decision.ensembleId)
       if (history.last > 0n && !isOurs) {
         this.#refuse(what)
@@ -108,9 +109,10 @@ export class Belonging {
   }
 
   /**
-   * The leader may lack a quorum without this member, and must not get one for a wrong history. Its
-   * votes name its new epoch only once it is established: until then its followers may still leave.
-   * With an oracle, each of two voters may have continued alone. Then the later epoch wins.
+   * Whether the leader may need this member for its quorum. If so, this member must not give a
+   * quorum to a wrong history. The leader's votes name its new epoch only once it is established,
+   * and until then its followers may still leave. With an oracle the result is false: each of two
+   * voters may have continued alone, and then the later epoch wins.
    */
   get #isNeeded(): boolean {
     const { isEstablished, peerEpoch } = this.#decision
@@ -122,7 +124,7 @@ export class Belonging {
   mayInstall(continues: Extract<Input, { on: 'snapshot' }>['continues']): boolean {
     if (continues === 'yes') return true
     if (continues === 'unrelated') {
-      // Clients may have deleted everything. Only the identity tells that from a foreign tree.
+      // The tree is foreign, or clients have deleted everything. Only the identity shows which.
       const isOurs = isSameEnsemble(this.#leaderId ?? NO_ID, this.#core.ensembleId)
       if (!isOurs) this.#core.divergence ??= 'the leader has none of the znodes here'
       return true
@@ -146,8 +148,8 @@ export class Belonging {
   }
 
   /**
-   * The leader's history begins to replace what comes after `start` here. Apache's leaders do not
-   * say which history that is.
+   * The leader is about to replace the local history after `start`. Apache's leaders send no
+   * ANCESTRY, so only `start` can show that they lack committed transactions.
    */
   onStart(kind: SyncKind, start: Zxid): void {
     this.#isSnapshot = kind === 'snap'

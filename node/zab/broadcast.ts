@@ -25,10 +25,9 @@ export class Broadcast {
   #isDiskQuick = false
   /** The zxid that `#hasAcked` checks: a field, so that no closure is created for each ack. */
   #asked: Zxid
-  /**
-   * Links of all followers; of those that need every COMMIT; of those that need only the last one.
-   */
+  /** Links of all followers. Each is also in one of the next two lists. */
   #followers: readonly LinkId[] = []
+  /** Followers that need every COMMIT, and followers that need only the last one of a run. */
   #eachCommit: readonly LinkId[] = []
   #lastCommit: readonly LinkId[] = []
   #observers: readonly LinkId[] = []
@@ -57,9 +56,10 @@ export class Broadcast {
   }
 
   /**
-   * Whether the members that acknowledge proposals form a quorum. Observers that an open reconfig
-   * makes voters do not acknowledge proposals yet. Nor do voters that promised a later epoch and
-   * observe this one. But both acknowledge a history, so a new epoch can commit it with them.
+   * Whether the members that acknowledge proposals form a quorum. Two kinds of voters do not
+   * acknowledge proposals: observers that an open reconfig promotes, and voters that observe this
+   * epoch because they promised a later one. Both acknowledge NEWLEADER, so in a new epoch they can
+   * help to commit the open proposals.
    */
   get canCommit(): boolean {
     return isQuorumOfAll(this.#core.members.rules, id => {
@@ -128,7 +128,10 @@ export class Broadcast {
     this.commit()
   }
 
-  /** `by` has acknowledged everything above `before` up to `zxid`. Reports every n-th of them. */
+  /**
+   * Reports an ack for the metrics, for one proposal in `ackTimedEvery`. `by` has acknowledged the
+   * proposals after `before`, up to `zxid`.
+   */
   #time(by: PeerId, before: Zxid, zxid: Zxid): void {
     const { history, options } = this.#core
     if (options.ackTimedEvery === 0 || zxid <= before) return

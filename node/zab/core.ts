@@ -51,9 +51,9 @@ export interface ZabOptions {
    */
   readonly connectRetryMs: readonly number[]
   readonly isReconfigEnabled: boolean
-  /** Committed transactions kept for DIFF (`zookeeper.commitLogCount`) ... */
+  /** Committed transactions kept for DIFF (`zookeeper.commitLogCount`). */
   readonly historyCount: number
-  /** ... and more of them while their total size stays below this limit. */
+  /** More than `historyCount` are kept while their total size stays below this limit. */
   readonly historyMaxBytes: number
   /**
    * A learner that is further behind is synchronised from the log on disk
@@ -67,7 +67,7 @@ export interface ZabOptions {
   readonly diffSyncsMax: number
   /** History is sent in slices of this many transactions, so that other learners get their turn. */
   readonly sliceCount: number
-  /** The last counter of an epoch: the leader makes room for a new epoch instead of using it. */
+  /** The leader ends its epoch instead of proposing a zxid with this counter. */
   readonly lastCounter: number
   /** Bits of Feature that this member offers to other zkcluster members. */
   readonly features: number
@@ -89,7 +89,9 @@ export interface ZabOptions {
    * observers do not all reconnect at the same time.
    */
   readonly observerElectionDelayMs: number
-  /** The same after each pass through all observer masters (`observer.reconnectDelayMs`). */
+  /**
+   * Longest pause after an observer has tried all observer masters (`observer.reconnectDelayMs`).
+   */
   readonly observerReconnectDelayMs: number
   /**
    * Observers connect to followers, and this member serves them while it follows (quorum.md
@@ -188,8 +190,9 @@ export class Core {
   /** Why the local history must be set aside before the leader's replaces it. */
   divergence: string | undefined = undefined
   /**
-   * The epoch that a voter had accepted when this leader ended its own epoch for it. The next epoch
-   * is higher and admits the voter, even if the voter connects too late to report its epoch again.
+   * If this member ended its epoch because a voter could not join it: the epoch that the voter had
+   * accepted. The next epoch is higher and admits the voter, even if the voter connects too late to
+   * report its epoch again.
    */
   epochHeardOf = 0
   /** Election round ("logical clock"); valid in this process only. */
@@ -214,13 +217,13 @@ export class Core {
   /** Observer masters tried since this observer was last accepted. */
   failedMasters = 0
   /**
-   * Members whose data this member or its leader has synchronised, and that were not restarted
-   * since: the election connection to them is still the same. So their disks are the same, too.
+   * Members that are known to have the same disk as when this member or its leader synchronised
+   * them. Their election connection has lasted since then, so they have not restarted.
    */
   readonly sameDisks: Set<PeerId> = new Set()
   /** Numbers connection attempts and persist tokens, unique for this process. */
   #counter = 0
-  /** Members of other ensembles that were reported already, and whether they still are. */
+  /** Members that were logged as foreign. The value says whether their last message was foreign. */
   readonly #foreigners = new Map<PeerId, boolean>()
   #configText: string
   #configOf: Membership
@@ -282,10 +285,10 @@ export class Core {
   }
 
   /**
-   * Whether this member's history says nothing about the ensemble's, because its disk was lost or
-   * replaced, in whole or in part. A quorum that includes this member could elect a leader without
-   * transactions that the former disk had acknowledged. The member counts again once it is
-   * synchronised, or once every other voter was heard.
+   * Whether this member has no vote, because its disk was lost or replaced, in whole or in part. A
+   * quorum that includes this member could elect a leader without transactions that the former disk
+   * had acknowledged. The member counts again once it is synchronised, or once every other voter
+   * was heard.
    */
   get isBlank(): boolean {
     if (this.history.last === -1n) return true
@@ -293,13 +296,16 @@ export class Core {
     return this.isIncomplete || (this.hasSeenHistory && this.isUnprovenEmpty)
   }
 
-  /** Epoch files may be newer than a log that has lost its end, or everything. */
+  /**
+   * The current epoch as other members are told. If the log has lost transactions, the epoch files
+   * may be newer than the log, so the epoch of the last transaction is used.
+   */
   get statedEpoch(): number {
     const isLost = this.isIncomplete || this.isUnprovenEmpty
     return isLost ? epochOf(this.history.last) : this.currentEpoch
   }
 
-  /** The end of the log as other members are told; -1 if this member's history says nothing. */
+  /** The end of the log as other members are told; -1 if this member has no vote. */
   get statedLast(): Zxid {
     return this.isBlank ? zxid(-1n) : this.history.last
   }
@@ -445,10 +451,10 @@ export class Core {
   }
 
   /**
-   * Due after `takeState`. The configuration last seen must be that of the newest reconfig in the
-   * log, unless that one is in force already. The configuration becomes durable before its
-   * transaction, so it may have outlived the transaction. Or the log may hold a reconfig whose
-   * configuration was lost.
+   * Makes the configuration last seen that of the newest reconfig in the log, unless that one is in
+   * force already. Call this after `takeState`. A crash can leave the two apart: a configuration
+   * becomes durable before its transaction, so it may exist without it. The log may also hold a
+   * reconfig whose configuration file was lost.
    */
   alignProposal(): void {
     const { history, members } = this
@@ -459,8 +465,8 @@ export class Core {
     const version = members.proposed?.version as Zxid | undefined
     if (version === undefined || version <= history.base || history.has(version)) return
     members.forgetProposal()
-    // This must be durable too: once the history has passed its version, nothing shows that it was
-    // void.
+    // The file must change too. Once the history has passed the version of the void configuration,
+    // a restart could not tell that it is void.
     this.persist([{ step: 'nextConfig', membership: members.proven }], [])
   }
 

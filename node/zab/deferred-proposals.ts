@@ -1,7 +1,8 @@
 /**
- * The leader spares followers whose acks no commit needs: they get a proposal together with its
- * commit. They wake up once for a write instead of twice, and no commit waits for them to log it
- * (`LogWriter.flushLater`). When a commit is late, proposals go to all followers at once.
+ * The leader spares the followers that it does not need for a quorum: they get each proposal
+ * together with its commit. They wake up once for a write instead of twice, and no commit waits for
+ * them to log it (`LogWriter.flushLater`). When a commit is late, proposals go to all followers at
+ * once.
  */
 import type { PeerId, Zxid } from '../../wire/ids.ts'
 import { PacketType } from '../../wire/records/quorum.ts'
@@ -13,9 +14,9 @@ import { isQuorumOfAll } from './quorum.ts'
 /** Each commit earns one credit, up to the maximum. A late commit costs this many. */
 const LATE_COST = 200
 const CREDIT_MAX = 1000
-/** With this many writes in flight all followers are asked: each wake-up then has enough to do. */
+/** With this many writes in flight no follower is spared: each wake-up has enough work then. */
 const BUSY_IN_FLIGHT = 8
-/** After this many times `deferAfterCommits` commits, all followers are asked again. */
+/** A choice of followers lasts for `deferAfterCommits` times this many commits. */
 const TERM_FACTOR = 32
 
 export class DeferredProposals {
@@ -26,11 +27,11 @@ export class DeferredProposals {
   #spared: readonly LinkId[] = []
   /** Spared followers were sent everything up to here. */
   #sentTo: Zxid
-  /** Must be committed when the alarm fires; undefined: the alarm is not set. */
+  /** The proposal that must be committed when the alarm fires; undefined: no alarm is set. */
   #watched: Zxid | undefined = undefined
   /** Below 0 no follower is spared. */
   #credit = 0
-  /** Commits until a choice is due, or until the present one ends. */
+  /** Commits left until followers are chosen, or until the current choice ends. */
   #left: number
 
   constructor(core: Core, lastProposed: Zxid) {
@@ -91,7 +92,7 @@ export class DeferredProposals {
     if (isQuick && undelivered === 0 && this.#left <= 0 && this.#credit >= 0) this.#choose()
   }
 
-  /** Called every half tick: where commits are rare, a choice must not stand for hours. */
+  /** Called every half tick. Ages the choice, which would last for hours if commits are rare. */
   onTick(): void {
     if (this.#spared.length > 0) this.#left -= this.#core.options.deferAfterCommits
   }

@@ -70,7 +70,8 @@ export type Effect =
    */
   | { readonly do: 'sendHistory'; readonly to: LinkId; readonly entries: readonly Entry[] }
   /**
-   * SNAP with this zxid, the tree from now on (fuzzy), the signature. Later sends stay behind it.
+   * Send SNAP with this zxid, a fuzzy snapshot of the tree, and the signature. Later sends stay
+   * behind it.
    */
   | {
       readonly do: 'sendSnapshot'
@@ -80,12 +81,11 @@ export type Effect =
       readonly isCompressed: boolean
     }
   /**
-   * Read the committed transactions after `after`, up to `upTo`, from the log on disk: at most
-   * `maxEntries`, ending early with the one that exceeds `maxBytes`. If `after` itself is not in
-   * the log, start behind the newest transaction below it. Answer with `logRead` and the same token
-   * once the link has taken everything that was sent before. No answer is due when the link is
-   * closed. `isLimited`: refuse when a snapshot is cheaper (quorum.md "DIFF, TRUNC or SNAP", case
-   * 5).
+   * Read the committed transactions after `after`, up to `upTo`, from the log on disk. Read at most
+   * `maxEntries`, and stop after the entry that exceeds `maxBytes`. If `after` is not in the log,
+   * start after the newest transaction below it. Answer with `logRead` and the same token once the
+   * link has accepted everything that was sent before. If the link is closed, do not answer.
+   * `isLimited`: refuse when a snapshot is cheaper (quorum.md "DIFF, TRUNC or SNAP", case 5).
    */
   | {
       readonly do: 'readLog'

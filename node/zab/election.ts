@@ -35,7 +35,10 @@ function agrees(a: Ballot, b: Ballot): boolean {
   return (a.version === 0) !== (b.version === 0) || a.peerEpoch === b.peerEpoch
 }
 
-/** Turns of the `notify` alarm: five take some seconds, fifteen more half a minute. */
+/**
+ * A member without a leader logs why after 5 `notify` alarms (some seconds), and then after every
+ * 15 (half a minute).
+ */
 const FIRST_REMINDER_TURN = 5
 const REMINDER_TURNS = 15
 
@@ -82,7 +85,8 @@ export class Election {
 
   onAlarm(name: AlarmName): void {
     if (name === AlarmName.finalize && this.#isWaiting) {
-      // A voter that never follows would otherwise elect two members in turn, for ever.
+      // If this member has just led without a quorum, it prefers another leader. Otherwise a voter
+      // that votes but never follows would elect two members in turn, for ever.
       const hasJoined = this.#core.quorumWait.takeFailure() && this.#joinInNeed()
       if (!hasJoined) this.#elect()
     }
@@ -159,8 +163,9 @@ export class Election {
   }
 
   /**
-   * An observer does not know that an open reconfig makes it a voter. It has no vote of its own and
-   * repeats only votes of its round. So the others must join that round to get its vote.
+   * Whether the sender is an observer that an open reconfig makes a voter, and is in a later round.
+   * The observer does not know of the reconfig, so it has no vote of its own and repeats only votes
+   * of its round. The others must join that round to get its vote.
    */
   #isPromotedAndAhead(from: PeerId, { leader, round, state }: Notification): boolean {
     const { isBlank, members } = this.#core
@@ -214,9 +219,9 @@ export class Election {
   }
 
   /**
-   * This member has lost history and has no vote. With a vote it could help to discard transactions
-   * that only its disk and a few others held, while one of the others is away. Once every other
-   * voter was heard, no better history can appear: then this member helps the best of them to lead.
+   * Records a vote while this member has lost history and does not vote itself. Its vote could help
+   * to discard committed transactions whose only other holder is away. Once every other voter was
+   * heard, no better history can appear: then this member votes for the best one.
    */
   #overhear(from: PeerId, notification: Notification): void {
     if (notification.zxid === -1n) {
@@ -266,8 +271,8 @@ export class Election {
   }
 
   /**
-   * Every member that may lead has all transactions that are known to be committed. A vote for any
-   * other member rests on a wrong disk, for instance old data under newer epoch files.
+   * A valid candidate has all transactions that are known to be committed. A vote for any other
+   * member comes from a wrong disk, for instance old data under newer epoch files.
    */
   #isBetter(vote: Vote, than: Vote): boolean {
     const { committed, members, refusals } = this.#core
@@ -288,10 +293,10 @@ export class Election {
   }
 
   /**
-   * Whether a quorum of any known configuration follows an established leader. Following is safe on
-   * any evidence. If both configurations had to agree, a member that has seen a proposed reconfig
-   * which the others never committed would stay out for ever. With an oracle, one of two voters
-   * leads alone. `one` counts as a follower.
+   * Whether a quorum of any known configuration follows an established leader. One configuration is
+   * enough, because following is always safe. If both had to agree, a member that has seen a
+   * reconfig which the others never committed would stay out for ever. With an oracle, one of two
+   * voters leads alone. The member `one` is counted as a follower.
    */
   #isFollowed(ballot: Ballot, one?: PeerId): boolean {
     const { members, options } = this.#core
@@ -306,7 +311,8 @@ export class Election {
   /** Whether the elected member knows that it leads ("checkLeader"). */
   #isLed(ballots: ReadonlyMap<PeerId, Ballot>, leader: PeerId, ballot: Ballot): boolean {
     if (leader === this.#core.me) {
-      // Rounds start again with the process, so a late message may tell of its earlier lead.
+      // Rounds start again at each restart, so a late message may be about an earlier election of
+      // this member.
       const isOwn = compareVotes(this.#core.ownVote(), ballot) === 0
       return isOwn && this.#core.round === ballot.round
     }

@@ -34,9 +34,9 @@ export class EpochProposal {
   }
 
   /**
-   * A learner reports the epoch that it accepted last. Every learner counts for the number. Only
+   * A learner reports the epoch that it accepted last. Every learner can raise the new epoch. Only
    * voters count for the quorum, in every configuration that is or may come into force. Returns
-   * whether this offer decided.
+   * whether this offer decided the epoch.
    */
   offer(id: PeerId, acceptedEpoch: number, rules: readonly QuorumRule[]): boolean {
     if (this.#isDecided) return false
@@ -45,7 +45,7 @@ export class EpochProposal {
     return this.decide(rules)
   }
 
-  /** Decides if a quorum that includes the leader has made offers. */
+  /** Decides the epoch if a quorum has made offers. The leader's own offer is always among them. */
   decide(rules: readonly QuorumRule[]): boolean {
     if (this.#isDecided) return false
     this.#isDecided = isQuorumOfAll(rules, id => this.#offers.has(id))
@@ -54,8 +54,8 @@ export class EpochProposal {
 }
 
 /**
- * An epoch that a voter begins alone is ahead by this many. While a voter is stale, it begins fewer
- * epochs than that.
+ * A voter that begins an epoch alone skips at least this many. A stale voter begins fewer epochs
+ * than that, so it does not catch up.
  */
 const LONE_STRIDE = 16
 

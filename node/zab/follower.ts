@@ -34,7 +34,7 @@ export class Follower {
 
   #onProposal({ zxid, data }: QuorumPacket, link: LinkId): void {
     const { history, members } = this.#core
-    // Mistakes of the leader are handled here, so that the code below can assert.
+    // Checks the leader's packet here, because `History.append` asserts that there is no gap.
     if (zxid <= history.last) return
     if (data === null || !isSuccessor(history.last, zxid)) {
       this.#core.leave(`proposal ${hex(zxid)} after ${hex(history.last)}: something is missing`)

@@ -9,9 +9,7 @@ import type { Core } from './core.ts'
 import type { LinkId } from './inputs.ts'
 import { Silence } from './liveness.ts'
 
-/**
- * Half ticks of silence before another connection is tried, and half ticks that an answer may take.
- */
+/** Half ticks of silence before another connection is tried. Its answer may take as long again. */
 const SILENT_HALF_TICKS = 2
 const OUT_OF_REACH = 'is silent and out of reach'
 
@@ -23,8 +21,8 @@ export class LeaderContact extends Silence {
   /** The connection attempt that tests a silent leader and has no answer yet; -1: none. */
   #attempt = -1
   /**
-   * Whether pings arrive just when this member checks. A ping that is a little late then misses two
-   * checks.
+   * Whether pings arrive at about the time of this member's checks. A ping that is a little late
+   * would then miss two checks, so the next check is shifted by a quarter tick.
    */
   #isInStep = true
 

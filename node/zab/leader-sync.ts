@@ -21,7 +21,7 @@ export const SLICE_BYTES: number = 256 * 1024
 /** Smaller slices are not worth compressing. */
 const COMPRESSED_MIN_BYTES: number = 16 * 1024
 
-/** A link may be as slow as 1 Mbit/s, at 2 s a tick, before its learner counts as dead. */
+/** A learner gets one more tick for each this many bytes of history: 1 Mbit/s at 2 s a tick. */
 const SLOW_BYTES_PER_TICK: number = 256 * 1024
 
 /** The member that synchronises learners: a leader, or a follower that serves observers. */
@@ -95,7 +95,7 @@ export class LearnerSync {
    */
   #isDoubtful({ features, id, lastLogged }: LearnerHandle): boolean {
     const { options, sameDisks } = this.#core
-    // Without the feature, a leader does the same as Apache's.
+    // A leader without the ancestry feature trusts the zxid, as Apache's does.
     const isProofExpected = (options.features & ~features & Feature.ancestry) !== 0
     return isProofExpected && lastLogged > 0n && !sameDisks.has(id)
   }
@@ -193,9 +193,10 @@ export class LearnerSync {
     this.#sendAncestry(handle, common)
     const { history, options } = this.#core
     const max = this.#source.committedTo()
-    // The snapshot alone must hold everything that may be committed. It replaces a log in which all
-    // of that may have been acknowledged, and the learner may crash before it writes what follows.
-    // So a leader that is not established yet applies its tail early, as Apache's always does.
+    // The snapshot itself must hold every transaction that may be committed. It replaces a log from
+    // which the learner may have acknowledged them, and the learner may crash before it logs what
+    // follows the snapshot. So a leader that is not established yet applies its uncommitted
+    // transactions early, as Apache's always does.
     const tail = history.deliverTo(max)
     if (tail.length > 0) this.#core.emit({ do: 'deliverEarly', entries: tail })
     invariant(history.delivered === max, 'a snapshot is of all that is committed')

@@ -276,14 +276,14 @@ export class Leader {
       return
     }
     if (this.#proposal.decided === undefined) {
-      // Counted by id, whatever its present role. A member that votes in no configuration counts
-      // for the number only (ZOOKEEPER-2959). An observer may be a voter of the proposed
-      // configuration.
+      // The offer counts whatever role the learner has now, because an observer may be a voter of
+      // the proposed configuration. A member that votes in no configuration can raise the epoch,
+      // but does not count for the quorum (ZOOKEEPER-2959).
       if (this.#proposal.offer(handle.id, accepted, members.rules)) this.#accept()
       return
     }
     if (this.#phase !== 'accepting') this.#offer(handle)
-    // A single voter does not end an epoch that a quorum follows: it may observe until the next
+    // While a quorum can commit, a single voter does not end the epoch. It observes until the next
     // one.
     if (this.isEstablished && this.#broadcast.canCommit) return
     // A voter that promised a later epoch can never join this one. A voter whose promise for this
@@ -350,8 +350,8 @@ export class Leader {
   }
 
   /**
-   * The identity of this member, that of a follower, or a new one. Apache members store none, so a
-   * quorum with an Apache member might not pass it on to the next leader.
+   * The identity of this member, that of a follower, or a new one. A quorum with an Apache member
+   * chooses no new one: Apache members store none, so the next leader might not get it.
    */
   #ensembleId(): bigint {
     const { ensembleId, me, options } = this.#core
@@ -517,9 +517,9 @@ export class Leader {
   }
 
   /**
-   * A learner gets more of a long history. A quorum that needs this learner may take longer than
-   * initLimit, as long as the transfer makes progress. Synchronised learners have nothing to send
-   * meanwhile.
+   * A learner has received another part of a long history. While the transfer makes progress, the
+   * leader waits for its quorum beyond initLimit. Synchronised learners send nothing meanwhile, so
+   * their silence does not count.
    */
   #onHistoryMoves(): void {
     if (this.isEstablished) return

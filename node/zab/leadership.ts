@@ -28,7 +28,7 @@ export class Leadership {
   /** Voters that were heard looking for a leader and have not connected since. */
   readonly #searching = new Set<PeerId>()
   readonly #oracle: Oracle
-  /** In its last answer the oracle spoke for the other of two voters. */
+  /** The oracle's last answer allowed this member to lead without the other of two voters. */
   #isAlone: boolean
   #halfTicks = 0
   #phaseHalfTicks = 0
@@ -78,7 +78,8 @@ export class Leadership {
   }
 
   /**
-   * An operation waits for a quorum, which may be this member alone: the oracle is asked each time.
+   * Called when an operation waits for a quorum. A member that leads alone asks the oracle again
+   * for each operation.
    */
   consult(): void {
     if (this.#isAlone && !this.#isAccompanied) this.#oracle.ask()

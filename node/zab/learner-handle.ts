@@ -69,7 +69,7 @@ export class LearnerHandle {
   /** How many of the latest commits the learner had acknowledged in time. */
   commitsInTime = 0
   /**
-   * An earlier end of the leader's log that the learner has yet to reach, and the half ticks since.
+   * An earlier end of the leader's log, and for how many half ticks the learner has not reached it.
    */
   #owed: Zxid = NO_ZXID
   #owedHalfTicks = 0
@@ -77,7 +77,9 @@ export class LearnerHandle {
   confirmedRound = 0
   /** Rounds of the pings in flight, oldest first. */
   readonly #pings: number[] = []
-  /** Pings in flight behind those. Their answers confirm nothing. */
+  /**
+   * Number of later pings in flight whose rounds are not recorded. Their answers confirm nothing.
+   */
   #furtherPings = 0
 
   constructor(link: LinkId, limitTicks: number) {
@@ -134,7 +136,7 @@ export class LearnerHandle {
 
   pingSent(round: number): void {
     if (this.phase !== 'upToDate') return
-    // Answers come in order, so no ping may overtake one that is not in the list.
+    // Answers come in order. So after an unrecorded ping, none is recorded until that is answered.
     if (this.#pings.length < PINGS_MAX && this.#furtherPings === 0) this.#pings.push(round)
     else this.#furtherPings++
   }

@@ -442,9 +442,9 @@ export class Learner {
   }
 
   /**
-   * A member must know the configuration of every reconfig in its log. A newer configuration is
-   * durable before the history that holds its reconfig. A void one is dropped after that history
-   * was truncated.
+   * A member must know the configuration of every reconfig in its log, also after a crash. So a
+   * newer configuration is written before the history that holds its reconfig, and a void one is
+   * replaced only after its reconfig is truncated.
    */
   #takeConfig(config: Membership | undefined, steps: Step[]): void {
     if (config === undefined) return

@@ -56,7 +56,7 @@ export class Members {
   readonly isReconfigEnabled: boolean
   /** In force according to this member's own history, or to a leader that synchronised it. */
   #committed: Membership
-  /** Newer, but in force only according to another member. */
+  /** A newer configuration that another member reports as in force, without proof. */
   #heard: Membership | undefined = undefined
   #lastSeen: Membership
   #rules: readonly QuorumRule[] = []
@@ -80,9 +80,9 @@ export class Members {
   }
 
   /**
-   * The configuration in force, regardless of what other members report. Apache members take an
-   * open reconfig for committed once they are synchronised. Leaders that never saw it refuse every
-   * learner that claims to know it.
+   * The configuration in force, regardless of what other members report. Their reports can be
+   * wrong: Apache members treat an open reconfig as committed once they are synchronised. A leader
+   * that never saw that reconfig refuses every learner that names its version.
    */
   get proven(): Membership {
     return this.#committed
@@ -125,7 +125,7 @@ export class Members {
     return this.#rules.some(rule => withoutOther(rule, id) !== rule)
   }
 
-  /** `id` needs no other of two voters, until `standTogether` or a new configuration. */
+  /** `id` alone is a majority of two voters, until `standTogether` or a new configuration. */
   standAlone(id: PeerId): void {
     this.#isAlone = this.isOneOfTwo(id)
     this.#rules = this.#rules.map(rule => withoutOther(rule, id))

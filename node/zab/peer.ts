@@ -74,9 +74,9 @@ export class Peer {
   readonly #core: Core
   readonly #unreachable = new Set<PeerId>()
   /**
-   * Votes for an election that has not begun here: the newest of each member that arrived while the
-   * old role was ending, or in its last two half ticks. An early vote counts as soon as the
-   * election begins, not at its next repeat.
+   * The newest vote of each member for an election that has not begun here. It arrived while the
+   * old role was ending, or in that role's last two half ticks. Such a vote counts as soon as the
+   * election begins, so this member need not wait until the sender repeats it.
    */
   #waiting = new Map<PeerId, Notification>()
   /** Votes of the half tick before. */
@@ -86,7 +86,7 @@ export class Peer {
   #generation = 0
   #isSettling = false
   #isStarted = false
-  /** The role that ends was that of an observer. */
+  /** The role that has just ended was that of an observer. */
   #wasObserving = false
   /** The next leader if it is appointed without an election. */
   #appointed: PeerId | undefined = undefined
@@ -194,7 +194,7 @@ export class Peer {
         if (this.#isSettling && input.generation === this.#generation) this.#onSettled(input.state)
         return
       case 'diskFailed':
-        // A shell that cannot settle does not answer: this member takes no part until it can.
+        // While the disk fails, `settle` gets no answer, and this member takes no part.
         if (!this.#isSettling) this.#core.leave(`disk: ${input.why}`, undefined, true)
         return
       case 'replaced':
@@ -273,8 +273,9 @@ export class Peer {
   }
 
   /**
-   * An address in the configuration is wrong, or one of the two disks is: neither member may take
-   * part in the other's ensemble.
+   * Whether the sender belongs to another ensemble; records the result. Then an address in the
+   * configuration is wrong, or one of the two disks is, and the two members ignore each other's
+   * votes.
    */
   #isForeign(from: PeerId, notification: Notification): boolean {
     const { ensembleId, state } = notification

@@ -32,8 +32,8 @@ export class Refusals {
   }
 
   /**
-   * Whether the same leader would be refused again although a quorum follows it. A leader that
-   * seemed to need this member for its quorum may have been refused only for that.
+   * Whether this leader was refused although it had a quorum without this member. A leader that was
+   * refused while it needed this member gets another try once a quorum follows it.
    */
   hasFollowed(vote: Vote): boolean {
     return this.has(vote, true) && this.#decisions.get(Number(vote.leader))?.isEstablished === true

@@ -1,7 +1,8 @@
 /**
- * How sessions reach an observer master: through one of its observers, or directly. The leader has
- * the same link for all of them. So it cannot recognise a write that a client sent through an
- * observer before it moved, and that arrives after later writes of the same session.
+ * How each session reaches an observer master: through one of its observers, or directly. A client
+ * may send a write through an observer and then move, so that the write arrives after later writes
+ * of its session. The master must drop that write. The leader cannot recognise it, because it gets
+ * all these sessions on the same link.
  */
 import { type SessionId, sessionId } from '../../wire/ids.ts'
 import { OpCode } from '../../wire/opcodes.ts'

@@ -12,9 +12,9 @@ export type SyncPlan =
 
 /**
  * How to synchronise a learner whose log ends with `peer`. The leader's committed history ends with
- * `max` (an entry of `history`, or its base). From `peer` or the cut on, every transaction that the
- * learner gets is the successor of the one before it: `history` has no gaps, and a learner that
- * needs older transactions gets a snapshot (ZOOKEEPER-2846, 4352, 3526, 4925).
+ * `max` (an entry of `history`, or its base). The learner's log never gets a gap: `history` has
+ * none, and a learner that needs older transactions gets a snapshot (ZOOKEEPER-2846, 4352, 3526,
+ * 4925).
  */
 export function planSync(peer: Zxid, history: History, max: Zxid): SyncPlan {
   if (peer === max) return { kind: 'diff', zxid: peer, from: history.indexAfter(peer) }

@@ -61,7 +61,7 @@ export class SyncRequests {
     this.answer()
   }
 
-  /** Called when the commit of `zxid` is the last packet sent. */
+  /** Answers the syncs of Apache learners. Call this right after the commit of `zxid` is sent. */
   committed(zxid: Zxid): void {
     for (let first = this.#plain[0]; first !== undefined; first = this.#plain[0]) {
       if (first.zxid > zxid) return
@@ -76,8 +76,8 @@ export class SyncRequests {
   }
 
   /**
-   * Answers all syncs that can be answered, oldest first. The zxid, 0 in Apache's SYNC, is for
-   * observer masters: they pass the answer on after that transaction.
+   * Answers all syncs that can be answered, oldest first. Apache's SYNC has the zxid 0. Ours names
+   * a transaction, and observer masters pass the answer on after it.
    */
   answer(): void {
     const { delivered } = this.#core.history

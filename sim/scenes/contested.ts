@@ -32,7 +32,7 @@ async function contest(ensemble: Ensemble): Promise<void> {
     net.heal()
     net.cut(one.id, other.id)
     net.cut(other.id, one.id)
-    // Only one of them at a time, so that it does not stay with the same leader.
+    // Cuts one of the two off from the third, so that the third changes leaders.
     const away = random.pick([one, other, undefined])
     if (away !== undefined) net.cut(away.id, third.id)
     third.device.slowestMs = random.pick([1, 50, 200])

@@ -30,10 +30,10 @@ async function depose(ensemble: Ensemble): Promise<void> {
   workload.isOn = true
   await ensemble.run(30 + random.int(100))
   workload.isOn = false
-  // What is on its way would arrive once the cut is healed.
+  // Packets in flight would otherwise arrive once the cut is healed.
   breakLinks(ensemble, leader)
   leader.keepOff(random.chance(50))
-  // Otherwise they send the writes that their clients wait for to the new leader.
+  // Without a restart, the followers send the open writes of their clients to the new leader.
   if (random.chance(80)) for (const follower of followers) follower.end(false)
   net.heal()
   await ensemble.until('the others have a leader', () => {
@@ -50,7 +50,7 @@ async function depose(ensemble: Ensemble): Promise<void> {
     leader.device.heal()
   }
   await ensemble.until('the old leader follows', () => leader.serving !== undefined)
-  // Clients read before the next write, which would show the difference to the member itself.
+  // Clients only read at first: a write would make the member notice a wrong tree by its digest.
   workload.only = 'read'
   workload.isOn = true
   await ensemble.run(300)

@@ -1,4 +1,4 @@
-/** A story that random faults would seldom tell. The seed decides its details. */
+/** A scripted sequence that random faults seldom cause. The seed decides its details. */
 import type { Ensemble, EnsembleOptions } from '../ensemble.ts'
 
 export interface Scene {

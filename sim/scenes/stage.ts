@@ -21,7 +21,7 @@ export function scene(
   return { name, size: members(3, 0), ...rest, play: quiet }
 }
 
-/** Until then a client without a session begins one, and that is a transaction. */
+/** Waits until all clients are connected. A client that begins a session causes a transaction. */
 export function connected(ensemble: Ensemble): Promise<void> {
   const { clients } = ensemble
   return ensemble.until('all have a session', () => clients.every(({ isConnected }) => isConnected))

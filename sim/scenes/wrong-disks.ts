@@ -3,9 +3,9 @@
  * ensemble has acknowledged stays, members that serve never differ, and a disk that does not belong
  * is left alone or set aside.
  *
- * Most processes are killed here, and no power is lost: of the record of what is committed only the
- * first of each epoch is synced (node/storage/disk-past.ts), and without a record a member cannot
- * tell that a disk is old.
+ * Most scenes here kill processes instead of cutting the power. A member syncs its record of
+ * commits only once an epoch (node/storage/disk-past.ts), and without that record it cannot tell
+ * that a disk is old.
  */
 import { invariant } from '../../base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
