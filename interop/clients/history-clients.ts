@@ -1,7 +1,8 @@
 /** Our clients as workers whose history `interop/faults/history.ts` judges. */
+
 import assert from 'node:assert/strict'
+import type { TestRandom } from '../../base/testing/random.ts'
 import { connect, type ZkClient, ZkError, type ZnodeData } from '../../client/io/index.ts'
-import type { Dice } from '../faults/dice.ts'
 import { type Final, INITIAL, judge, type Operation } from '../faults/history.ts'
 import { pause, poll } from '../harness/wait.ts'
 
@@ -12,18 +13,18 @@ const PROGRESS_MS = 30_000
 export class HistoryClients {
   readonly #operations: Operation[] = []
   readonly #clients: ZkClient[] = []
-  readonly #dice: Dice
+  readonly #random: TestRandom
   #place = 0
   #values = 0
   #acknowledged = 0
   #isOver = false
 
-  private constructor(dice: Dice) {
-    this.#dice = dice
+  private constructor(random: TestRandom) {
+    this.#random = random
   }
 
-  static async open(addresses: string, count: number, dice: Dice): Promise<HistoryClients> {
-    const self = new HistoryClients(dice)
+  static async open(addresses: string, count: number, random: TestRandom): Promise<HistoryClients> {
+    const self = new HistoryClients(random)
     for (let i = 0; i < count; i++) {
       const options = { sessionTimeoutMs: 10_000, renew: true }
       self.#clients.push(await connect(addresses, options))
@@ -65,7 +66,7 @@ export class HistoryClients {
 
   /** Ends the session of a client from outside, as the servers do after its timeout. */
   async expire(addresses: string): Promise<void> {
-    const { session } = this.#dice.pick(this.#clients)
+    const { session } = this.#random.pick(this.#clients)
     const thief = await connect(addresses, { session })
     await thief.close()
   }
@@ -76,8 +77,8 @@ export class HistoryClients {
 
   async #work(zk: ZkClient, worker: number): Promise<void> {
     while (!this.#isOver) {
-      const key = this.#dice.pick(REGISTERS)
-      const kind = this.#dice.int(4)
+      const key = this.#random.pick(REGISTERS)
+      const kind = this.#random.int(4)
       if (kind === 0) await this.#write(zk, worker, key, -1)
       else if (kind === 1) {
         const version = await this.#read(zk, worker, key)

@@ -1,10 +1,11 @@
 /**
  * Results that our client reports stay true when servers die, connections break and sessions end.
  */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { TestRandom } from '../../base/testing/random.ts'
 import { withEnsemble } from '../ensemble/ensemble.ts'
-import { Dice } from '../faults/dice.ts'
 import { type Server, serverKinds, startServer } from '../harness/server.ts'
 import { HistoryClients } from './history-clients.ts'
 import { Proxy } from './proxy.ts'
@@ -20,7 +21,7 @@ async function play(
 ): Promise<void> {
   const proxies = await Promise.all(ports.map(async port => Proxy.start(port)))
   const addresses = proxies.map(({ port }) => `127.0.0.1:${port}`).join()
-  const clients = await HistoryClients.open(addresses, CLIENTS, new Dice(SEED))
+  const clients = await HistoryClients.open(addresses, CLIENTS, new TestRandom(SEED))
   const faults = async (): Promise<void> => {
     await clients.progress()
     for (const proxy of proxies) proxy.cut()

@@ -1,4 +1,5 @@
 /** Random scripts. The same seed always gives the same steps. */
+import { TestRandom } from '../../base/testing/random.ts'
 import { AddWatchMode, CreateMode } from '../../wire/opcodes.ts'
 import type { RawAcl } from '../../wire/records/data.ts'
 import { acl, type CreateOptions, OPEN } from '../harness/client.ts'
@@ -43,38 +44,30 @@ export function quotaScript(seed: number, steps: number = QUOTA_STEPS): Script {
   const draw = new Draw(seed)
   const root = `/quota${seed}`
   const quota = `/zookeeper/quota${root}`
-  const first = [root, quota, `${quota}/a`].map(
-    (path): Step => ({
-      session: 0,
-      do: 'create',
-      path,
-    }),
-  )
-  const more = Array.from(
-    { length: steps },
-    (): Step => ({
-      session: 0,
-      ...draw.quotaRequest(root, quota),
-    }),
-  )
+  const paths = [root, quota, `${quota}/a`]
+  const first: Step[] = paths.map(path => ({ session: 0, do: 'create', path }))
+  const more = Array.from({ length: steps }, () => ({
+    session: 0,
+    ...draw.quotaRequest(root, quota),
+  }))
   return { name: `quotas, seed ${seed}`, steps: [...first, ...more] }
 }
 
 class Draw {
-  #state: number
+  readonly #random: TestRandom
 
   constructor(seed: number) {
-    this.#state = seed >>> 0
+    this.#random = new TestRandom(seed)
   }
 
   step(root: string): Step {
-    const session = this.#below(SESSIONS)
-    const kind = this.#below(100)
+    const session = this.#random.int(SESSIONS)
+    const kind = this.#random.int(100)
     if (kind < 2) return { session, do: 'close' }
-    if (kind < 4) return { session, do: 'reattach', wrongPassword: this.#below(4) === 0 }
+    if (kind < 4) return { session, do: 'reattach', wrongPassword: this.#random.oneIn(4) }
     if (kind < 5) return { session, do: 'connect' }
     if (kind < 15) {
-      const length = 2 + this.#below(6)
+      const length = 2 + this.#random.int(6)
       return {
         session,
         do: 'burst',
@@ -89,11 +82,11 @@ class Draw {
    * quota.
    */
   quotaRequest(root: string, quotas: string): RequestStep {
-    const path = root + this.#pick(['', '/a', '/b', '/a/x', '/a/y', '/b/z'])
-    const quota = quotas + this.#pick(['', '/a'])
-    const data = 'x'.repeat(this.#below(12))
-    const kind = this.#below(20)
-    if (kind < 6) return { do: 'create', path, data: this.#pick([data, null]) }
+    const path = root + this.#random.pick(['', '/a', '/b', '/a/x', '/a/y', '/b/z'])
+    const quota = quotas + this.#random.pick(['', '/a'])
+    const data = 'x'.repeat(this.#random.int(12))
+    const kind = this.#random.int(20)
+    if (kind < 6) return { do: 'create', path, data: this.#random.pick([data, null]) }
     if (kind < 11) return { do: 'setData', path, data, version: -1 }
     if (kind < 13) return { do: 'delete', path, version: -1 }
     if (kind < 14) {
@@ -103,7 +96,7 @@ class Draw {
       ]
       return { do: 'multi', parts }
     }
-    const leaf = this.#pick(['zookeeper_limits', 'zookeeper_stats'])
+    const leaf = this.#random.pick(['zookeeper_limits', 'zookeeper_stats'])
     const limits = this.#limits()
     if (kind < 16) return { do: 'create', path: `${quota}/${leaf}`, data: limits }
     if (kind < 18) {
@@ -114,15 +107,15 @@ class Draw {
   }
 
   #limits(): string {
-    const limit = (below: number): number => (this.#below(2) === 0 ? -1 : this.#below(below))
+    const limit = (below: number): number => (this.#random.oneIn(2) ? -1 : this.#random.int(below))
     const soft = `count=${limit(6)},bytes=${limit(14)}`
-    const bytes = this.#below(2) === 0 ? '' : `;byteHardLimit=${this.#below(14)}`
-    const count = this.#below(2) === 0 ? '' : `;countHardLimit=${this.#below(6)}`
+    const bytes = this.#random.oneIn(2) ? '' : `;byteHardLimit=${this.#random.int(14)}`
+    const count = this.#random.oneIn(2) ? '' : `;countHardLimit=${this.#random.int(6)}`
     return bytes + count === '' ? soft : `${soft}=${bytes}${count}`
   }
 
   #request(root: string): RequestStep {
-    const kind = this.#below(40)
+    const kind = this.#random.int(40)
     if (kind < 2) return this.#rare(root)
     if (kind > 4) return this.#safe(root)
     const [path, acl, version] = [this.#path(root), this.#acl(), this.#version()]
@@ -135,7 +128,7 @@ class Draw {
    * against the old one.
    */
   #safe(root: string): RequestStep {
-    const kind = this.#below(97)
+    const kind = this.#random.int(97)
     if (kind < 40) return this.#write(root)
     if (kind < 75) return this.#read(root)
     if (kind < 85) return this.#watch(root)
@@ -144,7 +137,7 @@ class Draw {
 
   #write(root: string): RequestStep {
     const path = this.#path(root)
-    const kind = this.#below(11)
+    const kind = this.#random.int(11)
     if (kind < 3) return { do: 'create', path, ...this.#options() }
     if (kind < 5) return { do: 'create2', path, ...this.#options() }
     if (kind < 6) return { do: 'delete', path, version: this.#version() }
@@ -158,14 +151,18 @@ class Draw {
   /** Only TTL modes: with other modes Apache would log a transaction that it cannot replay. */
   #ttlOptions(): CreateOptions {
     const { persistentWithTtl, persistentSequentialWithTtl } = CreateMode
-    const flags = this.#pick([persistentWithTtl, persistentSequentialWithTtl])
-    return { flags, ttl: this.#pick([100_000n, 1n << 39n, 0n, -1n, 1n << 40n]), acl: this.#acl() }
+    const flags = this.#random.pick([persistentWithTtl, persistentSequentialWithTtl])
+    return {
+      flags,
+      ttl: this.#random.pick([100_000n, 1n << 39n, 0n, -1n, 1n << 40n]),
+      acl: this.#acl(),
+    }
   }
 
   #read(root: string): RequestStep {
     const path = this.#path(root)
-    const watch = this.#below(2) === 0
-    const kind = this.#below(12)
+    const watch = this.#random.oneIn(2)
+    const kind = this.#random.int(12)
     if (kind < 3) return { do: 'exists', path, watch }
     if (kind < 6) return { do: 'getData', path, watch }
     if (kind < 8) return { do: 'getChildren', path, watch }
@@ -179,19 +176,19 @@ class Draw {
     // Only our server refuses null (allowed.ts). In a burst that difference could not be told from
     // others.
     const path = this.#path(root) ?? root
-    const kind = this.#below(8)
+    const kind = this.#random.int(8)
     if (kind < 2) return { do: 'addWatch', path, type: AddWatchMode.persistent }
     if (kind < 4) return { do: 'addWatch', path, type: AddWatchMode.persistentRecursive }
-    if (kind < 5) return { do: 'checkWatches', path, type: this.#below(7) }
-    if (kind < 6) return { do: 'removeWatches', path, type: this.#below(7) }
-    return { do: this.#below(2) === 0 ? 'setWatches' : 'setWatches2', ...this.#lists(root) }
+    if (kind < 5) return { do: 'checkWatches', path, type: this.#random.int(7) }
+    if (kind < 6) return { do: 'removeWatches', path, type: this.#random.int(7) }
+    return { do: this.#random.oneIn(2) ? 'setWatches' : 'setWatches2', ...this.#lists(root) }
   }
 
   #lists(root: string): WatchLists {
-    const some = () => Array.from({ length: this.#below(3) }, () => this.#goodPath(root))
+    const some = () => Array.from({ length: this.#random.int(3) }, () => this.#goodPath(root))
     const [data, exist, child] = [some(), some(), some()]
     return {
-      ago: this.#below(30),
+      ago: this.#random.int(30),
       data,
       exist,
       child,
@@ -201,14 +198,14 @@ class Draw {
   }
 
   #multi(root: string): RequestStep {
-    const length = this.#below(5)
-    if (this.#below(4) === 0) {
+    const length = this.#random.int(5)
+    if (this.#random.oneIn(4)) {
       const reads = Array.from(
         { length },
         (): PartStep => ({
-          do: this.#below(2) === 0 ? 'getData' : 'getChildren',
+          do: this.#random.oneIn(2) ? 'getData' : 'getChildren',
           path: this.#goodPath(root),
-          watch: this.#below(2) === 0,
+          watch: this.#random.oneIn(2),
         }),
       )
       return { do: 'multiRead', parts: reads }
@@ -218,7 +215,7 @@ class Draw {
 
   #part(root: string): PartStep {
     const path = this.#path(root) ?? `${root}/a`
-    const kind = this.#below(21)
+    const kind = this.#random.int(21)
     if (kind < 8) {
       // An Apache learner answers no more writes after a null ACL.
       const options = this.#options()
@@ -228,7 +225,7 @@ class Draw {
     if (kind < 9) return { do: 'createContainer', path }
     if (kind === 20) {
       // In a multi, any mode is allowed.
-      const flags = this.#pick([0, 1, 2, 4, 5, 5, 6, 7])
+      const flags = this.#random.pick([0, 1, 2, 4, 5, 5, 6, 7])
       return { do: 'createTtl', path, ...this.#ttlOptions(), flags, acl: OPEN }
     }
     if (kind < 12) return { do: 'delete', path, version: this.#version() }
@@ -240,25 +237,25 @@ class Draw {
   }
 
   #rare(root: string): RequestStep {
-    const kind = this.#below(9)
+    const kind = this.#random.int(9)
     if (kind < 4) return { do: 'auth', scheme: 'digest', auth: 'u:p' }
     if (kind < 5) return { do: 'whoAmI' }
     if (kind < 6) return { do: 'sync', path: this.#path(root) }
     if (kind < 7) return { do: 'ping' }
     if (kind < 8) return { do: 'auth', scheme: 'foo', auth: 'x' }
-    return { do: 'raw', type: 13 + this.#below(200) * 200, body: '000000' }
+    return { do: 'raw', type: 13 + this.#random.int(200) * 200, body: '000000' }
   }
 
   #goodPath(root: string): string {
     let path = root
-    const depth = this.#below(4)
-    for (let i = 0; i < depth; i++) path += `/${this.#pick(NAMES)}`
+    const depth = this.#random.int(4)
+    for (let i = 0; i < depth; i++) path += `/${this.#random.pick(NAMES)}`
     return path
   }
 
   #path(root: string): string | null {
-    if (this.#below(25) === 0) {
-      const bad = this.#pick(BAD_PATHS)
+    if (this.#random.oneIn(25)) {
+      const bad = this.#random.pick(BAD_PATHS)
       // All seeds share the built-in znodes. Only the fixed scripts read them.
       return bad === '/' || bad === '/zookeeper' ? `${root}${bad}` : bad
     }
@@ -266,32 +263,19 @@ class Draw {
   }
 
   #options(): CreateOptions {
-    const flags = this.#below(3) === 0 ? 1 + this.#below(7) : CreateMode.persistent
+    const flags = this.#random.oneIn(3) ? 1 + this.#random.int(7) : CreateMode.persistent
     return { data: this.#data(), acl: this.#acl(), flags }
   }
 
   #data(): string | null {
-    return this.#pick([null, '', 'x', 'some bytes', '\u00e4\u20ac'])
+    return this.#random.pick([null, '', 'x', 'some bytes', '\u00e4\u20ac'])
   }
 
   #acl(): readonly RawAcl[] | null {
-    return this.#below(5) === 0 ? this.#pick(ACLS) : OPEN
+    return this.#random.oneIn(5) ? this.#random.pick(ACLS) : OPEN
   }
 
   #version(): number {
-    return this.#pick([-1, -1, -1, 0, 0, 1, 2, 3, -2])
-  }
-
-  #pick<T>(values: readonly T[]): T {
-    return values[this.#below(values.length)] as T
-  }
-
-  /** mulberry32. */
-  #below(limit: number): number {
-    this.#state = (this.#state + 0x6d2b79f5) >>> 0
-    let mixed = this.#state
-    mixed = Math.imul(mixed ^ (mixed >>> 15), mixed | 1)
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61)
-    return Math.floor((((mixed ^ (mixed >>> 14)) >>> 0) / 0x1_0000_0000) * limit)
+    return this.#random.pick([-1, -1, -1, 0, 0, 1, 2, 3, -2])
   }
 }

@@ -1,7 +1,8 @@
 /** Clients during a rolling restart. */
+
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { Dice } from '../faults/dice.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import { Client, ok } from '../harness/client.ts'
 import { ClosedError, type ConnectKnobs } from '../harness/raw-client.ts'
 import { pause } from '../harness/wait.ts'
@@ -18,7 +19,7 @@ const SETTLE_MS = 300
 class Writer {
   readonly #id: number
   readonly #ports: readonly number[]
-  readonly #dice: Dice
+  readonly #random: TestRandom
   #session: ConnectKnobs | undefined = undefined
   #lastZxid = 0n
   #created = 0
@@ -30,7 +31,7 @@ class Writer {
   constructor(id: number, ports: readonly number[]) {
     this.#id = id
     this.#ports = ports
-    this.#dice = new Dice(SEED * WRITERS + id)
+    this.#random = new TestRandom(SEED * WRITERS + id)
   }
 
   get created(): number {
@@ -55,7 +56,7 @@ class Writer {
 
   async #write(client: Client): Promise<void> {
     while (!this.isStopped) {
-      await pause(this.#dice.int(THINK_MAX_MS))
+      await pause(this.#random.int(THINK_MAX_MS))
       if (client.raw.isClosed) throw new ClosedError('the member has closed the connection')
       const path = `/drain/${this.#id}-${this.#created}-${this.unanswered.length}`
       let answer: Awaited<ReturnType<Client['create']>>

@@ -3,10 +3,11 @@
  * transactions that follow it are applied again to nodes that already contain them (disk.md
  * "Snapshots").
  */
+
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { TestRandom } from '../../base/testing/random.ts'
 import { CreateMode } from '../../wire/opcodes.ts'
-import { Dice } from '../faults/dice.ts'
 import { acl, Client, ok, op } from '../harness/client.ts'
 import { pause } from '../harness/wait.ts'
 import { APACHE, Ensemble, type Member, type MemberPlan, OURS } from './ensemble.ts'
@@ -63,9 +64,9 @@ async function resync(ensemble: Ensemble, round: number): Promise<void> {
   await ensemble.awaitServing(ensemble.running)
   const load = { isOver: false, writes: 0 }
   const busy = Array.from({ length: CLIENTS }, async (_, i) => {
-    const dice = new Dice(SEED + round * CLIENTS + i)
+    const random = new TestRandom(SEED + round * CLIENTS + i)
     const member = i % 2 === 0 ? other : ensemble.member(3)
-    await writeAll(member, dice, load)
+    await writeAll(member, random, load)
   })
   const snaps = countSyncs(victim, 'snap')
   await pause(200)
@@ -82,13 +83,13 @@ async function resync(ensemble: Ensemble, round: number): Promise<void> {
 /** Changes of every kind, on few nodes, with several requests in flight. */
 async function writeAll(
   member: Member,
-  dice: Dice,
+  random: TestRandom,
   load: { isOver: boolean; writes: number },
 ): Promise<void> {
   while (!load.isOver) {
     const client = await Client.connect(member.port)
     for (let i = 0; i < 20 && !load.isOver; i++) {
-      await Promise.all(Array.from({ length: PIPELINE }, async () => change(client, dice)))
+      await Promise.all(Array.from({ length: PIPELINE }, async () => change(client, random)))
       load.writes += PIPELINE
     }
     await client.close()
@@ -96,10 +97,10 @@ async function writeAll(
 }
 
 /** Some requests fail, because the node already exists or does not exist. */
-async function change(client: Client, dice: Dice): Promise<void> {
-  const parent = `/busy/${dice.int(PARENTS)}`
-  const node = `${parent}/${dice.int(4)}`
-  switch (dice.int(8)) {
+async function change(client: Client, random: TestRandom): Promise<void> {
+  const parent = `/busy/${random.int(PARENTS)}`
+  const node = `${parent}/${random.int(4)}`
+  switch (random.int(8)) {
     case 0:
       await client.create(node, { data: 'new' })
       return
@@ -107,13 +108,16 @@ async function change(client: Client, dice: Dice): Promise<void> {
       await client.delete(node)
       return
     case 2:
-      await client.setData(node, `${dice.int(1000)}`)
+      await client.setData(node, `${random.int(1000)}`)
       return
     case 3:
-      await client.setData(parent, `${dice.int(1000)}`)
+      await client.setData(parent, `${random.int(1000)}`)
       return
     case 4:
-      await client.setAcl(node, [acl(31, 'world', 'anyone'), acl(1, 'digest', `u${dice.int(9)}:h`)])
+      await client.setAcl(node, [
+        acl(31, 'world', 'anyone'),
+        acl(1, 'digest', `u${random.int(9)}:h`),
+      ])
       return
     case 5:
       await client.create(`${parent}/s-`, { flags: CreateMode.ephemeralSequential })

@@ -1,7 +1,7 @@
 /** Random faults for the members. The seed decides all choices. */
+import type { TestRandom } from '../../base/testing/random.ts'
 import type { Ensemble, Member } from '../ensemble/ensemble.ts'
 import { pause } from '../harness/wait.ts'
-import type { Dice } from './dice.ts'
 import type { Paths } from './paths.ts'
 
 /** Longer than syncLimit, so that a frozen leader is replaced before it resumes. */
@@ -22,14 +22,14 @@ export interface FaultInjector {
 
 export class Nemesis implements FaultInjector {
   readonly #ensemble: Ensemble
-  readonly #dice: Dice
+  readonly #random: TestRandom
   /** Undefined if the network stays intact. */
   readonly #paths: Paths | undefined
   readonly done: string[] = []
 
-  constructor(ensemble: Ensemble, dice: Dice, paths: Paths | undefined) {
+  constructor(ensemble: Ensemble, random: TestRandom, paths: Paths | undefined) {
     this.#ensemble = ensemble
-    this.#dice = dice
+    this.#random = random
     this.#paths = paths
   }
 
@@ -38,7 +38,7 @@ export class Nemesis implements FaultInjector {
     while (!isOver()) {
       this.assertAlive()
       await this.#strike()
-      await pause(this.#dice.between(100, REST_MAX_MS))
+      await pause(this.#random.between(100, REST_MAX_MS))
     }
   }
 
@@ -52,12 +52,12 @@ export class Nemesis implements FaultInjector {
   }
 
   async #strike(): Promise<void> {
-    const dice = this.#dice
-    if (this.#paths !== undefined && dice.chance(0.5)) {
+    const random = this.#random
+    if (this.#paths !== undefined && random.oneIn(2)) {
       await this.#disconnect(this.#paths)
       return
     }
-    const kind = dice.int(100)
+    const kind = random.int(100)
     if (kind < 30) await this.#kill([await this.#victim()])
     else if (kind < 55) await this.#freeze([await this.#victim()])
     else if (kind < 65) await this.#terminate(await this.#victim())
@@ -69,41 +69,41 @@ export class Nemesis implements FaultInjector {
   /** Picks the leader half of the time, if there is one. */
   async #victim(): Promise<Member> {
     const { members } = this.#ensemble
-    if (this.#dice.chance(0.5)) {
+    if (this.#random.oneIn(2)) {
       for (const member of members) if ((await member.look())?.mode === 'leader') return member
     }
-    return this.#dice.pick(members)
+    return this.#random.pick(members)
   }
 
   /** Picks two or more members, but not all. */
   #several(): readonly Member[] {
     const { members } = this.#ensemble
-    const chosen = members.filter(() => this.#dice.chance(0.6))
+    const chosen = members.filter(() => this.#random.int(10) < 6)
     return chosen.length === members.length ? chosen.slice(1) : chosen
   }
 
   async #kill(victims: readonly Member[]): Promise<void> {
     this.#note('kill', victims)
     await Promise.all(victims.map(async ({ server }) => server.kill()))
-    await pause(this.#dice.int(DOWN_MAX_MS))
+    await pause(this.#random.int(DOWN_MAX_MS))
     for (const { server } of victims) await server.launch()
   }
 
   async #terminate(victim: Member): Promise<void> {
     this.#note('terminate', [victim])
     await victim.server.terminate()
-    await pause(this.#dice.int(DOWN_MAX_MS))
+    await pause(this.#random.int(DOWN_MAX_MS))
     await victim.server.launch()
   }
 
   async #freeze(victims: readonly Member[]): Promise<void> {
     this.#note('freeze', victims)
     for (const { server } of victims) await server.suspend()
-    await pause(this.#dice.int(FREEZE_MAX_MS))
+    await pause(this.#random.int(FREEZE_MAX_MS))
     // Resumes them one by one, so that the first finds the others still frozen.
     for (const { server } of victims) {
       server.resume()
-      await pause(this.#dice.int(300))
+      await pause(this.#random.int(300))
     }
   }
 
@@ -111,11 +111,11 @@ export class Nemesis implements FaultInjector {
    * Cuts the network in two, cuts one direction or a few random ones, or resets all connections.
    */
   async #disconnect(paths: Paths): Promise<void> {
-    const dice = this.#dice
+    const random = this.#random
     const ids = this.#ensemble.members.map(({ id }) => id)
-    const kind = dice.int(4)
+    const kind = random.int(4)
     if (kind === 0) {
-      const left = ids.filter(() => dice.chance(0.5))
+      const left = ids.filter(() => random.oneIn(2))
       const right = ids.filter(id => !left.includes(id))
       this.done.push(`split ${left.join(', ')} from ${right.join(', ')}`)
       paths.split(left, right)
@@ -125,8 +125,8 @@ export class Nemesis implements FaultInjector {
       return
     } else {
       const victim = await this.#victim()
-      const others = ids.filter(id => id !== victim.id && (kind === 1 || dice.chance(0.5)))
-      const isDeaf = dice.chance(0.5)
+      const others = ids.filter(id => id !== victim.id && (kind === 1 || random.oneIn(2)))
+      const isDeaf = random.oneIn(2)
       this.done.push(
         `${victim.id} ${isDeaf ? 'receives nothing from' : 'sends nothing to'} ${others.join(', ')}`,
       )
@@ -135,8 +135,8 @@ export class Nemesis implements FaultInjector {
         else paths.hold(victim.id, id)
       }
     }
-    await pause(dice.int(SPLIT_MAX_MS))
-    paths.heal(dice.chance(0.5))
+    await pause(random.int(SPLIT_MAX_MS))
+    paths.heal(random.oneIn(2))
   }
 
   #note(what: string, victims: readonly Member[]): void {

@@ -1,10 +1,11 @@
 /** One run: an ensemble, workers and faults, then a quiet period and the checks. */
+
 import assert from 'node:assert/strict'
+import { TestRandom } from '../../base/testing/random.ts'
 import { Ensemble, type EnsembleOptions, type MemberPlan } from '../ensemble/ensemble.ts'
 import { assertSameState } from '../ensemble/state.ts'
 import { Client, ok } from '../harness/client.ts'
 import { pause, poll } from '../harness/wait.ts'
-import { Dice } from './dice.ts'
 import { type Final, INITIAL, judge, judgeEphemerals } from './history.ts'
 import { type FaultInjector, Nemesis } from './nemesis.ts'
 import { Paths } from './paths.ts'
@@ -42,7 +43,8 @@ export async function runFaults(plan: FaultPlan): Promise<FaultReport> {
   const routed = paths === undefined ? options : { ...options, route: paths }
   const ensemble = await Ensemble.start(members, routed)
   const record = new Record()
-  const nemesis = plan.injector?.(ensemble, record) ?? new Nemesis(ensemble, new Dice(seed), paths)
+  const nemesis =
+    plan.injector?.(ensemble, record) ?? new Nemesis(ensemble, new TestRandom(seed), paths)
   try {
     await setUp(ensemble)
     const report = await play(plan, ensemble, nemesis, record)
@@ -73,7 +75,7 @@ async function play(
   const { seed, durationMs, members } = plan
   const ports = ensemble.members.map(({ port }) => port)
   const workers = Array.from({ length: WORKERS }, (_, i) => {
-    return new Worker(i, ports, new Dice(seed * WORKERS + i + 1), record)
+    return new Worker(i, ports, new TestRandom(seed * WORKERS + i + 1), record)
   })
   const running = [
     ...workers.map(async worker => worker.run()),

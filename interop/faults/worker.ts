@@ -1,9 +1,9 @@
 /** Clients that keep working under all faults and record what they see. */
+import type { TestRandom } from '../../base/testing/random.ts'
 import { AddWatchMode, CreateMode } from '../../wire/opcodes.ts'
 import { type Answer, Client, op } from '../harness/client.ts'
 import type { ConnectKnobs } from '../harness/raw-client.ts'
 import { pause, poll, within } from '../harness/wait.ts'
-import type { Dice } from './dice.ts'
 import type { EphemeralEvent, Operation } from './history.ts'
 
 export const REGISTERS: readonly string[] = ['/r/0', '/r/1', '/r/2', '/r/3']
@@ -65,7 +65,7 @@ class LostConnection extends Error {}
 export class Worker {
   readonly #id: number
   readonly #ports: readonly number[]
-  readonly #dice: Dice
+  readonly #random: TestRandom
   readonly #record: Record
   #client: Client | undefined = undefined
   #session: ConnectKnobs | undefined = undefined
@@ -75,10 +75,10 @@ export class Worker {
   readonly #ephemerals = new Set<string>()
   #writes = 0
 
-  constructor(id: number, ports: readonly number[], dice: Dice, record: Record) {
+  constructor(id: number, ports: readonly number[], random: TestRandom, record: Record) {
     this.#id = id
     this.#ports = ports
-    this.#dice = dice
+    this.#random = random
     this.#record = record
   }
 
@@ -95,7 +95,7 @@ export class Worker {
       } catch (error) {
         this.#lose(error)
       }
-      await pause(this.#dice.int(4))
+      await pause(this.#random.int(4))
     }
   }
 
@@ -124,7 +124,7 @@ export class Worker {
     const knobs = { timeOut: SESSION_MS, lastZxidSeen: this.#lastZxid, ...this.#session }
     let client: Client
     try {
-      client = await within(Client.connect(this.#dice.pick(this.#ports), knobs), 'c', ANSWER_MS)
+      client = await within(Client.connect(this.#random.pick(this.#ports), knobs), 'c', ANSWER_MS)
     } catch {
       await pause(RETRY_MS)
       return undefined
@@ -156,11 +156,11 @@ export class Worker {
   }
 
   async #step(client: Client): Promise<void> {
-    const dice = this.#dice
-    const kind = dice.int(100)
-    if (kind < 25) await this.#set(client, dice.pick(REGISTERS), -1)
+    const random = this.#random
+    const kind = random.int(100)
+    if (kind < 25) await this.#set(client, random.pick(REGISTERS), -1)
     else if (kind < 40) await this.#compareAndSet(client)
-    else if (kind < 55) await this.#read(client, dice.pick(REGISTERS))
+    else if (kind < 55) await this.#read(client, random.pick(REGISTERS))
     else if (kind < 68) await this.#syncedRead(client)
     else if (kind < 78) await this.#burst(client)
     else if (kind < 84) await this.#setPair(client)
@@ -220,7 +220,7 @@ export class Worker {
   }
 
   async #compareAndSet(client: Client): Promise<void> {
-    const key = this.#dice.pick(REGISTERS)
+    const key = this.#random.pick(REGISTERS)
     const version = await this.#read(client, key)
     await this.#set(client, key, version)
   }
@@ -244,7 +244,7 @@ export class Worker {
   }
 
   async #syncedRead(client: Client): Promise<void> {
-    const key = this.#dice.pick(REGISTERS)
+    const key = this.#random.pick(REGISTERS)
     const began = this.#record.place()
     const synced = this.#answer(client.sync(key))
     const read = this.#read(client, key, began)
@@ -253,7 +253,7 @@ export class Worker {
 
   /** Several requests in flight at once: each read sees the writes before it. */
   async #burst(client: Client): Promise<void> {
-    const key = this.#dice.pick(REGISTERS)
+    const key = this.#random.pick(REGISTERS)
     const sent: Promise<unknown>[] = []
     for (let i = 0; i < 5; i++) sent.push(this.#set(client, key, -1), this.#read(client, key))
     const results = await Promise.allSettled(sent)
@@ -281,7 +281,7 @@ export class Worker {
 
   async #ephemeral(client: Client): Promise<void> {
     const [oldest] = this.#ephemerals
-    if (oldest !== undefined && this.#dice.chance(0.5)) {
+    if (oldest !== undefined && this.#random.oneIn(2)) {
       this.#ephemerals.delete(oldest)
       const { err } = await this.#answer(client.delete(oldest))
       if (err !== 0) this.#record.surprises.push(`delete ${oldest}: ${err}`)
@@ -297,7 +297,7 @@ export class Worker {
    * Closes the session, or only disconnects. Then the ephemerals stay until the session expires.
    */
   async #endSession(client: Client): Promise<void> {
-    const isProper = this.#dice.chance(0.5)
+    const isProper = this.#random.oneIn(2)
     this.#client = undefined
     this.#forgetSession()
     if (isProper) await within(client.close(), 'closeSession', ANSWER_MS)

@@ -1,5 +1,5 @@
 /** Plays scenes one after the other and reports the outcomes. */
-import { Dice } from '../faults/dice.ts'
+import { TestRandom } from '../../base/testing/random.ts'
 import type { ServerKind } from '../harness/server.ts'
 import type { Scene } from './scene.ts'
 import { Stage } from './stage.ts'
@@ -22,7 +22,7 @@ interface PlayOptions {
 export async function playScene(scene: Scene, options: PlayOptions): Promise<Outcome> {
   const { kinds, seed, hasAftermath } = options
   const startMs = performance.now()
-  const cast = { kinds, dice: new Dice(seed) }
+  const cast = { kinds, random: new TestRandom(seed) }
   const stage = await Stage.prepare(cast, scene.options?.(kinds.at(-1) ?? 'ours'))
   try {
     await scene.play(stage)

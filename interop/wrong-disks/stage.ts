@@ -1,14 +1,15 @@
 /** The environment of a scene: one ensemble, its acknowledged writes, and seeded random choices. */
+
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { TestRandom } from '../../base/testing/random.ts'
 import {
   Ensemble,
   type EnsembleOptions,
   type Member,
   type MemberPlan,
 } from '../ensemble/ensemble.ts'
-import type { Dice } from '../faults/dice.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { pause, poll } from '../harness/wait.ts'
 import { type Batch, type Home, missingOnDisk, writeBatch } from './batches.ts'
@@ -18,7 +19,7 @@ import { type Fault, judge, SERVICE_MS, type Service, settle } from './judge.ts'
 interface Cast {
   /** The kinds of voters 1, 2, ... A scene may add members. */
   readonly kinds: readonly ServerKind[]
-  readonly dice: Dice
+  readonly random: TestRandom
 }
 
 export interface StageOptions extends EnsembleOptions {
@@ -37,7 +38,7 @@ const AFTER = ` after ${SERVICE_MS / 1000} s`
 
 export class Stage {
   readonly ensemble: Ensemble
-  readonly dice: Dice
+  readonly random: TestRandom
   readonly voters: readonly Member[]
   readonly batches: Batch[] = []
   /** The violations in order, each with the step at which it was found. */
@@ -50,12 +51,12 @@ export class Stage {
   #expected: Service = 'all'
   readonly #token: string
 
-  private constructor(ensemble: Ensemble, { dice, kinds }: Cast, folder: string) {
+  private constructor(ensemble: Ensemble, { random, kinds }: Cast, folder: string) {
     this.ensemble = ensemble
-    this.dice = dice
+    this.random = random
     this.voters = ensemble.members.slice(0, kinds.length)
     this.#folder = folder
-    this.#token = dice.int(2 ** 31).toString(36)
+    this.#token = random.int(2 ** 31).toString(36)
   }
 
   /** Prepares the stage without starting a member. */
@@ -74,7 +75,10 @@ export class Stage {
 
   /** A second ensemble with the same kinds of members. The caller closes it. */
   async another(options: StageOptions): Promise<Stage> {
-    return Stage.prepare({ kinds: this.voters.map(({ kind }) => kind), dice: this.dice }, options)
+    return Stage.prepare(
+      { kinds: this.voters.map(({ kind }) => kind), random: this.random },
+      options,
+    )
   }
 
   /** The folder of a member's logs if `logVolumes` is set. */
@@ -91,7 +95,7 @@ export class Stage {
 
   /** Voters in a random order: the first `quorumSize` of them are a majority. */
   shuffled(): readonly Member[] {
-    const order = this.voters.map(voter => ({ voter, at: this.dice.next() }))
+    const order = this.voters.map(voter => ({ voter, at: this.random.int(2 ** 32) }))
     return order.sort((a, b) => a.at - b.at).map(({ voter }) => voter)
   }
 
@@ -104,9 +108,9 @@ export class Stage {
     members: readonly Member[] = this.ensemble.members,
     late: readonly Member[] = [],
   ): Promise<void> {
-    const lateMs = this.dice.pick([0, 0, this.dice.int(LATE_MS)])
+    const lateMs = this.random.pick([0, 0, this.random.int(LATE_MS)])
     const starts = members.map(async member => {
-      await pause(this.dice.int(TOGETHER_MS) + (late.includes(member) ? lateMs : 0))
+      await pause(this.random.int(TOGETHER_MS) + (late.includes(member) ? lateMs : 0))
       await member.server.launch()
     })
     await Promise.all(starts)
@@ -173,7 +177,7 @@ export class Stage {
    */
   async foreignDisk(kind: ServerKind, epoch: number, batches: number = 1): Promise<string> {
     const options = { cfg: { standaloneEnabled: false } }
-    const stranger = await Stage.prepare({ kinds: [kind], dice: this.dice }, options)
+    const stranger = await Stage.prepare({ kinds: [kind], random: this.random }, options)
     const member = stranger.ensemble.member(1)
     try {
       await stranger.startAndServe()
