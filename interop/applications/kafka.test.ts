@@ -10,7 +10,7 @@ import { type Ensemble, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { KNOWS_SUPER, superClient } from '../ensemble/super.ts'
 import { fails, ok } from '../harness/client.ts'
 import { jaasFile } from '../harness/jaas.ts'
-import { poll } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import { kafkaClassPath } from '../peers/kafka.ts'
 import { Program } from './program.ts'
 
@@ -79,7 +79,7 @@ async function moveController(ensemble: Ensemble): Promise<void> {
   }
   const before = await epoch()
   ok(await client.delete('/kafka/controller'))
-  await poll('a new controller', async () => ((await epoch()) === before ? undefined : true))
+  await until('a new controller', async () => (await epoch()) !== before)
   await client.close()
 }
 

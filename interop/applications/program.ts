@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startLogged } from '../harness/logged-process.ts'
-import { poll, within } from '../harness/wait.ts'
+import { until, within } from '../harness/wait.ts'
 
 /** How long a start may take: a JVM is slow on a busy machine. */
 const START_MS = 180_000
@@ -27,11 +27,11 @@ export class Program {
     this.#child = child
     this.#exited = exited
     process.once('exit', () => child.kill('SIGKILL'))
-    await poll(
+    await until(
       `${this.name} starts`,
-      async () => {
+      () => {
         if (started.test(this.log)) return true
-        if (child.exitCode === null && child.signalCode === null) return undefined
+        if (child.exitCode === null && child.signalCode === null) return false
         throw new Error(`${this.name} ended\n${this.log.slice(-3000)}`)
       },
       START_MS,

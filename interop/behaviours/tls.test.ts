@@ -9,7 +9,7 @@ import { fourLetter } from '../harness/four-letter.ts'
 import { ClosedError } from '../harness/raw-client.ts'
 import { suite } from '../harness/suite.ts'
 import { AUTHORITY, pemStores, tlsFile } from '../harness/tls-files.ts'
-import { poll, WAIT_MS } from '../harness/wait.ts'
+import { poll, until, WAIT_MS } from '../harness/wait.ts'
 
 const [securePort = 0, renewedPort = 0] = await freePorts(2)
 const NETTY = 'org.apache.zookeeper.server.NettyServerCnxnFactory'
@@ -54,10 +54,10 @@ suite('TLS on its own port', {
     }
     const [refused = 0, failed = 0, plain = 0] = await counts()
     await assert.rejects(come(securePort, showing()))
-    await poll('the counts', async () => {
+    await until('the counts', async () => {
       const now = await counts()
       const hasPlain = (now[2] ?? 0) > plain
-      return now[0] === refused + 1 && now[1] === failed + 1 && hasPlain ? true : undefined
+      return now[0] === refused + 1 && now[1] === failed + 1 && hasPlain
     })
   })
 

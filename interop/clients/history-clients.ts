@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import type { TestRandom } from '../../base/testing/random.ts'
 import { connect, type ZkClient, ZkError, type ZnodeData } from '../../client/io/index.ts'
 import { type Final, INITIAL, judge, type Operation } from '../faults/history.ts'
-import { pause, poll } from '../harness/wait.ts'
+import { pause, until } from '../harness/wait.ts'
 
 const REGISTERS = ['/h0', '/h1', '/h2']
 /** Time for an election, and for the failure of requests on a lost connection. */
@@ -57,11 +57,7 @@ export class HistoryClients {
   /** Waits until writes are acknowledged again. */
   async progress(): Promise<void> {
     const before = this.#acknowledged
-    await poll(
-      'writes continue',
-      async () => this.#acknowledged > before + 50 || undefined,
-      PROGRESS_MS,
-    )
+    await until('writes continue', () => this.#acknowledged > before + 50, PROGRESS_MS)
   }
 
   /** Ends the session of a client from outside, as the servers do after its timeout. */

@@ -9,7 +9,7 @@ import { playScenes } from '../../client/io/testing/scenes.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { type Ensemble, type Member, withEnsemble } from '../ensemble/ensemble.ts'
 import { type Server, serverKinds, startServer } from '../harness/server.ts'
-import { poll } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import { guardedServer, testLogins } from './logins.ts'
 
 const READ_ONLY_MODE = {
@@ -86,10 +86,7 @@ async function outlivesItsMember(ensemble: Ensemble, zk: ZkClient, other: ZkClie
   assert.ok((await zk.exists('/own')) !== undefined)
   assert.ok(events.includes('reconnected /many'))
   await other.setData('/watched', 'x')
-  await poll(
-    'the watch was restored',
-    async () => events.includes('dataChanged /watched') || undefined,
-  )
+  await until('the watch was restored', () => events.includes('dataChanged /watched'))
   await killed.server.start()
   await ensemble.awaitServing()
 }
@@ -106,11 +103,11 @@ async function endsWithoutQuorum(
   const startedMs = performance.now()
   assert.notEqual(await outcomeOf(hasty.create('/late')), 'happened')
   assert.ok(performance.now() - startedMs < SHORT_TIMEOUT_MS + 500)
-  await poll('reads continue', async () => reader.state === 'read-only' || undefined)
+  await until('reads continue', () => reader.state === 'read-only')
   assert.ok((await reader.exists('/watched')) !== undefined)
   await assert.rejects(reader.create('/late'), { code: 'notReadOnly', mayHaveHappened: false })
   await Promise.all([first?.server.start(), second?.server.start()])
-  await poll('writes continue', async () => reader.state === 'connected' || undefined)
+  await until('writes continue', () => reader.state === 'connected')
   await reader.setData('/watched', 'y')
   assert.equal(reader.session?.id, id)
   await hasty.close()

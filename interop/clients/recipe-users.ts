@@ -11,7 +11,7 @@ import {
   Queue,
   type ZkClient,
 } from '../../client/io/index.ts'
-import { pause, poll } from '../harness/wait.ts'
+import { pause, until } from '../harness/wait.ts'
 
 /** Time for an election and for the expiry of sessions. */
 const PROGRESS_MS = 30_000
@@ -93,7 +93,7 @@ export class RecipeUsers {
     const isBehind = ([name, rounds]: [string, number]): boolean => rounds < before[name]! + 3
     const behind = (): string => JSON.stringify(Object.entries(this.#rounds).filter(isBehind))
     try {
-      await poll('all recipes continue', async () => behind() === '[]' || undefined, PROGRESS_MS)
+      await until('all recipes continue', () => behind() === '[]', PROGRESS_MS)
     } catch (error) {
       throw new Error(`${behind()} since ${JSON.stringify(before)}`, { cause: error })
     }

@@ -9,7 +9,7 @@ import { ErrorCode } from '../../wire/errors.ts'
 import { CreateMode } from '../../wire/opcodes.ts'
 import { ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
-import { pause, poll } from '../harness/wait.ts'
+import { pause, until } from '../harness/wait.ts'
 import { APACHE, Ensemble, type Member, OURS, withEnsemble } from './ensemble.ts'
 import { writeSome } from './faults.ts'
 import { assertSameState } from './state.ts'
@@ -39,9 +39,9 @@ void test('1367: ephemerals expire after a crash of all members and the return o
     await ensemble.awaitServing(both)
     for (const member of both) {
       const reader = await member.connect()
-      await poll(`the ephemeral expires at member ${member.id}`, async () => {
+      await until(`the ephemeral expires at member ${member.id}`, async () => {
         const { err } = await reader.exists('/ephemeral')
-        return err === ErrorCode.noNode ? true : undefined
+        return err === ErrorCode.noNode
       })
       ok(await reader.exists('/persistent'))
       await reader.close()

@@ -4,7 +4,7 @@ import { type Client, fails, ok } from '../harness/client.ts'
 import { fourLetter } from '../harness/four-letter.ts'
 import { http } from '../harness/http.ts'
 import { ClosedError } from '../harness/raw-client.ts'
-import { pause, poll } from '../harness/wait.ts'
+import { pause, until } from '../harness/wait.ts'
 import type { Member } from './ensemble.ts'
 import { type EnsembleScene, ensembleSuite } from './suite.ts'
 
@@ -21,11 +21,11 @@ async function text(client: Client, path: string): Promise<string> {
 /** Kills the other member. Returns when this one has noticed that it has no quorum. */
 async function isolate(member: Member, other: Member): Promise<void> {
   await other.server.kill()
-  await poll(`member ${member.id} stops serving`, async () => {
+  await until(`member ${member.id} stops serving`, async () => {
     try {
-      return (await fourLetter(member.port, 'srvr')) === NOT_SERVING ? true : undefined
+      return (await fourLetter(member.port, 'srvr')) === NOT_SERVING
     } catch {
-      return undefined // a member that loses its role closes all connections
+      return false // a member that loses its role closes all connections
     }
   })
 }

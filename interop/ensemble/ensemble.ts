@@ -10,7 +10,7 @@ import { fourLetter } from '../harness/four-letter.ts'
 import type { ConnectKnobs } from '../harness/raw-client.ts'
 import { Server, type ServerKind } from '../harness/server.ts'
 import { isConnectedTo, listensOn } from '../harness/sockets.ts'
-import { poll } from '../harness/wait.ts'
+import { poll, until } from '../harness/wait.ts'
 
 export type Settings = Readonly<Record<string, string | number | boolean | null>>
 
@@ -215,22 +215,12 @@ export class Ensemble {
    */
   async startUnder(first: Member): Promise<void> {
     await first.server.launch()
-    await poll(
-      `member ${first.id} looks for a leader`,
-      async () => {
-        return first.logged(/LOOKING|"role":"looking"/) === undefined ? undefined : true
-      },
-      ESTABLISH_MS,
-    )
+    const isLooking = (): boolean => first.logged(/LOOKING|"role":"looking"/) !== undefined
+    await until(`member ${first.id} looks for a leader`, isLooking, ESTABLISH_MS)
     // On a busy machine the log line may come before the port is reachable. The others would then
     // elect one of themselves.
-    await poll(
-      `member ${first.id} can be reached`,
-      async () => {
-        return listensOn(first.server.pid, first.ports.election) ? true : undefined
-      },
-      ESTABLISH_MS,
-    )
+    const isListening = (): boolean => listensOn(first.server.pid, first.ports.election)
+    await until(`member ${first.id} can be reached`, isListening, ESTABLISH_MS)
     for (const member of this.members) {
       if (member.server.isRunning || member.plan.joins === true) continue
       await member.server.launch()
@@ -238,11 +228,9 @@ export class Ensemble {
       // the larger id opens the connection.
       const [callee, caller] = member.id < first.id ? [member, first] : [first, member]
       if (member.plan.role === 'observer') continue
-      await poll(
+      await until(
         `members ${member.id} and ${first.id} are connected`,
-        async () => {
-          return isConnectedTo(caller.server.pid, callee.ports.election) ? true : undefined
-        },
+        () => isConnectedTo(caller.server.pid, callee.ports.election),
         ESTABLISH_MS,
       )
     }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { type Answer, ok } from '../harness/client.ts'
-import { poll } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import { files } from '../storage/disk.ts'
 import type { Ensemble, Member } from './ensemble.ts'
 
@@ -31,8 +31,9 @@ export async function rejoin(
   await ensemble.awaitServing()
   const ways = kinds.join(' or ')
   // A member may serve a moment before its log is written.
-  await poll(`member ${member.id} (${member.kind}) is synchronised by ${ways}`, async () =>
-    count() > before ? true : undefined,
+  await until(
+    `member ${member.id} (${member.kind}) is synchronised by ${ways}`,
+    () => count() > before,
   ).catch((cause: unknown) => {
     const way = member.logged(/"event":"sync".*"leader":|Getting a |Truncating log/)
     throw new Error(`the last synchronisation was: ${way}`, { cause })
@@ -129,10 +130,10 @@ export async function depose(
       () => {},
     )
   }
-  await poll('the leader has logged what no follower has acknowledged', async () => {
+  await until('the leader has logged what no follower has acknowledged', async () => {
     const log = (await files(leader.dataDir, 'log')).at(-1)
-    if (log === undefined) return undefined
-    return readFileSync(log).includes(`${lost}-2`) ? true : undefined
+    if (log === undefined) return false
+    return readFileSync(log).includes(`${lost}-2`)
   })
   await ensemble.killAll()
   assert.deepEqual(answers, [], 'an isolated leader acknowledges nothing')

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { poll } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import { APACHE, Ensemble, OUR_OBSERVER, OURS } from './ensemble.ts'
 import { rejoin, syncAfterRestart, writeSome } from './faults.ts'
 import { assertSameState } from './state.ts'
@@ -22,8 +22,9 @@ void test('groups and weights decide on the quorum, with leaders of both kinds',
     const heavy = ensemble.member(2)
     await heavy.server.kill()
     for (const member of ensemble.running) {
-      await poll(`member ${member.id} does not serve: 3 of 4 voters weigh 2 of 4`, async () =>
-        (await member.look()) === undefined ? true : undefined,
+      await until(
+        `member ${member.id} does not serve: 3 of 4 voters weigh 2 of 4`,
+        async () => (await member.look()) === undefined,
       )
     }
     await heavy.server.launch()

@@ -7,7 +7,7 @@ import { eventText, fails, ok, op } from '../harness/client.ts'
 import { fourLetter } from '../harness/four-letter.ts'
 import { ClosedError } from '../harness/raw-client.ts'
 import { serverKinds } from '../harness/server.ts'
-import { poll } from '../harness/wait.ts'
+import { poll, until } from '../harness/wait.ts'
 import { Ensemble, type Member, withEnsemble } from './ensemble.ts'
 import { ensembleSuite } from './suite.ts'
 import { KNOWS_SUPER, SECRET } from './super.ts'
@@ -74,11 +74,11 @@ ensembleSuite('local sessions without upgrades', { own: [NO_UPGRADE, NO_UPGRADE]
 /** Kills the others, and waits until `member` is in read-only mode. */
 async function awaitReadOnly(member: Member, ...others: Member[]): Promise<void> {
   for (const other of others) await other.server.kill()
-  await poll('read-only mode', async () => {
+  await until('read-only mode', async () => {
     try {
-      return (await fourLetter(member.port, 'isro')) === 'ro' ? true : undefined
+      return (await fourLetter(member.port, 'isro')) === 'ro'
     } catch {
-      return undefined
+      return false
     }
   })
 }

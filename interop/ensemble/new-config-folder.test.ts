@@ -4,7 +4,7 @@ import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { ok } from '../harness/client.ts'
-import { poll } from '../harness/wait.ts'
+import { poll, until } from '../harness/wait.ts'
 import { type Ensemble, type Member, OUR_OBSERVER, OURS, withEnsemble } from './ensemble.ts'
 import { KNOWS_SUPER, superClient } from './super.ts'
 
@@ -39,9 +39,9 @@ async function makeAllVote(ensemble: Ensemble): Promise<void> {
   // Observers that become voters commit the reconfig in a new epoch, so the connection ends before
   // the answer.
   await client.reconfig({ newMembers: lines.join(',') }).catch(() => undefined)
-  await poll('all vote', async () => {
+  await until('all vote', async () => {
     const seen = await Promise.all(ensemble.members.map(async member => member.look()))
-    return seen.filter(look => look?.mode === 'follower').length === 2 ? true : undefined
+    return seen.filter(look => look?.mode === 'follower').length === 2
   })
 }
 

@@ -8,7 +8,7 @@ import { CreateMode } from '../../wire/opcodes.ts'
 import { ok } from '../harness/client.ts'
 import { fourLetter } from '../harness/four-letter.ts'
 import type { ServerKind } from '../harness/server.ts'
-import { poll } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import { write } from '../storage/disk.ts'
 import { Ensemble, type Member, type MemberPlan } from './ensemble.ts'
 import { rejoin, syncAfterRestart, syncAndWrite, writeSome } from './faults.ts'
@@ -56,9 +56,9 @@ void describe('observer masters', () => {
 async function staysAlive(observer: Member): Promise<void> {
   const client = await observer.connect({ timeOut: SESSION_MS })
   const since = Date.now()
-  await poll('heartbeats keep the session alive longer than its timeout', async () => {
+  await until('heartbeats keep the session alive longer than its timeout', async () => {
     ok(await client.ask('ping'))
-    return Date.now() - since > client.session.timeOut + 1000 ? true : undefined
+    return Date.now() - since > client.session.timeOut + 1000
   })
   await client.close()
 }

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import type { ServerKind } from '../harness/server.ts'
-import { pause, poll } from '../harness/wait.ts'
+import { pause, until } from '../harness/wait.ts'
 import { Ensemble, type Member } from './ensemble.ts'
 import { depose, rejoin, syncAfterRestart, writeSome } from './faults.ts'
 import { assertSameState } from './state.ts'
@@ -99,9 +99,10 @@ async function oneAfterTheOther(ensemble: Ensemble, say: Say): Promise<void> {
 }
 
 async function assertSilent(survivor: Member): Promise<void> {
-  await poll(`member ${survivor.id} stops serving`, async () => {
-    return (await survivor.look()) === undefined ? true : undefined
-  })
+  await until(
+    `member ${survivor.id} stops serving`,
+    async () => (await survivor.look()) === undefined,
+  )
   await pause(SILENCE_MS)
   assert.equal(
     await survivor.look(),

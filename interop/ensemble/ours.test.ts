@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test'
 import { CreateMode } from '../../wire/opcodes.ts'
 import { Client, eventText, ok } from '../harness/client.ts'
 import { ClosedError } from '../harness/raw-client.ts'
-import { poll } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import { write } from '../storage/disk.ts'
 import { Ensemble, type Member, OUR_OBSERVER, OURS, withEnsemble } from './ensemble.ts'
 import { rejoin, tearLog, writeSome } from './faults.ts'
@@ -199,9 +199,7 @@ void describe('ours: five voters', () => {
       const rest = ensemble.running
       assert.equal(rest.length, 2)
       for (const member of rest) {
-        await poll('the member stops serving', async () => {
-          return (await member.look()) === undefined ? true : undefined
-        })
+        await until('the member stops serving', async () => (await member.look()) === undefined)
         await assert.rejects(member.connect(), ClosedError)
       }
       await victims[0]!.server.launch()

@@ -9,7 +9,7 @@ import { connect } from 'node:net'
 import { describe, test } from 'node:test'
 import { freePorts } from '../../tools/free-ports.ts'
 import { Client, fails, ok } from '../harness/client.ts'
-import { poll } from '../harness/wait.ts'
+import { poll, until } from '../harness/wait.ts'
 import { APACHE, Ensemble, type Member, type MemberPlan, type Mode, OURS } from './ensemble.ts'
 import { killEach, writeSome } from './faults.ts'
 import { assertSameState, syncWith } from './state.ts'
@@ -68,9 +68,7 @@ async function reconfigure(ensemble: Ensemble): Promise<void> {
 }
 
 async function awaitMode(member: Member, mode: Mode): Promise<void> {
-  await poll(`member ${member.id} is ${mode}`, async () =>
-    (await member.look())?.mode === mode ? true : undefined,
-  )
+  await until(`member ${member.id} is ${mode}`, async () => (await member.look())?.mode === mode)
 }
 
 async function refusals(ensemble: Ensemble): Promise<void> {
@@ -121,9 +119,9 @@ async function joinAndPromote(ensemble: Ensemble): Promise<void> {
 }
 
 async function awaitClients(members: readonly Member[]): Promise<void> {
-  await poll('every member accepts clients', async () => {
+  await until('every member accepts clients', async () => {
     const taken = await Promise.all(members.map(async ({ port }) => takes(port)))
-    return taken.every(Boolean) ? true : undefined
+    return taken.every(Boolean)
   })
 }
 
@@ -139,9 +137,7 @@ async function moveClientPort(ensemble: Ensemble): Promise<void> {
   assert.notEqual(there, here)
   ok(await client.reconfig({ joiningServers: there }))
   await poll(`member ${follower.id} accepts clients at the new port`, async () => takes(elsewhere))
-  await poll('the old port is closed', async () =>
-    (await takes(follower.port)) === undefined ? true : undefined,
-  )
+  await until('the old port is closed', async () => (await takes(follower.port)) === undefined)
   ok(await staying.sync('/'))
   ok(await client.reconfig({ joiningServers: here }))
   await poll(`member ${follower.id} accepts clients at the first port again`, async () =>
@@ -178,9 +174,7 @@ async function electionPort(member: Member): Promise<number> {
 
 async function assertMoved(member: Member, before: number, after: number): Promise<void> {
   await poll(`member ${member.id} listens at the new port`, async () => isListening(after))
-  await poll('the former port is closed', async () =>
-    (await isListening(before)) === undefined ? true : undefined,
-  )
+  await until('the former port is closed', async () => (await isListening(before)) === undefined)
 }
 
 function isListening(port: number): Promise<true | undefined> {
@@ -268,9 +262,7 @@ async function handOver(from: Member, to: Member): Promise<void> {
     { method: 'POST', headers: { Authorization: `digest ${SECRET}` } },
   )
   assert.equal(status, 200)
-  await poll(`member ${to.id} leads`, async () =>
-    (await to.look())?.mode === 'leader' ? true : undefined,
-  )
+  await until(`member ${to.id} leads`, async () => (await to.look())?.mode === 'leader')
 }
 
 async function removeFollower(ensemble: Ensemble): Promise<void> {
@@ -354,12 +346,12 @@ async function assertSameConfig(members: readonly Member[]): Promise<void> {
   const servers = lines.slice(0, -1).sort()
   for (const member of members) {
     const path = `${member.server.configFile}.dynamic.${version}`
-    await poll(`${path} is written`, async () => (existsSync(path) ? true : undefined))
+    await until(`${path} is written`, () => existsSync(path))
     const written = readFileSync(path, 'utf8').trim().split('\n')
     assert.deepEqual(written, servers, `dynamic file of member ${member.id} (${member.kind})`)
-    await poll(`zoo.cfg of member ${member.id} names ${path}`, async () => {
+    await until(`zoo.cfg of member ${member.id} names ${path}`, () => {
       const text = readFileSync(member.server.configFile, 'utf8')
-      return text.includes(`dynamicConfigFile=${path}`) ? true : undefined
+      return text.includes(`dynamicConfigFile=${path}`)
     })
     const text = readFileSync(member.server.configFile, 'utf8')
     assert.doesNotMatch(text, /^(server\.|clientPort)/m, `zoo.cfg of member ${member.id}`)

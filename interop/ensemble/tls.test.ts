@@ -8,7 +8,7 @@ import { readTrustStore } from '../../node/io/tls/stores.ts'
 import { Authority, LOCALHOST } from '../../tools/certificates.ts'
 import { fails, ok } from '../harness/client.ts'
 import { AUTHORITY, pemStores, tlsFile } from '../harness/tls-files.ts'
-import { poll } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import { APACHE, Ensemble, OURS, type Settings, withEnsemble } from './ensemble.ts'
 
 const NODE_EXISTS = -110
@@ -160,7 +160,7 @@ async function keepsOut(stranger: Settings, cfg: Settings, why: RegExp): Promise
     const [one, two, three] = [ensemble.member(1), ensemble.member(2), ensemble.member(3)]
     for (const { server } of [one, two, three]) await server.launch()
     await ensemble.awaitServing([one, two])
-    await poll('the reason', async () => (one.logged(why) === undefined ? undefined : true))
+    await until('the reason', () => one.logged(why) !== undefined)
     assert.equal(await three.look(), undefined)
   })
 }

@@ -5,7 +5,7 @@
  */
 import { cpSync, existsSync, rmSync } from 'node:fs'
 import { test } from 'node:test'
-import { poll } from '../harness/wait.ts'
+import { poll, until } from '../harness/wait.ts'
 import { APACHE, Ensemble, type Member, OUR_OBSERVER, OURS } from './ensemble.ts'
 import { writeSome } from './faults.ts'
 import { KNOWS_SUPER, superClient } from './super.ts'
@@ -52,8 +52,5 @@ async function proposeWithoutQuorum(leader: Member, frozen: Member): Promise<voi
   await frozen.server.suspend()
   client.reconfig({ newMembers: `${leader.line},${frozen.line}` }).catch(() => undefined)
   const { configFile } = leader.server
-  await poll(
-    'the reconfig is proposed',
-    async () => existsSync(`${configFile}.dynamic.next`) || undefined,
-  )
+  await until('the reconfig is proposed', () => existsSync(`${configFile}.dynamic.next`))
 }

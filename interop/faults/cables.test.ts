@@ -8,7 +8,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { type Ensemble, OURS } from '../ensemble/ensemble.ts'
 import { whyNoNamespaces } from '../harness/namespace.ts'
-import { pause, poll } from '../harness/wait.ts'
+import { pause, until } from '../harness/wait.ts'
 import { Cables } from './cables.ts'
 import type { FaultInjector } from './nemesis.ts'
 import { runFaults } from './run.ts'
@@ -48,9 +48,9 @@ class PulledCable implements FaultInjector {
     assert.equal(await victim.look(), undefined, 'an isolated member serves no client')
     await this.#cables.plug(victim.id)
     const back = performance.now()
-    await poll(
+    await until(
       `member ${victim.id} follows`,
-      async () => ((await victim.look())?.mode === 'follower' ? true : undefined),
+      async () => (await victim.look())?.mode === 'follower',
       REJOINS_MS,
     )
     this.done.push(

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Disks, Ensemble, Member, Place } from '../ensemble/ensemble.ts'
-import { pause, poll } from '../harness/wait.ts'
+import { pause, poll, until } from '../harness/wait.ts'
 import type { FaultInjector } from './nemesis.ts'
 import { SmallDisk, type Speed } from './small-disk.ts'
 import { awaitProgress, type Record } from './worker.ts'
@@ -75,11 +75,7 @@ export class FullDisks implements FaultInjector {
     const left = victim.countLogged(LEFT)
     this.done.push(`the disk of the ${mode}, ${id}, is full`)
     disks.of(victim).fill()
-    await poll(
-      `member ${id} leaves`,
-      async () => victim.countLogged(LEFT) > left || undefined,
-      NOTICED_MS,
-    )
+    await until(`member ${id} leaves`, () => victim.countLogged(LEFT) > left, NOTICED_MS)
     await poll(`member ${id} logs the reason`, async () => victim.logged(/the disk is nearly full/))
     await ensemble.awaitServing(ensemble.members.filter(member => member !== victim))
     await awaitProgress(this.#scene, 100)
@@ -152,9 +148,9 @@ export class SlowDisks implements FaultInjector {
     await awaitProgress(this.#scene, 100)
     // Without slow writes in the member's log, the test would prove nothing.
     for (const [i, member] of members.entries()) {
-      await poll(
+      await until(
         `member ${member.id} has logged slow writes`,
-        async () => (countSlowWrites(member) > (before[i] ?? 0) ? true : undefined),
+        () => countSlowWrites(member) > (before[i] ?? 0),
         NOTICED_MS,
       )
     }

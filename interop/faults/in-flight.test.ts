@@ -16,7 +16,7 @@ import {
 } from '../ensemble/ensemble.ts'
 import { assertSameState } from '../ensemble/state.ts'
 import { type Client, ok } from '../harness/client.ts'
-import { pause, poll } from '../harness/wait.ts'
+import { pause, until } from '../harness/wait.ts'
 
 const ROUNDS = 3
 const WRITERS_PER_MEMBER = 3
@@ -76,9 +76,9 @@ class Writer {
 /** Resolves when each writer has made progress. Rejects when one of them fails. */
 async function allWrite(writers: readonly Writer[], running: Promise<unknown>): Promise<void> {
   const before = writers.map(({ written }) => written)
-  const more = poll('every client makes progress', async () => {
-    return writers.every(({ written }, i) => written > before[i]!) || undefined
-  })
+  const more = until('every client makes progress', () =>
+    writers.every(({ written }, i) => written > before[i]!),
+  )
   await Promise.race([Promise.all([more, pause(WRITING_MS)]), running])
 }
 

@@ -18,7 +18,7 @@ import { assertSameState } from '../ensemble/state.ts'
 import { type Client, ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
 import { whyNoNamespaces } from '../harness/namespace.ts'
-import { poll, within } from '../harness/wait.ts'
+import { until, within } from '../harness/wait.ts'
 import { Cables, hostOf } from './cables.ts'
 
 const NETWORKS = [1, 2]
@@ -77,7 +77,7 @@ async function serveWithout(
 
 async function awaitWrite(member: Member, path: string): Promise<void> {
   const flags = CreateMode.persistentSequential
-  await poll(
+  await until(
     `member ${member.id} accepts writes`,
     async () => {
       let client: Client | undefined
@@ -86,7 +86,7 @@ async function awaitWrite(member: Member, path: string): Promise<void> {
         ok(await within(client.create(path, { flags }), 'a write', ANSWER_MS))
         return true
       } catch {
-        return undefined
+        return false
       } finally {
         client?.destroy()
       }

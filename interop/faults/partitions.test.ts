@@ -5,7 +5,7 @@ import { Ensemble, type Member, OURS } from '../ensemble/ensemble.ts'
 import { writeSome } from '../ensemble/faults.ts'
 import { assertSameState } from '../ensemble/state.ts'
 import { ok } from '../harness/client.ts'
-import { poll } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import { Paths } from './paths.ts'
 
 /** syncLimit ticks of silence, one more tick to notice, and a margin for a busy machine. */
@@ -33,9 +33,9 @@ async function withPaths(work: (scene: Scene) => Promise<void>): Promise<void> {
 }
 
 async function awaitSilent(member: Member): Promise<void> {
-  await poll(
+  await until(
     `member ${member.id} stops serving`,
-    async () => ((await member.look()) === undefined ? true : undefined),
+    async () => (await member.look()) === undefined,
     NOTICED_MS,
   )
 }

@@ -5,7 +5,7 @@ import { TestRandom } from '../../base/testing/random.ts'
 import { Ensemble, type EnsembleOptions, type MemberPlan } from '../ensemble/ensemble.ts'
 import { assertSameState } from '../ensemble/state.ts'
 import { Client, ok } from '../harness/client.ts'
-import { pause, poll } from '../harness/wait.ts'
+import { pause, until } from '../harness/wait.ts'
 import { type Final, INITIAL, judge, judgeEphemerals } from './history.ts'
 import { type FaultInjector, Nemesis } from './nemesis.ts'
 import { Paths } from './paths.ts'
@@ -116,14 +116,8 @@ function assertNothing(what: string, wrong: readonly string[]): void {
 
 async function assertProgress(workers: readonly Worker[]): Promise<void> {
   const before = workers.map(worker => worker.acknowledged)
-  await poll(
-    'every worker writes again',
-    async () => {
-      const all = workers.every((worker, i) => worker.acknowledged > (before[i] ?? 0) + 3)
-      return all ? true : undefined
-    },
-    PEACE_MS,
-  )
+  const hasWritten = (worker: Worker, i: number): boolean => worker.acknowledged > before[i]! + 3
+  await until('every worker writes again', () => workers.every(hasWritten), PEACE_MS)
 }
 
 /** All sessions have ended, so every member must have deleted their ephemerals. */

@@ -3,7 +3,7 @@ import type { TestRandom } from '../../base/testing/random.ts'
 import { AddWatchMode, CreateMode } from '../../wire/opcodes.ts'
 import { type Answer, Client, op } from '../harness/client.ts'
 import type { ConnectKnobs } from '../harness/raw-client.ts'
-import { pause, poll, within } from '../harness/wait.ts'
+import { pause, until, within } from '../harness/wait.ts'
 import type { EphemeralEvent, Operation } from './history.ts'
 
 export const REGISTERS: readonly string[] = ['/r/0', '/r/1', '/r/2', '/r/3']
@@ -52,11 +52,7 @@ export async function awaitProgress(
   writes: number,
 ): Promise<void> {
   const before = record.acknowledged
-  await poll(
-    `${writes} further writes`,
-    async () => (record.acknowledged - before >= writes ? true : undefined),
-    PROGRESS_MS,
-  )
+  await until(`${writes} further writes`, () => record.acknowledged - before >= writes, PROGRESS_MS)
 }
 
 class LostConnection extends Error {}

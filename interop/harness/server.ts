@@ -8,7 +8,7 @@ import { apachePeer } from '../peers/apache.ts'
 import { fourLetter } from './four-letter.ts'
 import { startLogged } from './logged-process.ts'
 import { listensOn } from './sockets.ts'
-import { poll, within } from './wait.ts'
+import { poll, until, within } from './wait.ts'
 
 export type ServerKind = 'apache' | 'ours'
 
@@ -94,15 +94,8 @@ export class Server {
   /** Starts the process and returns once it serves. Throws with the end of its log. */
   async start(): Promise<void> {
     await this.launch()
-    const child = this.#child
-    if (child === undefined) throw new Error(`${this.kind} is not running`)
     try {
-      await poll(
-        `${this.kind} serves on ${this.port}`,
-        async () => ((await this.#serves(child)) ? true : undefined),
-        START_MS,
-        50,
-      )
+      await until(`${this.kind} serves on ${this.port}`, () => this.#serves(), START_MS, 50)
     } catch (error) {
       this.keep = true
       this.killNow()
@@ -205,9 +198,9 @@ export class Server {
     }
   }
 
-  async #serves(child: ChildProcess): Promise<boolean> {
-    if (child.exitCode !== null || child.signalCode !== null) {
-      throw new Error(`process ended with ${child.exitCode ?? child.signalCode}`)
+  async #serves(): Promise<boolean> {
+    if (!this.isRunning) {
+      throw new Error(`process ended with ${this.exitCode ?? this.#child?.signalCode}`)
     }
     // Apache opens this port last, after it already answers on the other one.
     const secure = this.#options.cfg?.['secureClientPort']

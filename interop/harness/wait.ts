@@ -1,4 +1,5 @@
 /** Waiting with a timeout, so that a test that hangs fails with a reason. */
+import { setTimeout as sleep } from 'node:timers/promises'
 
 /** How long a test waits for something that should happen at once. */
 export const WAIT_MS = 10_000
@@ -43,9 +44,17 @@ export async function poll<T>(
   }
 }
 
+/** Polls until `isSo` returns true. */
+export async function until(
+  what: string,
+  isSo: () => boolean | Promise<boolean>,
+  timeoutMs?: number,
+  intervalMs?: number,
+): Promise<void> {
+  await poll(what, async () => (await isSo()) || undefined, timeoutMs, intervalMs)
+}
+
 /** Waits. Only for tests whose subject is the passing of time. */
 export async function pause(ms: number): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>()
-  setTimeout(resolve, ms)
-  return promise
+  await sleep(ms)
 }

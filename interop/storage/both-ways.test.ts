@@ -9,7 +9,7 @@ import type { MultiOp } from '../../wire/records/proto.ts'
 import { Client, ok, op } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
 import type { ServerKind } from '../harness/server.ts'
-import { poll } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import { apacheTool, files, look, over, type Picture, reattach, write } from './disk.ts'
 
 const folders: string[] = []
@@ -151,9 +151,9 @@ void describe("Apache's disk tools read our files", () => {
 
 async function takeSnapshot(adminPort: number): Promise<void> {
   const headers = { Authorization: 'digest a:b' }
-  await poll('a snapshot', async () => {
+  await until('a snapshot', async () => {
     const answer = await http(adminPort, '/commands/snapshot?streaming=false', { headers })
-    if (answer.status === 429) return undefined
+    if (answer.status === 429) return false
     assert.equal(answer.status, 200, answer.text)
     return true
   })

@@ -1,5 +1,5 @@
 /** Disks from an earlier time or from another member. */
-import { poll } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import {
   copySmallFiles,
   hasNotedSince,
@@ -91,9 +91,7 @@ export const COPIES: readonly Scene[] = [
       const copies = stage.voters.map(voter => [voter, stage.copyOf(voter)] as const)
       await stage.write('during')
       for (const [voter, copy] of copies) {
-        await poll(`member ${voter.id} notes the commits`, async () =>
-          hasNotedSince(voter, copy) ? true : undefined,
-        )
+        await until(`member ${voter.id} notes the commits`, () => hasNotedSince(voter, copy))
         copySmallFiles(voter, copy)
       }
       await stage.stop()

@@ -11,7 +11,7 @@ import {
   type MemberPlan,
 } from '../ensemble/ensemble.ts'
 import type { ServerKind } from '../harness/server.ts'
-import { pause, poll } from '../harness/wait.ts'
+import { pause, poll, until } from '../harness/wait.ts'
 import { type Batch, type Home, missingOnDisk, writeBatch } from './batches.ts'
 import { copyDisk, setEpoch } from './disk-states.ts'
 import { type Fault, judge, SERVICE_MS, type Service, settle } from './judge.ts'
@@ -161,8 +161,9 @@ export class Stage {
    */
   async logged(batch: Batch, members: readonly Member[]): Promise<void> {
     for (const { dataDir, id } of members) {
-      await poll(`${id} has logged ${batch.name}`, async () =>
-        missingOnDisk(batch, [dataDir]).length === 0 ? true : undefined,
+      await until(
+        `${id} has logged ${batch.name}`,
+        () => missingOnDisk(batch, [dataDir]).length === 0,
       )
     }
   }
