@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import type { TestRandom } from '../../base/testing/random.ts'
 import { connect, type ZkClient, ZkError, type ZnodeData } from '../../client/io/index.ts'
-import { type Final, INITIAL, judge, type Operation } from '../faults/history.ts'
+import { type Final, INITIAL, judge, type Operation, unanswered } from '../faults/history.ts'
 import { pause, until } from '../harness/wait.ts'
 
 const REGISTERS = ['/h0', '/h1', '/h2']
@@ -99,19 +99,8 @@ export class HistoryClients {
   }
 
   #begin(zk: ZkClient, fields: Partial<Operation> & Pick<Operation, 'kind' | 'worker' | 'key'>) {
-    const operation = {
-      session: zk.session?.id ?? 0n,
-      value: '',
-      expected: -1,
-      isSynced: false,
-      began: ++this.#place,
-      ended: Number.POSITIVE_INFINITY,
-      outcome: 'unknown' as Operation['outcome'],
-      version: -1,
-      mzxid: 0n,
-      zxid: 0n,
-      ...fields,
-    }
+    const session = zk.session?.id ?? 0n
+    const operation = unanswered({ session, began: ++this.#place, ...fields })
     this.#operations.push(operation)
     return operation
   }

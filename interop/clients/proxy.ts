@@ -1,5 +1,12 @@
 /** A TCP proxy that can cut its connections. */
-import { createConnection, createServer, type Server, type Socket } from 'node:net'
+import { once } from 'node:events'
+import {
+  type AddressInfo,
+  createConnection,
+  createServer,
+  type Server,
+  type Socket,
+} from 'node:net'
 import { splice } from '../harness/splice.ts'
 
 export class Proxy {
@@ -24,12 +31,8 @@ export class Proxy {
       }
       splice(near, far)
     })
-    const { promise, resolve } = Promise.withResolvers<number>()
-    server.listen(0, '127.0.0.1', () => {
-      const address = server.address()
-      resolve(address !== null && typeof address === 'object' ? address.port : 0)
-    })
-    return new Proxy(server, await promise, sockets)
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    return new Proxy(server, (server.address() as AddressInfo).port, sockets)
   }
 
   /** Cuts every connection. New connections are forwarded. */

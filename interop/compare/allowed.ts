@@ -26,23 +26,10 @@ const ALLOWED: readonly Allowed[] = [
   },
 ]
 
-/** Entries that differ, with the reason if the difference is accepted. */
-function differences(
-  apache: readonly Entry[],
-  ours: readonly Entry[],
-): readonly { apache: Entry | undefined; ours: Entry | undefined; reason: string | undefined }[] {
-  const found = []
-  for (let i = 0; i < Math.max(apache.length, ours.length); i++) {
-    const [left, right] = [apache[i], ours[i]]
-    if (left !== undefined && right !== undefined) {
-      if (JSON.stringify(left) === JSON.stringify(right)) continue
-      const accepted = ALLOWED.find(allowed => allowed.applies(left, right))
-      found.push({ apache: left, ours: right, reason: accepted?.reason })
-    } else {
-      found.push({ apache: left, ours: right, reason: undefined })
-    }
-  }
-  return found
+function isAccepted(apache: Entry | undefined, ours: Entry | undefined): boolean {
+  if (apache === undefined || ours === undefined) return false
+  if (JSON.stringify(apache) === JSON.stringify(ours)) return true
+  return ALLOWED.some(allowed => allowed.applies(apache, ours))
 }
 
 /** Describes the first difference that is not accepted. It often causes the later ones. */
@@ -50,12 +37,14 @@ export function firstDifference(
   apache: readonly Entry[],
   ours: readonly Entry[],
 ): string | undefined {
-  const found = differences(apache, ours).filter(({ reason }) => reason === undefined)
-  if (found.length === 0) return undefined
+  const length = Math.max(apache.length, ours.length)
+  const pairs = Array.from({ length }, (_, i) => ({ apache: apache[i], ours: ours[i] }))
+  const found = pairs.filter(pair => !isAccepted(pair.apache, pair.ours))
   const [first] = found
+  if (first === undefined) return undefined
   return (
-    `${found.length} of ${apache.length} steps differ; the first:\n${first?.apache?.step}\n` +
-    `apache:\n  ${first?.apache?.outcome.join('\n  ')}\nours:\n  ${first?.ours?.outcome.join('\n  ')}`
+    `${found.length} of ${apache.length} steps differ; the first:\n${first.apache?.step}\n` +
+    `apache:\n  ${first.apache?.outcome.join('\n  ')}\nours:\n  ${first.ours?.outcome.join('\n  ')}`
   )
 }
 

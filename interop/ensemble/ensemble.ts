@@ -145,13 +145,11 @@ export class Member implements Place {
 
   /** The newest line of the member's log that matches. */
   logged(pattern: RegExp): string | undefined {
-    const lines = this.server.logTail(Number.MAX_SAFE_INTEGER).split('\n')
-    return lines.findLast(line => pattern.test(line))
+    return this.server.log.split('\n').findLast(line => pattern.test(line))
   }
 
   countLogged(pattern: RegExp): number {
-    const lines = this.server.logTail(Number.MAX_SAFE_INTEGER).split('\n')
-    return lines.filter(line => pattern.test(line)).length
+    return this.server.log.split('\n').filter(line => pattern.test(line)).length
   }
 }
 
@@ -387,13 +385,8 @@ function makeServer(
     // Apache reads the role from peerType and refuses a server line that contradicts it.
     ...(place.plan.role === 'observer' ? { peerType: 'observer' } : {}),
   }
-  const whole = {
-    cfg: settings,
-    dataDir: place.dataDir,
-    ...(jvm === undefined ? {} : { jvm }),
-    ...(keepConfig === undefined ? {} : { keepConfig }),
-    prefix: route?.prefixOf?.(place.id) ?? [],
-  }
+  const prefix = route?.prefixOf?.(place.id) ?? []
+  const whole = { cfg: settings, dataDir: place.dataDir, jvm, keepConfig, prefix }
   return new Server(kind, whole, place.ports.client, place.ports.admin)
 }
 

@@ -122,7 +122,7 @@ export class SlowDisks implements FaultInjector {
   assertAlive(): void {
     for (const { id, server } of this.#scene.ensemble.members) {
       assert.ok(server.isRunning, `member ${id} runs\n${server.logTail()}`)
-      assert.doesNotMatch(server.logTail(Number.MAX_SAFE_INTEGER), /"level":"error"/)
+      assert.doesNotMatch(server.log, /"level":"error"/)
     }
   }
 

@@ -26,6 +26,23 @@ export interface Operation {
   zxid: bigint
 }
 
+/** The record of a request that has no answer yet. */
+export function unanswered(
+  fields: Pick<Operation, 'kind' | 'worker' | 'session' | 'key' | 'began'> & Partial<Operation>,
+): Operation {
+  return {
+    value: '',
+    expected: -1,
+    isSynced: false,
+    ended: Number.POSITIVE_INFINITY,
+    outcome: 'unknown',
+    version: -1,
+    mzxid: 0n,
+    zxid: 0n,
+    ...fields,
+  }
+}
+
 /** The state of a register at the end of the run. */
 export interface Final {
   readonly value: string
@@ -97,10 +114,8 @@ function checkVersions(
   finals: ReadonlyMap<string, Final>,
 ): readonly string[] {
   const wrong: string[] = []
-  for (const key of finals.keys()) {
-    const known = new Map<number, { readonly value: string; readonly mzxid: bigint }>()
-    const final = finals.get(key)
-    if (final !== undefined) known.set(final.version, final)
+  for (const [key, final] of finals) {
+    const known = new Map<number, Omit<Final, 'version'>>([[final.version, final]])
     for (const operation of done) {
       if (operation.key !== key) continue
       const { version, value, mzxid, kind, expected } = operation

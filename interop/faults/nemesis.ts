@@ -46,7 +46,7 @@ export class Nemesis implements FaultInjector {
   assertAlive(): void {
     for (const { id, server } of this.#ensemble.members) {
       if (!server.isRunning) throw new Error(`member ${id} ended by itself\n${server.logTail()}`)
-      const error = server.logTail(Number.MAX_SAFE_INTEGER).match(/^.*"level":"error".*$/m)
+      const error = server.log.match(/^.*"level":"error".*$/m)
       if (error !== null) throw new Error(`member ${id} reports an error\n${error[0]}`)
     }
   }

@@ -2,6 +2,7 @@
  * A network between members that a test can break. Every member reaches each other member through a
  * separate relay, and each direction between two members can be held or cut.
  */
+import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { freePorts } from '../../tools/free-ports.ts'
 import type { QuorumAddress } from '../../wire/config-string.ts'
@@ -13,50 +14,36 @@ interface Relayed {
   readonly acceptor: Socket
 }
 
-/** A port that a member announces, and the port of the relay that leads to it. */
-interface Renamed {
-  readonly own: number
-  readonly relay: number
-}
-
-/** All connections that `from` opens to one port of `to`. */
-class Relay {
+/** The way from one member to one port of another member. */
+interface Way {
   readonly from: number
   readonly to: number
+  /** The port of the relay. */
   readonly port: number
-  readonly #targetPort: number
+  readonly targetPort: number
+  /**
+   * The callback port that `from` announces in the first bytes of an election connection, and the
+   * port of the relay that leads to it.
+   */
+  readonly renamed?: { readonly own: number; readonly relay: number }
+}
+
+/** All connections that take one way. */
+class Relay {
+  readonly #way: Way
   readonly #server: Server
   readonly #connections = new Set<Relayed>()
   readonly #isHeld: (from: number, to: number) => boolean
-  readonly #renamed: Renamed | undefined
 
-  /**
-   * `renamed`: the callback port that `from` announces in the first bytes of an election
-   * connection.
-   */
-  constructor(
-    from: number,
-    to: number,
-    port: number,
-    targetPort: number,
-    isHeld: (from: number, to: number) => boolean,
-    renamed?: Renamed,
-  ) {
-    this.from = from
-    this.to = to
-    this.port = port
-    this.#targetPort = targetPort
+  constructor(way: Way, isHeld: (from: number, to: number) => boolean) {
+    this.#way = way
     this.#isHeld = isHeld
-    this.#renamed = renamed
     const options = { noDelay: true, allowHalfOpen: true, pauseOnConnect: true }
     this.#server = createServer(options, opener => this.#accepted(opener))
   }
 
   async start(): Promise<void> {
-    const { promise, resolve, reject } = Promise.withResolvers<void>()
-    this.#server.once('error', reject)
-    this.#server.listen(this.port, '127.0.0.1', resolve)
-    return promise
+    await once(this.#server.listen(this.#way.port, '127.0.0.1'), 'listening')
   }
 
   stop(): void {
@@ -66,11 +53,7 @@ class Relay {
 
   /** Ends all connections, as a reset does. */
   cut(): void {
-    for (const { opener, acceptor } of this.#connections) {
-      opener.destroy()
-      acceptor.destroy()
-    }
-    this.#connections.clear()
+    for (const relayed of this.#connections) this.#end(relayed)
   }
 
   /** Applies a change of the held directions. Data that was held meanwhile arrives now, late. */
@@ -79,17 +62,13 @@ class Relay {
   }
 
   #accepted(opener: Socket): void {
-    const acceptor = connect({
-      host: '127.0.0.1',
-      port: this.#targetPort,
-      noDelay: true,
-      allowHalfOpen: true,
-    })
+    const { from, to, targetPort: port } = this.#way
+    const acceptor = connect({ host: '127.0.0.1', port, noDelay: true, allowHalfOpen: true })
     const relayed = { opener, acceptor }
     this.#connections.add(relayed)
     opener.once('data', (chunk: Buffer) => this.#rename(chunk))
-    this.#carry(opener, acceptor, this.from, this.to, relayed)
-    this.#carry(acceptor, opener, this.to, this.from, relayed)
+    this.#carry(opener, acceptor, from, to, relayed)
+    this.#carry(acceptor, opener, to, from, relayed)
     this.#refresh(relayed)
   }
 
@@ -98,8 +77,8 @@ class Relay {
    * five digits.
    */
   #rename(chunk: Buffer): void {
-    if (this.#renamed === undefined) return
-    const { own, relay } = this.#renamed
+    if (this.#way.renamed === undefined) return
+    const { own, relay } = this.#way.renamed
     const at = chunk.indexOf(`:${own}`)
     if (at >= 0) chunk.write(`:${relay}`, at, 'latin1')
   }
@@ -121,8 +100,8 @@ class Relay {
   #refresh(relayed: Relayed): void {
     const { opener, acceptor } = relayed
     const directions = [
-      [opener, this.from, this.to],
-      [acceptor, this.to, this.from],
+      [opener, this.#way.from, this.#way.to],
+      [acceptor, this.#way.to, this.#way.from],
     ] as const
     for (const [source, from, to] of directions) {
       if (this.#isHeld(from, to)) source.pause()
@@ -161,10 +140,10 @@ export class Paths implements Route {
         const back = this.#ports.get(`${to.id}>${from.id}`)
         if (there === undefined || back === undefined) continue
         const renamed = { own: from.ports.election, relay: back.election }
-        this.#relays.push(
-          new Relay(from.id, to.id, there.quorum, to.ports.quorum, isHeld),
-          new Relay(from.id, to.id, there.election, to.ports.election, isHeld, renamed),
-        )
+        const ends = { from: from.id, to: to.id }
+        const quorum = { ...ends, port: there.quorum, targetPort: to.ports.quorum }
+        const election = { ...ends, port: there.election, targetPort: to.ports.election, renamed }
+        this.#relays.push(new Relay(quorum, isHeld), new Relay(election, isHeld))
       }
     }
     await Promise.all(this.#relays.map(async relay => relay.start()))

@@ -4,7 +4,7 @@ import { AddWatchMode, CreateMode } from '../../wire/opcodes.ts'
 import { type Answer, Client, op } from '../harness/client.ts'
 import type { ConnectKnobs } from '../harness/raw-client.ts'
 import { pause, until, within } from '../harness/wait.ts'
-import type { EphemeralEvent, Operation } from './history.ts'
+import { type EphemeralEvent, type Operation, unanswered } from './history.ts'
 
 export const REGISTERS: readonly string[] = ['/r/0', '/r/1', '/r/2', '/r/3']
 /** Every multi writes both, so they always have the same version. */
@@ -69,18 +69,14 @@ export class Worker {
   #values = 0
   /** Acknowledged ephemerals of the current session that the worker has not deleted. */
   readonly #ephemerals = new Set<string>()
-  #writes = 0
+  /** Writes that were acknowledged so far. */
+  acknowledged = 0
 
   constructor(id: number, ports: readonly number[], random: TestRandom, record: Record) {
     this.#id = id
     this.#ports = ports
     this.#random = random
     this.#record = record
-  }
-
-  /** Writes that were acknowledged so far. */
-  get acknowledged(): number {
-    return this.#writes
   }
 
   async run(): Promise<void> {
@@ -172,23 +168,10 @@ export class Worker {
     return answer
   }
 
-  #begin(client: Client, kind: Operation['kind'], fields: Partial<Operation>): Operation {
-    const operation: Operation = {
-      kind,
-      worker: this.#id,
-      session: client.session.sessionId,
-      key: '',
-      value: '',
-      expected: -1,
-      isSynced: false,
-      began: this.#record.place(),
-      ended: Number.POSITIVE_INFINITY,
-      outcome: 'unknown',
-      version: -1,
-      mzxid: 0n,
-      zxid: 0n,
-      ...fields,
-    }
+  #begin(client: Client, fields: Pick<Operation, 'kind' | 'key'> & Partial<Operation>): Operation {
+    const session = client.session.sessionId
+    const began = this.#record.place()
+    const operation = unanswered({ worker: this.#id, session, began, ...fields })
     this.#record.operations.push(operation)
     return operation
   }
@@ -199,7 +182,7 @@ export class Worker {
 
   async #set(client: Client, key: string, expected: number): Promise<void> {
     const value = this.#newValue()
-    const operation = this.#begin(client, 'write', { key, value, expected })
+    const operation = this.#begin(client, { kind: 'write', key, value, expected })
     const answer = await this.#answer(client.setData(key, value, expected))
     operation.ended = this.#record.place()
     operation.zxid = answer.zxid
@@ -211,7 +194,7 @@ export class Worker {
     operation.outcome = 'ok'
     operation.version = answer.value.version
     operation.mzxid = answer.value.mzxid
-    this.#writes++
+    this.acknowledged++
     this.#record.acknowledged++
   }
 
@@ -223,7 +206,7 @@ export class Worker {
 
   async #read(client: Client, key: string, syncBegan?: number): Promise<number> {
     const synced = syncBegan === undefined ? {} : { isSynced: true, began: syncBegan }
-    const operation = this.#begin(client, 'read', { key, ...synced })
+    const operation = this.#begin(client, { kind: 'read', key, ...synced })
     const answer = await this.#answer(client.getData(key))
     operation.ended = this.#record.place()
     operation.zxid = answer.zxid

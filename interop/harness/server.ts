@@ -30,13 +30,13 @@ export interface ServerOptions {
   /** Lines of zoo.cfg that override the defaults below. Null removes a default. */
   readonly cfg?: Readonly<Record<string, string | number | boolean | null>>
   /** System properties. */
-  readonly jvm?: Readonly<Record<string, string | number | boolean>>
+  readonly jvm?: Readonly<Record<string, string | number | boolean>> | undefined
   /** Written to `myid` before the start. `cfg` then contains the server lines. */
   readonly myid?: number
   /** A data directory to start with instead of an empty one. It is not removed at the end. */
   readonly dataDir?: string
   /** zoo.cfg is written only at the first start, because a reconfigured member rewrites it. */
-  readonly keepConfig?: boolean
+  readonly keepConfig?: boolean | undefined
   /** Arguments before the command: a program that runs the rest of the line. */
   readonly prefix?: readonly string[]
 }
@@ -67,20 +67,18 @@ export class Server {
   readonly port: number
   readonly adminPort: number
   /** Set by a failed test: the folder with log and data is kept. */
-  keep: boolean
+  keep: boolean = process.env['ZKCLUSTER_KEEP'] !== undefined
   readonly #options: ServerOptions
   #child: ChildProcess | undefined
-  #exited: Promise<void>
+  #exited: Promise<void> = Promise.resolve()
 
   constructor(kind: ServerKind, options: ServerOptions, port: number, adminPort: number) {
     this.kind = kind
     this.port = port
     this.adminPort = adminPort
-    this.keep = process.env['ZKCLUSTER_KEEP'] !== undefined
     this.folder = mkdtempSync(join(tmpdir(), `zkcluster-${kind}-`))
     this.dataDir = options.dataDir ?? join(this.folder, 'data')
     this.#options = options
-    this.#exited = Promise.resolve()
   }
 
   get configFile(): string {
@@ -175,10 +173,13 @@ export class Server {
     running.delete(this)
   }
 
-  /** The last lines that the process printed. */
+  /** Everything that the processes of this server have printed. */
+  get log(): string {
+    return readFileSync(join(this.folder, 'server.log'), 'utf8')
+  }
+
   logTail(lines: number = 40): string {
-    const log = readFileSync(join(this.folder, 'server.log'), 'utf8')
-    return log.split('\n').slice(-lines).join('\n')
+    return this.log.split('\n').slice(-lines).join('\n')
   }
 
   get pid(): number {

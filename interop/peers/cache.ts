@@ -10,11 +10,8 @@ import { join } from 'node:path'
 
 /** `ZKCLUSTER_CACHE`, else `$XDG_CACHE_HOME/zkcluster`, else `~/.cache/zkcluster`. */
 export function cacheRoot(): string {
-  const own = process.env['ZKCLUSTER_CACHE']
-  if (own !== undefined && own !== '') return own
-  const xdg = process.env['XDG_CACHE_HOME']
-  const base = xdg !== undefined && xdg !== '' ? xdg : join(homedir(), '.cache')
-  return join(base, 'zkcluster')
+  const { ZKCLUSTER_CACHE, XDG_CACHE_HOME } = process.env
+  return ZKCLUSTER_CACHE || join(XDG_CACHE_HOME || join(homedir(), '.cache'), 'zkcluster')
 }
 
 /**

@@ -33,8 +33,7 @@ export async function over<T>(
   const server = await startServer(kind, { ...options, cfg, dataDir })
   try {
     const result = await work(server.port, server.adminPort)
-    const log = server.logTail(Number.MAX_SAFE_INTEGER)
-    const mismatch = /.*digest.*(differs|not match).*/i.exec(log)
+    const mismatch = /.*digest.*(differs|not match).*/i.exec(server.log)
     if (mismatch !== null) throw new Error(`tree digests differ: ${mismatch[0]}`)
     return result
   } catch (error) {
@@ -140,12 +139,7 @@ function zxidOf(name: string): number {
 
 /** Runs one of Apache's disk tools and returns its output. */
 export async function apacheTool(main: string, ...args: readonly string[]): Promise<string> {
-  const peer = await apachePeer()
-  return run(
-    'java',
-    ['-Xmx128m', '-XX:TieredStopAtLevel=1', '-cp', peer.classPath, main, ...args],
-    {
-      timeoutMs: 60_000,
-    },
-  )
+  const { classPath } = await apachePeer()
+  const jvm = ['-Xmx128m', '-XX:TieredStopAtLevel=1', '-cp', classPath]
+  return run('java', [...jvm, main, ...args], { timeoutMs: 60_000 })
 }
