@@ -8,7 +8,7 @@ import {
   putBack,
   putLogs,
 } from './disk-states.ts'
-import { away, beginWith, halves, type Scene } from './scene.ts'
+import { away, beginWith, halves, type Scene, withObserver } from './scene.ts'
 
 export const COPIES: readonly Scene[] = [
   {
@@ -42,7 +42,7 @@ export const COPIES: readonly Scene[] = [
   {
     name: 'restored-beside-observer',
     title: 'every voter is restored from a backup, then an observer returns with newer data',
-    options: kind => ({ others: [{ kind, role: 'observer' }] }),
+    options: withObserver,
     play: async stage => {
       await beginWith(stage, 'old')
       const copy = stage.copyOf(stage.voters[0]!)

@@ -10,7 +10,7 @@ import {
   putLogs,
   setEpoch,
 } from './disk-states.ts'
-import { away, beginWith, halves, type Scene } from './scene.ts'
+import { away, beginAnew, beginWith, changeAll, changeMajority, type Scene } from './scene.ts'
 
 export const FILES: readonly Scene[] = [
   {
@@ -18,11 +18,7 @@ export const FILES: readonly Scene[] = [
     title: 'a majority has lost logs and snapshots but no other files; all start together',
     play: async stage => {
       await beginWith(stage, 'all')
-      await stage.stop()
-      const { lost, left } = halves(stage)
-      for (const voter of lost) await loseHistory(voter)
-      await stage.start(stage.voters, left)
-      await stage.judge('together', 'perhaps')
+      await changeMajority(stage, 'perhaps', loseHistory)
     },
   },
   {
@@ -48,20 +44,14 @@ export const FILES: readonly Scene[] = [
     title: 'a majority has acceptedEpoch 2147483646; all start together',
     play: async stage => {
       await beginWith(stage, 'all')
-      await stage.stop()
-      const { lost, left } = halves(stage)
-      for (const voter of lost) setEpoch(voter, 'acceptedEpoch', 2 ** 31 - 2)
-      await stage.start(stage.voters, left)
-      await stage.judge('together', 'all')
+      await changeMajority(stage, 'all', voter => setEpoch(voter, 'acceptedEpoch', 2 ** 31 - 2))
     },
   },
   {
     name: 'snapshots-lost',
     title: 'a voter returns with its newest log only, without snapshots',
     play: async stage => {
-      await beginWith(stage, 'first')
-      await stage.restart()
-      await stage.write('second')
+      await beginAnew(stage)
       await away(stage, 'quorum', async voter => loseSnapshots(voter))
     },
   },
@@ -69,14 +59,8 @@ export const FILES: readonly Scene[] = [
     name: 'snapshots-lost-majority',
     title: 'a majority has its newest logs only, without snapshots; all start together',
     play: async stage => {
-      await beginWith(stage, 'first')
-      await stage.restart()
-      await stage.write('second')
-      await stage.stop()
-      const { lost, left } = halves(stage)
-      for (const voter of lost) await loseSnapshots(voter)
-      await stage.start(stage.voters, left)
-      await stage.judge('together', 'perhaps')
+      await beginAnew(stage)
+      await changeMajority(stage, 'perhaps', loseSnapshots)
     },
   },
   {
@@ -84,10 +68,7 @@ export const FILES: readonly Scene[] = [
     title: 'all voters have data and a file `initialize`; all start together',
     play: async stage => {
       await beginWith(stage, 'all')
-      await stage.stop()
-      for (const voter of stage.voters) initialize(voter)
-      await stage.start()
-      await stage.judge('together', 'all')
+      await changeAll(stage, initialize)
     },
   },
   {
@@ -95,9 +76,7 @@ export const FILES: readonly Scene[] = [
     title: 'two voters have swapped log volumes; all start together',
     options: () => ({ logVolumes: true }),
     play: async stage => {
-      await beginWith(stage, 'first')
-      await stage.restart()
-      await stage.write('second')
+      await beginAnew(stage)
       await stage.stop()
       const [one, other] = stage.shuffled().map(voter => stage.logVolumeOf(voter))
       const copy = join(one!, 'copy')

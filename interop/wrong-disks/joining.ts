@@ -4,7 +4,6 @@ import { KNOWS_SUPER, superClient } from '../ensemble/super.ts'
 import { ok } from '../harness/client.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { putBack } from './disk-states.ts'
-import type { Service } from './judge.ts'
 import { beginWith, type Scene } from './scene.ts'
 import type { Stage, StageOptions } from './stage.ts'
 
@@ -18,14 +17,22 @@ function withNewcomer(kind: ServerKind): StageOptions {
   return { ...RECONFIG, others: [{ kind, joins: true }] }
 }
 
-async function join(stage: Stage, member: Member, service: Service): Promise<void> {
+async function join(stage: Stage, member: Member): Promise<void> {
   await stage.start([member])
   const client = await superClient(await stage.ensemble.leader())
   // The leader may refuse the reconfig, or never get the member's ack. Only the final state
   // is checked.
   client.reconfig({ joiningServers: member.line }).catch(() => undefined)
-  await stage.judge('it joins', service)
+  await stage.judge('it joins', 'quorum')
   client.destroy()
+}
+
+async function joinForeign(stage: Stage, epoch: number): Promise<void> {
+  await stage.startAndServe(stage.voters)
+  await stage.write('all')
+  const joins = stage.ensemble.members.at(-1)!
+  putBack(joins, await stage.foreignDisk(joins.kind, epoch))
+  await join(stage, joins)
 }
 
 export const JOINING: readonly Scene[] = [
@@ -33,25 +40,13 @@ export const JOINING: readonly Scene[] = [
     name: 'reconfig-foreign',
     title: 'reconfig adds a voter with a foreign disk of a later epoch',
     options: withNewcomer,
-    play: async stage => {
-      await stage.startAndServe(stage.voters)
-      await stage.write('all')
-      const joins = stage.ensemble.members.at(-1)!
-      putBack(joins, await stage.foreignDisk(joins.kind, 5))
-      await join(stage, joins, 'quorum')
-    },
+    play: async stage => joinForeign(stage, 5),
   },
   {
     name: 'reconfig-foreign-equal',
     title: 'reconfig adds a voter with a foreign disk of the same epoch',
     options: withNewcomer,
-    play: async stage => {
-      await stage.startAndServe(stage.voters)
-      await stage.write('all')
-      const joins = stage.ensemble.members.at(-1)!
-      putBack(joins, await stage.foreignDisk(joins.kind, 1))
-      await join(stage, joins, 'quorum')
-    },
+    play: async stage => joinForeign(stage, 1),
   },
   {
     name: 'reconfig-old-copy',
@@ -66,7 +61,7 @@ export const JOINING: readonly Scene[] = [
       await stage.startAndServe(stage.voters)
       await stage.write('newer')
       putBack(joins, copy)
-      await join(stage, joins, 'quorum')
+      await join(stage, joins)
     },
   },
   {
@@ -83,7 +78,7 @@ export const JOINING: readonly Scene[] = [
       await stage.stop()
       await stage.startAndServe(stage.voters.filter(each => each !== voter))
       await stage.write('newer')
-      await join(stage, voter, 'quorum')
+      await join(stage, voter)
     },
   },
 ]

@@ -1,7 +1,6 @@
 /** Scenes in which a part of a disk's data is lost. */
 import { loseAllButData, loseEpochs, loseLogOfEpoch, loseLogs } from './disk-states.ts'
-import { away, beginWith, halves, type Scene } from './scene.ts'
-import type { Stage } from './stage.ts'
+import { away, beginAnew, beginWith, changeAll, changeMajority, type Scene } from './scene.ts'
 
 export const LOSSES: readonly Scene[] = [
   {
@@ -37,10 +36,7 @@ export const LOSSES: readonly Scene[] = [
     title: 'all voters have lost acceptedEpoch; all start together',
     play: async stage => {
       await beginAnew(stage)
-      await stage.stop()
-      for (const voter of stage.voters) loseEpochs(voter, ['acceptedEpoch'])
-      await stage.start()
-      await stage.judge('together', 'all')
+      await changeAll(stage, voter => loseEpochs(voter, ['acceptedEpoch']))
     },
   },
   {
@@ -48,10 +44,7 @@ export const LOSSES: readonly Scene[] = [
     title: 'all voters have only logs and snapshots; all start together',
     play: async stage => {
       await beginAnew(stage)
-      await stage.stop()
-      for (const voter of stage.voters) loseAllButData(voter)
-      await stage.start()
-      await stage.judge('together', 'all')
+      await changeAll(stage, loseAllButData)
     },
   },
   {
@@ -69,18 +62,7 @@ export const LOSSES: readonly Scene[] = [
     options: () => ({ logVolumes: true }),
     play: async stage => {
       await beginAnew(stage)
-      await stage.stop()
-      const { lost, left } = halves(stage)
-      for (const voter of lost) await loseLogs(stage.logVolumeOf(voter))
-      await stage.start(stage.voters, left)
-      await stage.judge('together', 'perhaps')
+      await changeMajority(stage, 'perhaps', voter => loseLogs(stage.logVolumeOf(voter)))
     },
   },
 ]
-
-/** Writes in two epochs. */
-async function beginAnew(stage: Stage): Promise<void> {
-  await beginWith(stage, 'first')
-  await stage.restart()
-  await stage.write('second')
-}

@@ -30,7 +30,6 @@ export async function playScene(scene: Scene, options: PlayOptions): Promise<Out
   } catch (error) {
     stage.faults.push(`the scene ended early: ${String(error).split('\n', 1)[0]}`)
   } finally {
-    stage.ensemble.keep ||= stage.faults.length > 0 && process.env['ZKCLUSTER_KEEP'] !== undefined
     await stage.close()
   }
   const seconds = Math.round((performance.now() - startMs) / 1000)

@@ -1,7 +1,7 @@
 /** Scenes in which a member with a wrong disk joins a serving ensemble. */
 import type { Member } from '../ensemble/ensemble.ts'
 import { epochOf, initialize, putBack, setEpoch } from './disk-states.ts'
-import { away, beginWith, halves, type Scene } from './scene.ts'
+import { away, beginWith, halves, type Scene, withObserver } from './scene.ts'
 
 export const REJOINING: readonly Scene[] = [
   {
@@ -107,7 +107,7 @@ export const REJOINING: readonly Scene[] = [
   {
     name: 'foreign-observer',
     title: "an observer returns with another ensemble's disk of the same epoch",
-    options: kind => ({ others: [{ kind, role: 'observer' }] }),
+    options: withObserver,
     play: async stage => {
       await beginWith(stage, 'all')
       const observer = stage.ensemble.members.at(-1)!

@@ -21,6 +21,17 @@ export async function beginWith(stage: Stage, name: string): Promise<Batch> {
   return stage.write(name)
 }
 
+/** Writes in two epochs. */
+export async function beginAnew(stage: Stage): Promise<void> {
+  await beginWith(stage, 'first')
+  await stage.restart()
+  await stage.write('second')
+}
+
+export function withObserver(kind: ServerKind): StageOptions {
+  return { others: [{ kind, role: 'observer' }] }
+}
+
 /** Splits the voters into a quorum that loses data, and the rest that keeps it. */
 export function halves(stage: Stage): {
   readonly lost: readonly Member[]
@@ -30,11 +41,13 @@ export function halves(stage: Stage): {
   return { lost: order.slice(0, stage.quorumSize), left: order.slice(stage.quorumSize) }
 }
 
+type Change = (voter: Member) => Promise<void> | void
+
 /** Stops one voter while the others continue, changes its disk, and starts it again. */
 export async function away(
   stage: Stage,
   service: Service,
-  change: (voter: Member) => Promise<void>,
+  change: Change,
   voter: Member | undefined = stage.shuffled()[0],
 ): Promise<void> {
   assert.ok(voter !== undefined, 'there are voters')
@@ -43,4 +56,25 @@ export async function away(
   await stage.write('meanwhile')
   await stage.start([voter])
   await stage.judge('it returns', service)
+}
+
+/** Stops all members, changes the disks of a majority, and starts all. The rest may start late. */
+export async function changeMajority(
+  stage: Stage,
+  service: Service,
+  change: Change,
+): Promise<void> {
+  await stage.stop()
+  const { lost, left } = halves(stage)
+  for (const voter of lost) await change(voter)
+  await stage.start(stage.voters, left)
+  await stage.judge('together', service)
+}
+
+/** Stops all members, changes the disk of every voter, and starts all. All must serve. */
+export async function changeAll(stage: Stage, change: Change): Promise<void> {
+  await stage.stop()
+  for (const voter of stage.voters) await change(voter)
+  await stage.start()
+  await stage.judge('together', 'all')
 }

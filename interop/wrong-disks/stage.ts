@@ -44,11 +44,12 @@ export class Stage {
   /** The violations in order, each with the step at which it was found. */
   readonly faults: string[] = []
   readonly notes: string[] = []
+  /** The last expectation of a scene also applies to the common events after it. */
+  expected: Service = 'all'
   /** Copies of disks, and volumes of logs. */
   readonly #folder: string
   readonly #known = new Set<string>()
   #copies: number = 0
-  #expected: Service = 'all'
   readonly #token: string
 
   private constructor(ensemble: Ensemble, { random, kinds }: Cast, folder: string) {
@@ -199,17 +200,12 @@ export class Stage {
     }
   }
 
-  /** The last expectation of a scene also applies to the common events after it. */
-  get expected(): Service {
-    return this.#expected
-  }
-
   /**
    * Waits until members serve or stay out, writes through the serving ones, and records violations
    * together with `when`.
    */
   async judge(when: string, service: Service): Promise<void> {
-    this.#expected = service
+    this.expected = service
     const startMs = performance.now()
     const serving = await settle(this.ensemble, service)
     if (service !== 'perhaps' || serving.length > 0) {

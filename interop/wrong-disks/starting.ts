@@ -1,6 +1,6 @@
 /** Scenes in which all members stop, some disks are replaced, and all members start together. */
 import { loseEpochs, loseLogs, putBack } from './disk-states.ts'
-import { beginWith, halves, type Scene } from './scene.ts'
+import { beginWith, changeMajority, halves, type Scene } from './scene.ts'
 
 export const STARTING: readonly Scene[] = [
   {
@@ -8,11 +8,7 @@ export const STARTING: readonly Scene[] = [
     title: 'a majority of disks is empty, the others have all data; all start together',
     play: async stage => {
       await beginWith(stage, 'all')
-      await stage.stop()
-      const { lost, left } = halves(stage)
-      for (const member of lost) stage.ensemble.emptyDisk(member)
-      await stage.start(stage.voters, left)
-      await stage.judge('together', 'perhaps')
+      await changeMajority(stage, 'perhaps', member => stage.ensemble.emptyDisk(member))
     },
   },
   {

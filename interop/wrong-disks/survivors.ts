@@ -1,6 +1,6 @@
 /** Scenes in which some voters keep running while a majority or the leader is replaced. */
 import { initialize, putBack } from './disk-states.ts'
-import { beginWith, halves, type Scene } from './scene.ts'
+import { beginWith, halves, type Scene, withObserver } from './scene.ts'
 
 export const SURVIVORS: readonly Scene[] = [
   {
@@ -69,7 +69,7 @@ export const SURVIVORS: readonly Scene[] = [
   {
     name: 'observers-disk',
     title: "a voter returns with a copy of an observer's disk",
-    options: kind => ({ others: [{ kind, role: 'observer' }] }),
+    options: withObserver,
     play: async stage => {
       await beginWith(stage, 'all')
       const [voter] = stage.shuffled()
@@ -84,7 +84,7 @@ export const SURVIVORS: readonly Scene[] = [
   {
     name: 'only-observer-left',
     title: 'all voters have lost their disks, an observer has all data; all start together',
-    options: kind => ({ others: [{ kind, role: 'observer' }] }),
+    options: withObserver,
     play: async stage => {
       const data = await beginWith(stage, 'all')
       const observer = stage.ensemble.members.at(-1)!
