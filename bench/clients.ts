@@ -4,7 +4,7 @@
  * the same zkcluster member.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { hostname, loadavg } from 'node:os'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { connect } from '../client/io/index.ts'
 import { startServer } from '../interop/harness/server.ts'
@@ -27,7 +27,7 @@ interface Sample extends ClientCost {
 export async function benchClients(out: string): Promise<void> {
   await build()
   const startedAt = new Date().toISOString()
-  const { cpu, cores, loadAverage } = thisMachine(loadavg()[0] ?? 0)
+  const { cpu, cores, loadAverage } = thisMachine()
   const native = await nativeClient()
   const modules: readonly (readonly [ClientName, string])[] = [
     ['zkcluster', join(import.meta.dirname, '..', 'dist', 'client', 'index.js')],

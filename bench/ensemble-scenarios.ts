@@ -1,14 +1,16 @@
 /** Measurements of ensembles besides steady loads: members that fail, restart and return. */
+
+import { setTimeout as pause } from 'node:timers/promises'
 import { BenchEnsemble } from './ensemble.ts'
-import { type LoadResult, pause } from './load/measure.ts'
-import { runLoad } from './load/run-load.ts'
-import { WORKLOADS } from './load/workloads.ts'
+import { type LoadResult } from './load/measure.ts'
+import { applyLoad, runLoad } from './load/run-load.ts'
+import { workloadNamed } from './load/workloads.ts'
 import { Writers } from './load/writers.ts'
 import type { BenchOptions } from './options.ts'
 import { sleepsOf, timesOf } from './proc.ts'
 import { rejoin } from './rejoin.ts'
 import type { Figures, Scenario } from './scenarios.ts'
-import { type BenchServer, KINDS, type Kind } from './servers.ts'
+import { KINDS, type Kind } from './servers.ts'
 import { median } from './statistics.ts'
 
 const WRITERS = { sessions: 12, depth: 2, rate: 400 } as const
@@ -26,23 +28,12 @@ export const ENSEMBLE_SCENARIOS: readonly Scenario[] = [
   { name: 'rejoin', run: rejoin },
 ]
 
-async function startEnsemble(
-  kind: Kind,
-  { work, members, observers: count }: BenchOptions,
-): Promise<BenchEnsemble> {
-  const ensemble = await BenchEnsemble.make(kind, work, members, count)
+/** Starts an ensemble, and warms up the compilers and caches of all members. */
+async function startWarm(kind: Kind, options: BenchOptions): Promise<BenchEnsemble> {
+  const ensemble = await BenchEnsemble.make(kind, options.work, options.members, options.observers)
   await ensemble.start()
+  await applyLoad('set-d16', ensemble, '/warm-up', options.primeMs)
   return ensemble
-}
-
-function workload(name: string): (typeof WORKLOADS)[number] {
-  return WORKLOADS.find(one => one.name === name)!
-}
-
-/** Warms up the compilers and caches of all members. */
-async function warmUp(ensemble: BenchEnsemble, timeMs: number): Promise<void> {
-  const { ports, pids } = ensemble
-  await runLoad(workload('set-d16'), { ports, pids, root: '/warm-up', warmupMs: 0, timeMs })
 }
 
 interface Kills {
@@ -66,8 +57,7 @@ async function failOver(options: BenchOptions): Promise<Readonly<Record<Kind, Fi
 }
 
 async function startKills(kind: Kind, options: BenchOptions): Promise<Kills> {
-  const ensemble = await startEnsemble(kind, options)
-  await warmUp(ensemble, options.primeMs)
+  const ensemble = await startWarm(kind, options)
   return { ensemble, gapsMs: [], lost: [], expired: 0 }
 }
 
@@ -98,8 +88,7 @@ function figuresOf({ gapsMs, lost, expired }: Kills): Figures {
 
 /** Restarts every member in turn, the leader last, while clients write through all of them. */
 async function rolling(kind: Kind, options: BenchOptions): Promise<Figures> {
-  const ensemble = await startEnsemble(kind, options)
-  await warmUp(ensemble, options.primeMs)
+  const ensemble = await startWarm(kind, options)
   const writers = await Writers.start({ ...WRITERS, ports: ensemble.ports, root: '/rolling' })
   await pause(CALM_MS)
   const startedMs = performance.now()
@@ -132,14 +121,11 @@ async function rolling(kind: Kind, options: BenchOptions): Promise<Figures> {
 
 /** Thread wake-ups and disk syncs per write. */
 async function wakeUps(kind: Kind, options: BenchOptions): Promise<Figures> {
-  const ensemble = await startEnsemble(kind, options)
-  await warmUp(ensemble, options.primeMs)
+  const ensemble = await startWarm(kind, options)
   const figures: Record<string, number> = {}
   for (const name of ['set-1x1', 'set-at-500', 'set-d16']) {
-    const { ports, pids } = ensemble
-    const load = { ports, pids, root: `/wake-${name}`, warmupMs: 0, timeMs: options.timeMs }
     const before = await counts(ensemble)
-    await runLoad(workload(name), load)
+    await applyLoad(name, ensemble, `/wake-${name}`, options.timeMs)
     const after = await counts(ensemble)
     const writes = after.zxid - before.zxid
     figures[`${name}, wake-ups per write, all threads`] = (after.sleeps - before.sleeps) / writes
@@ -163,7 +149,7 @@ interface Counts {
 
 async function counts(ensemble: BenchEnsemble): Promise<Counts> {
   let syncs = 0
-  for (const member of ensemble.members) syncs += await syncsOf(member)
+  for (const member of ensemble.members) syncs += await member.syncs()
   const sleeps = ensemble.pids.map(sleepsOf)
   return {
     sleeps: sleeps.reduce((sum, { all }) => sum + all, 0),
@@ -173,36 +159,31 @@ async function counts(ensemble: BenchEnsemble): Promise<Counts> {
   }
 }
 
-/** The number of syncs according to the member itself. */
-async function syncsOf(member: BenchServer): Promise<number> {
-  return Number(/^zk_cnt_fsynctime\s+(\d+)/m.exec(await member.word('mntr'))?.[1] ?? Number.NaN)
-}
-
 /** The same writes through the voters, with and without observers, in turns. */
 async function observers(kind: Kind, options: BenchOptions): Promise<Figures> {
   const count = options.observers
   if (count === 0) return {}
-  const ensemble = await startEnsemble(kind, options)
-  await warmUp(ensemble, options.primeMs)
+  const ensemble = await startWarm(kind, options)
   const runs: Record<'with' | 'without', LoadResult[]> = { with: [], without: [] }
   const ports = ensemble.voters.map(({ port }) => port)
   const pids = ensemble.voters.map(({ pid }) => pid)
   const measureOnce = async (which: 'with' | 'without', round: number): Promise<void> => {
     const { warmupMs, timeMs } = options
     const root = `/observed-${round}-${which}`
-    runs[which].push(await runLoad(workload('set-d16'), { ports, pids, root, warmupMs, timeMs }))
+    const load = { ports, pids, root, warmupMs, timeMs }
+    runs[which].push(await runLoad(workloadNamed('set-d16'), load))
   }
   let memoryMb = Number.NaN
   for (let round = 0; round < options.rounds; round++) {
     // Each round starts with the setup that ended the last one, so that a slow change over time
     // affects both setups alike.
-    if (round % 2 === 0) await measureOnce('with', round)
-    else await measureOnce('without', round)
     if (round % 2 === 0) {
+      await measureOnce('with', round)
       memoryMb = timesOf(ensemble.observers.map(({ pid }) => pid)).rssBytes / 2 ** 20
       for (const observer of ensemble.observers) await observer.stop()
       await measureOnce('without', round)
     } else {
+      await measureOnce('without', round)
       await ensemble.start(ensemble.observers)
       for (const observer of ensemble.observers) await ensemble.awaitInSync(observer)
       await measureOnce('with', round)

@@ -1,6 +1,6 @@
 /** An ensemble of one kind of members, with the operations that measurements need. */
+import { setTimeout as pause } from 'node:timers/promises'
 import { freePorts } from '../tools/free-ports.ts'
-import { pause } from './load/measure.ts'
 import { BenchServer, type Kind } from './servers.ts'
 
 const LEADER_LIMIT_MS = 60_000
@@ -84,16 +84,13 @@ export class BenchEnsemble {
     throw new Error(`${this.kind}: no member leads`)
   }
 
-  /**
-   * Waits until `member` serves and has applied everything that the leader had at the start of this
-   * call. Returns the milliseconds.
-   */
-  async awaitInSync(member: BenchServer): Promise<number> {
+  /** Waits until `member` serves and has applied all that the leader had when this call began. */
+  async awaitInSync(member: BenchServer): Promise<void> {
     const startedMs = performance.now()
     const wanted = (await (await this.leader()).look())?.zxid ?? 0
     while (performance.now() - startedMs < IN_SYNC_LIMIT_MS) {
       const seen = await member.look()
-      if (seen !== undefined && seen.zxid >= wanted) return performance.now() - startedMs
+      if (seen !== undefined && seen.zxid >= wanted) return
       if (!member.isRunning) break
       await pause(LOOK_EVERY_MS)
     }

@@ -1,12 +1,12 @@
 /** Measures members that return after an absence: with missed writes, or with an empty disk. */
+
 import { copyFileSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { BenchEnsemble } from './ensemble.ts'
 import { makeDataset } from './load/dataset.ts'
-import { pause } from './load/measure.ts'
 import { Probe, type Stalls } from './load/probe.ts'
-import { runLoad } from './load/run-load.ts'
-import { WORKLOADS } from './load/workloads.ts'
+import { applyLoad } from './load/run-load.ts'
 import type { BenchOptions } from './options.ts'
 import { timesOf } from './proc.ts'
 import type { Figures } from './scenarios.ts'
@@ -100,12 +100,10 @@ async function missWrites(ensemble: BenchEnsemble, count: number): Promise<Rejoi
   const leader = await ensemble.leader()
   const away = ensemble.voters.find(member => member !== leader)!
   await away.stop()
-  const workload = WORKLOADS.find(({ name }) => name === 'set-d16')!
   const before = (await leader.look())?.zxid ?? 0
   const ports = ensemble.members.filter(member => member !== away).map(({ port }) => port)
   for (let round = 0; ((await leader.look())?.zxid ?? 0) - before < count; round++) {
-    const load = { ports, pids: ensemble.pids, root: `/missed-${round}`, warmupMs: 0 }
-    await runLoad(workload, { ...load, timeMs: LOAD_MS })
+    await applyLoad('set-d16', { ports, pids: ensemble.pids }, `/missed-${round}`, LOAD_MS)
   }
   return comeBack(ensemble, leader, away)
 }

@@ -1,10 +1,11 @@
 /**
  * Writes the results as a Markdown page: medians over the rounds, and the ratio of the two servers.
  */
-import { cpus, release, totalmem } from 'node:os'
+
+import { cpus, loadavg, release, totalmem } from 'node:os'
 import { type FigureGoal, figureGoal, loadGoal, type ScenarioName } from './goals.ts'
 import type { LoadResult } from './load/measure.ts'
-import { WORKLOADS } from './load/workloads.ts'
+import { workloadNamed } from './load/workloads.ts'
 import type { Figures } from './scenarios.ts'
 import type { Kind } from './servers.ts'
 import { median } from './statistics.ts'
@@ -35,7 +36,7 @@ export interface Results {
   }[]
 }
 
-export function thisMachine(loadAverage: number): Machine {
+export function thisMachine(): Machine {
   const list = cpus()
   return {
     cpu: list[0]?.model.trim() ?? 'unknown',
@@ -43,7 +44,7 @@ export function thisMachine(loadAverage: number): Machine {
     memoryGb: Math.round(totalmem() / 2 ** 30),
     kernel: release(),
     node: process.version,
-    loadAverage,
+    loadAverage: loadavg()[0] ?? 0,
   }
 }
 
@@ -97,7 +98,7 @@ function loadTable({ loads, members }: Results): string[] {
     const middle = (runs: readonly LoadResult[], field: NumberField): number =>
       median(runs.map(run => run[field]))
     const ratio = (field: NumberField): number => middle(ours, field) / middle(apache, field)
-    const goal = loadGoal(WORKLOADS.find(one => one.name === name)!, members)
+    const goal = loadGoal(workloadNamed(name), members)
     const cells = [
       name,
       digits(middle(apache, 'cpuUs')),

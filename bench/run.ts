@@ -3,14 +3,14 @@
  * Prints a table, and writes it to bench/results with every single run as JSON.
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { hostname, loadavg } from 'node:os'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { BenchEnsemble } from './ensemble.ts'
 import { ENSEMBLE_SCENARIOS } from './ensemble-scenarios.ts'
 import type { ScenarioName } from './goals.ts'
 import type { LoadResult } from './load/measure.ts'
-import { runLoad } from './load/run-load.ts'
-import { ENSEMBLE_LOADS, WORKLOADS, type Workload } from './load/workloads.ts'
+import { applyLoad, runLoad } from './load/run-load.ts'
+import { ENSEMBLE_LOADS, WORKLOADS } from './load/workloads.ts'
 import { type BenchOptions, HELP, parseOptions } from './options.ts'
 import { type Results, thisMachine, toMarkdown } from './report.ts'
 import { SCENARIOS } from './scenarios.ts'
@@ -30,7 +30,7 @@ async function main(args: readonly string[]): Promise<void> {
   }
   const options = parseOptions(args, import.meta.dirname)
   const startedAt = new Date().toISOString()
-  const machine = thisMachine(loadavg()[0] ?? 0)
+  const machine = thisMachine()
   await build()
   rmSync(options.work, { recursive: true, force: true })
   const loads = await runLoads(options)
@@ -55,7 +55,7 @@ function isWanted(name: string, isQuick: boolean, options: BenchOptions): boolea
 }
 
 async function runLoads(options: BenchOptions): Promise<Results['loads']> {
-  const { work, members, observers } = options
+  const { work, members, observers, warmupMs, timeMs } = options
   const wanted = WORKLOADS.filter(({ name, isQuick }) => {
     const isUsual = members === 1 || options.only.length > 0 || ENSEMBLE_LOADS.has(name)
     return isUsual && isWanted(name, isQuick || members > 1, options)
@@ -70,7 +70,9 @@ async function runLoads(options: BenchOptions): Promise<Results['loads']> {
   for (let round = 0; round < options.rounds; round++) {
     for (const workload of wanted) {
       for (const server of servers) {
-        const result = await oneLoad(workload, server, `/${workload.name}-${round}`, options)
+        const { ports, pids } = server
+        const root = `/${workload.name}-${round}`
+        const result = await runLoad(workload, { ports, pids, root, warmupMs, timeMs })
         found.push({ kind: server.kind, result })
         const { cpuUs, operationsPerSecond, p99Us } = result
         note(
@@ -84,23 +86,9 @@ async function runLoads(options: BenchOptions): Promise<Results['loads']> {
   return found
 }
 
-function oneLoad(
-  workload: Workload,
-  server: BenchEnsemble,
-  root: string,
-  { warmupMs, timeMs }: BenchOptions,
-): Promise<LoadResult> {
-  const { ports, pids } = server
-  return runLoad(workload, { ports, pids, root, warmupMs, timeMs })
-}
-
 async function prime(server: BenchEnsemble, { primeMs }: BenchOptions): Promise<void> {
-  for (const name of PRIME_WITH) {
-    const workload = WORKLOADS.find(one => one.name === name)!
-    const { ports, pids } = server
-    const timeMs = primeMs / PRIME_WITH.length
-    await runLoad(workload, { ports, pids, root: `/prime-${name}`, warmupMs: 0, timeMs })
-  }
+  const timeMs = primeMs / PRIME_WITH.length
+  for (const name of PRIME_WITH) await applyLoad(name, server, `/prime-${name}`, timeMs)
 }
 
 async function runScenarios(options: BenchOptions): Promise<Results['scenarios']> {

@@ -1,13 +1,14 @@
 /** Measurements of a standalone server besides steady loads: starts, many znodes, idle sessions. */
+
+import { setTimeout as pause } from 'node:timers/promises'
 import type { ScenarioName } from './goals.ts'
-import { Client, type Faults } from './load/client.ts'
+import { Client, noFaults } from './load/client.ts'
 import { CREATES_IN_FLIGHT, makeDataset } from './load/dataset.ts'
-import { childrenFrame, createFrame, createNumberedFrame, PING } from './load/frames.ts'
-import { pause } from './load/measure.ts'
+import { childrenFrame, createFrame, createNumberedFrame, NOTHING, PING } from './load/frames.ts'
+import type { LoadOptions } from './load/measure.ts'
 import { Probe } from './load/probe.ts'
-import { runLoad } from './load/run-load.ts'
+import { applyLoad } from './load/run-load.ts'
 import { closeClients, openClients } from './load/sessions.ts'
-import { WORKLOADS } from './load/workloads.ts'
 import type { BenchOptions } from './options.ts'
 import { processTimes } from './proc.ts'
 import { BenchServer, type Kind } from './servers.ts'
@@ -81,17 +82,12 @@ async function dataset(kind: Kind, options: BenchOptions): Promise<Figures> {
   }
 }
 
-const NOTHING: Uint8Array = new Uint8Array(0)
-
 /** Writes long enough for a snapshot. Returns the longest response time of a ping meanwhile. */
 async function underLoad(server: BenchServer): Promise<number> {
   const probe = await Probe.start(server)
-  const workload = WORKLOADS.find(({ name }) => name === 'set-d16')!
-  const options = { ports: [server.port], pids: [server.pid], warmupMs: 0 }
   // Both servers start a snapshot after a random number of writes, at most 100,000.
   for (let round = 0, writes = 0; writes < 110_000 && round < 20; round++) {
-    const root = `/load${round}`
-    const result = await runLoad(workload, { ...options, root, timeMs: LOAD_MS })
+    const result = await applyLoad('set-d16', alone(server), `/load${round}`, LOAD_MS)
     writes += (result.operationsPerSecond * LOAD_MS) / 1000
   }
   await pause(LOAD_MS)
@@ -104,27 +100,23 @@ interface ChildrenTimes {
 }
 
 async function readChildren(server: BenchServer): Promise<ChildrenTimes> {
-  const faults: Faults = { errors: 0, outOfOrder: 0, malformed: 0 }
   let ownMs = 0
   const answered = (_: Client, sentMs: number, nowMs: number): void => {
     ownMs = nowMs - sentMs
   }
-  const client = await Client.open(server.port, 0, { answered }, faults)
+  const client = await Client.open(server.port, 0, { answered })
   client.send(createFrame('/kids', NOTHING), 0)
   const create = createNumberedFrame('/kids', NOTHING)
   for (let i = 0; i < CHILDREN; i++) {
     client.add(create, 0, i)
-    if (client.inFlight < CREATES_IN_FLIGHT) continue
-    client.flush()
-    while (client.inFlight > 0) await pause(1)
+    if (client.inFlight >= CREATES_IN_FLIGHT) await client.drain()
   }
-  client.flush()
-  while (client.inFlight > 0) await pause(1)
+  await client.drain()
   const probe = await Probe.start(server)
   const times: number[] = []
   for (let i = 0; i < 5; i++) {
     client.send(childrenFrame('/kids'), performance.now())
-    while (client.inFlight > 0) await pause(1)
+    await client.drain()
     times.push(ownMs)
     await pause(20)
   }
@@ -139,12 +131,9 @@ async function idle(kind: Kind, options: BenchOptions): Promise<Figures> {
   const server = await BenchServer.make(kind, options.work)
   await server.start()
   // Warms up the compilers first, because their memory does not belong to the sessions.
-  const storm = WORKLOADS.find(({ name }) => name === 'storm')!
-  const load = { ports: [server.port], pids: [server.pid], warmupMs: 0, timeMs: LOAD_MS }
-  await runLoad(storm, { ...load, root: '/storm' })
+  await applyLoad('storm', alone(server), '/storm', LOAD_MS)
   const before = processTimes(server.pid)
-  const faults: Faults = { errors: 0, outOfOrder: 0, malformed: 0 }
-  const clients = await openClients(count, [server.port], { answered: () => undefined }, faults)
+  const clients = await openClients(count, [server.port], { answered: () => undefined }, noFaults())
   await pause(1000)
   const opened = processTimes(server.pid)
   const windowMs = options.isQuick ? TICKS_OF_PINGS_MS / 2 : TICKS_OF_PINGS_MS * 2
@@ -170,10 +159,8 @@ async function fsync(kind: Kind, options: BenchOptions): Promise<Figures> {
   await server.start()
   const figures: Record<string, number> = {}
   for (const name of ['set-1x1', 'set-d1', 'set-d16']) {
-    const workload = WORKLOADS.find(one => one.name === name)!
     const before = await counters(server)
-    const load = { ports: [server.port], pids: [server.pid], warmupMs: 0, timeMs: options.timeMs }
-    await runLoad(workload, { ...load, root: `/${name}` })
+    await applyLoad(name, alone(server), `/${name}`, options.timeMs)
     const after = await counters(server)
     figures[`${name}, syncs per 1,000 writes`] =
       ((after.syncs - before.syncs) / (after.zxid - before.zxid)) * 1000
@@ -183,10 +170,11 @@ async function fsync(kind: Kind, options: BenchOptions): Promise<Figures> {
 }
 
 async function counters(server: BenchServer): Promise<{ syncs: number; zxid: number }> {
-  const mntr = await server.word('mntr')
-  const srvr = await server.word('srvr')
-  const syncs = Number(/^zk_cnt_fsynctime\s+(\d+)/m.exec(mntr)?.[1] ?? Number.NaN)
-  return { syncs, zxid: Number(/^Zxid: (0x[0-9a-f]+)/m.exec(srvr)?.[1] ?? Number.NaN) }
+  return { syncs: await server.syncs(), zxid: (await server.look())?.zxid ?? Number.NaN }
+}
+
+function alone({ port, pid }: BenchServer): Pick<LoadOptions, 'ports' | 'pids'> {
+  return { ports: [port], pids: [pid] }
 }
 
 function megabytes(bytes: number): number {

@@ -1,8 +1,11 @@
 /** The compared servers: they have the same zoo.cfg, keep data on disk and sync every write. */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { connect } from 'node:net'
+
+import type { ChildProcess } from 'node:child_process'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { fourLetter } from '../interop/harness/four-letter.ts'
+import { startLogged } from '../interop/harness/logged-process.ts'
 import { apachePeer } from '../interop/peers/apache.ts'
 import { run } from '../interop/peers/command.ts'
 import { freePorts } from '../tools/free-ports.ts'
@@ -41,6 +44,7 @@ export class BenchServer {
   readonly port: number
   readonly folder: string
   #child: ChildProcess | undefined = undefined
+  #exited: Promise<void> = Promise.resolve()
   #startedMs = 0
 
   private constructor(kind: Kind, port: number, folder: string) {
@@ -102,11 +106,10 @@ export class BenchServer {
   /** Starts the process without waiting, because a member serves only once a quorum runs. */
   async launch(): Promise<void> {
     const [program, args] = await this.#command()
-    const log = openSync(join(this.folder, 'server.log'), 'a')
     this.#startedMs = performance.now()
-    const child = spawn(program, args, { cwd: this.folder, stdio: ['ignore', log, log] })
-    closeSync(log)
+    const { child, exited } = startLogged(program, args, this.#logFile, { cwd: this.folder })
     this.#child = child
+    this.#exited = exited
     running.add(child)
     child.once('exit', () => running.delete(child))
   }
@@ -117,14 +120,14 @@ export class BenchServer {
       if (!this.isRunning || performance.now() - this.#startedMs > START_LIMIT_MS) {
         throw new Error(`${this.kind} did not start:\n${this.#logTail()}`)
       }
-      await new Promise(resolve => setTimeout(resolve, PROBE_EVERY_MS))
+      await pause(PROBE_EVERY_MS)
     }
     return performance.now() - this.#startedMs
   }
 
   /** The answer to `srvr`. Undefined while the member does not serve. */
   async look(): Promise<{ readonly mode: string; readonly zxid: number } | undefined> {
-    const text = await this.word('srvr')
+    const text = await this.#word('srvr')
     const mode = /^Mode: (\S+)/m.exec(text)?.[1]
     const zxid = /^Zxid: (0x[0-9a-f]+)/m.exec(text)?.[1]
     return mode === undefined || zxid === undefined ? undefined : { mode, zxid: Number(zxid) }
@@ -143,14 +146,10 @@ export class BenchServer {
   async #end(signal: NodeJS.Signals): Promise<void> {
     const child = this.#child
     if (child === undefined || !this.isRunning) return
-    const { promise, resolve } = Promise.withResolvers<void>()
     const limit = setTimeout(() => child.kill('SIGKILL'), STOP_LIMIT_MS)
-    child.once('exit', () => {
-      clearTimeout(limit)
-      resolve()
-    })
     child.kill(signal)
-    await promise
+    await this.#exited
+    clearTimeout(limit)
   }
 
   /** Stops the server and removes its data. */
@@ -159,21 +158,22 @@ export class BenchServer {
     rmSync(this.folder, { recursive: true, force: true })
   }
 
+  /** The number of syncs of the log, according to the server itself. */
+  async syncs(): Promise<number> {
+    return Number(/^zk_cnt_fsynctime\s+(\d+)/m.exec(await this.#word('mntr'))?.[1] ?? Number.NaN)
+  }
+
   /** Returns the answer to a four-letter word, or '' without one. */
-  word(word: string): Promise<string> {
-    const { promise, resolve } = Promise.withResolvers<string>()
-    let text = ''
-    const socket = connect({ port: this.port, host: '127.0.0.1' }, () => socket.write(word))
-    socket.setTimeout(PROBE_LIMIT_MS, () => socket.destroy())
-    socket.setEncoding('latin1')
-    socket.on('data', more => (text += String(more)))
-    socket.on('error', () => resolve(''))
-    socket.on('close', () => resolve(text))
-    return promise
+  async #word(word: string): Promise<string> {
+    return fourLetter(this.port, word, PROBE_LIMIT_MS).catch(() => '')
+  }
+
+  get #logFile(): string {
+    return join(this.folder, 'server.log')
   }
 
   #logTail(): string {
-    return readFileSync(join(this.folder, 'server.log'), 'utf8').split('\n').slice(-20).join('\n')
+    return readFileSync(this.#logFile, 'utf8').split('\n').slice(-20).join('\n')
   }
 
   async #command(): Promise<readonly [string, readonly string[]]> {

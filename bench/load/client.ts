@@ -1,5 +1,7 @@
 /** One session over a raw socket, with pipelined requests. Replies are checked without copying. */
+
 import { connect, type Socket } from 'node:net'
+import { setTimeout as pause } from 'node:timers/promises'
 import { Xid } from '../../wire/opcodes.ts'
 import { Writer } from '../../wire/writer.ts'
 import {
@@ -34,6 +36,10 @@ export interface Faults {
   errors: number
   outOfOrder: number
   malformed: number
+}
+
+export function noFaults(): Faults {
+  return { errors: 0, outOfOrder: 0, malformed: 0 }
 }
 
 export interface ClientEvents {
@@ -95,7 +101,7 @@ export class Client {
     port: number,
     index: number,
     events: ClientEvents,
-    faults: Faults,
+    faults: Faults = noFaults(),
     { timeoutMs, session, limitMs }: SessionWish = NEW_SESSION,
   ): Promise<Client> {
     const { promise, resolve, reject } = Promise.withResolvers<Client>()
@@ -144,6 +150,12 @@ export class Client {
   send(frame: Frame, nowMs: number, number: number = 0): void {
     this.add(frame, nowMs, number)
     this.flush()
+  }
+
+  /** Sends the output buffer, and waits until all requests are answered. */
+  async drain(): Promise<void> {
+    this.flush()
+    while (this.inFlight > 0) await pause(1)
   }
 
   /** Sends closeSession and waits until the server closes the connection. */

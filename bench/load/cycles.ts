@@ -2,7 +2,7 @@
  * Loads that connect and disconnect repeatedly: `storm`, and `ephemeral` with a znode in between.
  */
 import { Client, type Faults } from './client.ts'
-import { createFrame, createNumberedFrame } from './frames.ts'
+import { createFrame, createNumberedFrame, NOTHING } from './frames.ts'
 import { type LoadOptions, type LoadResult, measure, Window } from './measure.ts'
 import type { Workload } from './workloads.ts'
 
@@ -10,9 +10,8 @@ const EPHEMERAL = 1
 
 export async function runCycles(workload: Workload, options: LoadOptions): Promise<LoadResult> {
   const window = new Window()
-  const nothing = new Uint8Array(0)
   await makeRoot(options, window.faults)
-  const create = createNumberedFrame(options.root, nothing, EPHEMERAL)
+  const create = createNumberedFrame(options.root, NOTHING, EPHEMERAL)
   const state = { isStopped: false }
   const { ports } = options
   let number = 0
@@ -42,7 +41,7 @@ export async function runCycles(workload: Workload, options: LoadOptions): Promi
 async function makeRoot(options: LoadOptions, faults: Faults): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const client = await Client.open(options.ports[0]!, 0, { answered: () => resolve() }, faults)
-  client.send(createFrame(options.root, new Uint8Array(0)), 0)
+  client.send(createFrame(options.root, NOTHING), 0)
   await promise
   await client.close()
 }

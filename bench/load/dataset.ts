@@ -1,11 +1,9 @@
 /** Creates many small znodes as fast as the server accepts them. */
-import { Client, type Faults } from './client.ts'
-import { createFrame, createNumberedFrame } from './frames.ts'
-import { pause } from './measure.ts'
+import { Client, noFaults } from './client.ts'
+import { createFrame, createNumberedFrame, NOTHING } from './frames.ts'
 
 const NODE_BYTES = 100
 const PARENTS = 64
-const NOTHING: Uint8Array = new Uint8Array(0)
 export const CREATES_IN_FLIGHT = 500
 
 /**
@@ -13,7 +11,7 @@ export const CREATES_IN_FLIGHT = 500
  */
 export async function makeDataset(port: number, count: number): Promise<number> {
   const { promise, resolve } = Promise.withResolvers<void>()
-  const faults: Faults = { errors: 0, outOfOrder: 0, malformed: 0 }
+  const faults = noFaults()
   const data = new Uint8Array(NODE_BYTES).fill(0x78)
   const frames = Array.from({ length: PARENTS }, (_, i) => createNumberedFrame(`/d/${i}`, data))
   let sent = 0
@@ -28,8 +26,7 @@ export async function makeDataset(port: number, count: number): Promise<number> 
   const client = await Client.open(port, 0, { answered }, faults)
   client.add(createFrame('/d', NOTHING), 0)
   for (let i = 0; i < PARENTS; i++) client.add(createFrame(`/d/${i}`, NOTHING), 0)
-  client.flush()
-  while (client.inFlight > 0) await pause(1)
+  await client.drain()
   isReady = true
   const startedMs = performance.now()
   for (let i = 0; i < CREATES_IN_FLIGHT; i++) next(client, startedMs)

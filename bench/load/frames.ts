@@ -2,9 +2,10 @@
  * Request frames that are encoded once and sent many times. Only the xid changes, and the number in
  * the path of a new znode.
  */
+import { RequestFrames, type Write } from '../../wire/client-frames.ts'
 import { OpCode } from '../../wire/opcodes.ts'
 import { OPEN_ACL, writeAcl } from '../../wire/records/data.ts'
-import { Writer } from '../../wire/writer.ts'
+import type { Writer } from '../../wire/writer.ts'
 
 /** Offset of the xid in a frame, after the length. */
 const XID_AT = 4
@@ -18,13 +19,11 @@ export interface Frame {
   readonly digitsEnd: number
 }
 
-function frame(type: number, body: (writer: Writer) => void, digitsEnd: number = 0): Frame {
-  const writer = new Writer()
-  const mark = writer.beginFrame()
-  writer.int(0).int(type)
-  body(writer)
-  writer.endFrame(mark)
-  return { bytes: writer.copy(), digitsEnd }
+/** The value of a znode without data. */
+export const NOTHING: Uint8Array = new Uint8Array(0)
+
+function frame(type: number, body?: Write): Frame {
+  return { bytes: new RequestFrames().request(0, type, body).take(), digitsEnd: 0 }
 }
 
 /** Appends the frame with this xid and, if its path has one, this number. */
@@ -105,8 +104,8 @@ export function addWatchFrame(path: string, mode: number): Frame {
   return frame(OpCode.addWatch, out => out.string(path).int(mode))
 }
 
-export const PING: Frame = frame(OpCode.ping, () => undefined)
-export const CLOSE: Frame = frame(OpCode.closeSession, () => undefined)
+export const PING: Frame = frame(OpCode.ping)
+export const CLOSE: Frame = frame(OpCode.closeSession)
 
 /** The data with which a client resumes its session. */
 export interface SessionTicket {
@@ -122,11 +121,7 @@ export const NO_SESSION: SessionTicket = {
 }
 
 /** A ConnectRequest for a new session or for an existing one. */
-export function connectFrame(timeoutMs: number, session: SessionTicket = NO_SESSION): Uint8Array {
-  const { id, password, lastZxid } = session
-  const writer = new Writer()
-  const mark = writer.beginFrame()
-  writer.int(0).long(lastZxid).int(timeoutMs).long(id).buffer(password).boolean(false)
-  writer.endFrame(mark)
-  return writer.copy()
+export function connectFrame(timeOut: number, session: SessionTicket): Uint8Array {
+  const { id: sessionId, password: passwd, lastZxid: lastZxidSeen } = session
+  return new RequestFrames().connect({ lastZxidSeen, timeOut, sessionId, passwd }).take()
 }

@@ -11,10 +11,6 @@ export class Histogram {
   #count = 0
   #max = 0
 
-  get count(): number {
-    return this.#count
-  }
-
   /** The maximum in microseconds. */
   get max(): number {
     return this.#max
@@ -37,12 +33,6 @@ export class Histogram {
       if (rank <= 0) return valueOf(bucket)
     }
     return 0
-  }
-
-  clear(): void {
-    this.#counts.fill(0)
-    this.#count = 0
-    this.#max = 0
   }
 }
 

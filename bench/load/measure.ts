@@ -1,6 +1,7 @@
 /** The input and the results of a load. */
-import { type ProcessTimes, timesOf } from '../proc.ts'
-import type { Faults } from './client.ts'
+import { setTimeout as pause } from 'node:timers/promises'
+import { timesOf } from '../proc.ts'
+import { type Faults, noFaults } from './client.ts'
 import { Histogram } from './histogram.ts'
 import type { Workload } from './workloads.ts'
 
@@ -33,7 +34,7 @@ export interface LoadResult {
 /** The counters of the measured time window. */
 export class Window {
   readonly latency: Histogram = new Histogram()
-  readonly faults: Faults = { errors: 0, outOfOrder: 0, malformed: 0 }
+  readonly faults: Faults = noFaults()
   /** The number by which CPU time is divided. */
   operations = 0
   /** False before and after the window. */
@@ -59,7 +60,7 @@ export async function measure(
   const before = timesOf(options.pids)
   const own = process.cpuUsage()
   await pause(options.timeMs)
-  const after: ProcessTimes = timesOf(options.pids)
+  const after = timesOf(options.pids)
   const ownAfter = process.cpuUsage(own)
   const seconds = (performance.now() - startedMs) / 1000
   window.isOpen = false
@@ -78,8 +79,4 @@ export async function measure(
     generatorLoad: generatorUs / 1e6 / seconds,
     faults,
   }
-}
-
-export function pause(ms: number): Promise<void> {
-  return new Promise(resolve => setTimeout(resolve, ms))
 }

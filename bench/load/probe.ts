@@ -1,8 +1,9 @@
 /** A session that pings continuously, to measure how long a server does not respond. */
+
 import { workOfMainThread } from '../proc.ts'
-import { Client, type Faults } from './client.ts'
+import type { BenchServer } from '../servers.ts'
+import { Client } from './client.ts'
 import { PING } from './frames.ts'
-import { pause } from './measure.ts'
 
 const PROBE_EVERY_MS = 2
 
@@ -33,25 +34,17 @@ export class Probe {
     }, PROBE_EVERY_MS)
   }
 
-  static async start({
-    port,
-    pid,
-  }: {
-    readonly port: number
-    readonly pid: number
-  }): Promise<Probe> {
-    const holder: { probe: Probe | undefined } = { probe: undefined }
-    const answered = (_: Client, sentMs: number, nowMs: number): void => {
-      if (holder.probe !== undefined) holder.probe.#observe(nowMs - sentMs)
-    }
-    const faults: Faults = { errors: 0, outOfOrder: 0, malformed: 0 }
-    holder.probe = new Probe(await Client.open(port, 0, { answered }, faults), pid)
-    return holder.probe
+  static async start({ port, pid }: BenchServer): Promise<Probe> {
+    // The first answer comes after the constructor's timer has sent a ping.
+    const answered = (_: Client, sentMs: number, nowMs: number): void =>
+      probe.#observe(nowMs - sentMs)
+    const probe: Probe = new Probe(await Client.open(port, 0, { answered }), pid)
+    return probe
   }
 
   async stop(): Promise<Stalls> {
     clearInterval(this.#timer)
-    while (this.#client.inFlight > 0) await pause(1)
+    await this.#client.drain()
     const stalls = this.#stalls
     await this.#client.close()
     return stalls

@@ -9,6 +9,7 @@ import {
   type Frame,
   getFrame,
   multiSetFrame,
+  NOTHING,
   setFrame,
   syncFrame,
 } from './frames.ts'
@@ -33,17 +34,15 @@ export function makeRequests(workload: Workload, root: string): Requests {
     if (index === 0) helper.add(createFrame(root, NOTHING), nowMs)
     helper.add(createFrame(parents[index]!, NOTHING), nowMs)
     if (!hasKeys) return
-    for (let key = 0; key < keys; key++) {
-      helper.add(
-        createFrame(`${parents[index]!}/k${key}`, kind === 'children' ? NOTHING : data),
-        nowMs,
-      )
-    }
+    const value = kind === 'children' ? NOTHING : data
+    for (const path of keysOf(parents[index]!, keys)) helper.add(createFrame(path, value), nowMs)
   }
   return { setUp, next: nextOf(workload, parents, data) }
 }
 
-const NOTHING: Uint8Array = new Uint8Array(0)
+function keysOf(parent: string, count: number): readonly string[] {
+  return Array.from({ length: count }, (_, key) => `${parent}/k${key}`)
+}
 
 function nextOf(
   workload: Workload,
@@ -52,12 +51,12 @@ function nextOf(
 ): Requests['next'] {
   const { kind, keys } = workload
   const perKey = (make: (path: string) => Frame): Frame[][] =>
-    parents.map(parent => Array.from({ length: keys }, (_, key) => make(`${parent}/k${key}`)))
+    parents.map(parent => keysOf(parent, keys).map(path => make(path)))
   const perSession = (make: (path: string) => Frame): Frame[][] =>
     parents.map(parent => [make(parent)])
   switch (kind) {
     case 'get':
-      return inTurn(perKey(path => getFrame(path)))
+      return inTurn(perKey(getFrame))
     case 'exists':
       return inTurn(perKey(existsFrame))
     case 'set':
@@ -67,17 +66,10 @@ function nextOf(
     case 'sync':
       return inTurn(perSession(syncFrame))
     case 'multi':
-      return inTurn(
-        parents.map(parent => [
-          multiSetFrame(
-            Array.from({ length: OPERATIONS_PER_MULTI }, (_, i) => `${parent}/k${i}`),
-            data,
-          ),
-        ]),
-      )
+      return inTurn(perSession(parent => multiSetFrame(keysOf(parent, OPERATIONS_PER_MULTI), data)))
     case 'mixed':
       return mixed(
-        perKey(path => getFrame(path)),
+        perKey(getFrame),
         perKey(path => setFrame(path, data)),
         workload.readPercent,
       )

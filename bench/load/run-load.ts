@@ -5,7 +5,7 @@ import { type LoadOptions, type LoadResult, measure, Window } from './measure.ts
 import { makeRequests } from './requests.ts'
 import { closeClients, openClients, prepare } from './sessions.ts'
 import { runWatches } from './watching.ts'
-import type { Workload } from './workloads.ts'
+import { type Workload, workloadNamed } from './workloads.ts'
 
 export async function runLoad(workload: Workload, options: LoadOptions): Promise<LoadResult> {
   switch (workload.kind) {
@@ -18,6 +18,16 @@ export async function runLoad(workload: Workload, options: LoadOptions): Promise
     default:
       return runRequests(workload, options)
   }
+}
+
+/** Runs a load without a warm-up, for its effects on the servers. */
+export async function applyLoad(
+  name: string,
+  { ports, pids }: Pick<LoadOptions, 'ports' | 'pids'>,
+  root: string,
+  timeMs: number,
+): Promise<LoadResult> {
+  return runLoad(workloadNamed(name), { ports, pids, root, warmupMs: 0, timeMs })
 }
 
 async function runRequests(workload: Workload, options: LoadOptions): Promise<LoadResult> {

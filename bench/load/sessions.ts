@@ -1,7 +1,7 @@
 /** Opens, prepares and closes the sessions of a load. */
-import { Client, type ClientEvents, type Faults } from './client.ts'
-import { type Frame, syncFrame } from './frames.ts'
-import { pause } from './measure.ts'
+import { setTimeout as pause } from 'node:timers/promises'
+import { Client, type ClientEvents, type Faults, noFaults } from './client.ts'
+import { syncFrame } from './frames.ts'
 
 /** Opens the sessions in small groups, so that the setup does not overload a server. */
 export async function openClients(
@@ -35,17 +35,14 @@ export async function prepare(
   setUp: (client: Client, index: number) => void,
   ports: readonly number[],
 ): Promise<void> {
-  const faults: Faults = { errors: 0, outOfOrder: 0, malformed: 0 }
+  const faults = noFaults()
   const helpers = await openClients(ports.length, ports, { answered: () => undefined }, faults)
   const [first, ...others] = helpers
   for (let index = 0; index < clients.length; index++) {
     setUp(first!, index)
-    first!.flush()
-    while (first!.inFlight > 0) await pause(1)
+    await first!.drain()
   }
-  for (const helper of others) helper.send(SYNC, 0)
+  for (const helper of others) helper.send(syncFrame('/'), 0)
   await closeClients(helpers)
   if (faults.errors + faults.malformed > 0) throw new Error('the set-up of a load was refused')
 }
-
-const SYNC: Frame = syncFrame('/')

@@ -1,9 +1,10 @@
 /**
  * Many watchers of one znode: the time from a write to the last notification, or the throughput.
  */
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Client, ClientEvents } from './client.ts'
 import { addWatchFrame, createFrame, getFrame, setFrame } from './frames.ts'
-import { type LoadOptions, type LoadResult, measure, pause, Window } from './measure.ts'
+import { type LoadOptions, type LoadResult, measure, Window } from './measure.ts'
 import { closeClients, openClients, prepare } from './sessions.ts'
 import type { Workload } from './workloads.ts'
 

@@ -96,3 +96,7 @@ export const WORKLOADS: readonly Workload[] = Object.entries(TABLE).map(([name, 
   name,
   ...changes,
 }))
+
+export function workloadNamed(name: string): Workload {
+  return WORKLOADS.find(one => one.name === name)!
+}

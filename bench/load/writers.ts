@@ -2,15 +2,16 @@
  * Sessions that write at a fixed rate and, like client libraries, reconnect to another member after
  * a connection loss. They show how failures and restarts of members affect clients.
  */
+import { setTimeout as pause } from 'node:timers/promises'
+import { Client, type ClientEvents, noFaults, SessionExpired, type SessionWish } from './client.ts'
 import {
-  Client,
-  type ClientEvents,
-  type Faults,
-  SessionExpired,
-  type SessionWish,
-} from './client.ts'
-import { createFrame, type Frame, NO_SESSION, type SessionTicket, setFrame } from './frames.ts'
-import { pause } from './measure.ts'
+  createFrame,
+  type Frame,
+  NO_SESSION,
+  NOTHING,
+  type SessionTicket,
+  setFrame,
+} from './frames.ts'
 import { prepare } from './sessions.ts'
 
 interface WriterOptions {
@@ -45,7 +46,9 @@ export function longestGapMs(gaps: readonly Gap[], fromMs: number, toMs: number)
 }
 
 export class Writers {
-  readonly faults: Faults = { errors: 0, outOfOrder: 0, malformed: 0 }
+  /** Number of requests whose connection ended before the answer. */
+  lost = 0
+  expiredSessions = 0
   readonly #options: WriterOptions
   readonly #clients: (Client | undefined)[]
   readonly #sessions: SessionTicket[]
@@ -54,9 +57,6 @@ export class Writers {
   #timer: NodeJS.Timeout | undefined = undefined
   #lastAckMs = 0
   #isStopped = false
-  #acknowledged = 0
-  #lost = 0
-  #expired = 0
 
   private constructor(options: WriterOptions) {
     this.#options = options
@@ -77,23 +77,10 @@ export class Writers {
     return writers
   }
 
-  /** Number of acknowledged writes. */
-  get acknowledged(): number {
-    return this.#acknowledged
-  }
-
-  /** Number of requests whose connection ended before the answer. */
-  get lost(): number {
-    return this.#lost
-  }
-
-  get expiredSessions(): number {
-    return this.#expired
-  }
-
-  /** Length in milliseconds of the longest gap that overlaps this period. */
-  longestGapMs(fromMs: number, toMs: number = performance.now()): number {
-    const open: Gap = { startMs: this.#lastAckMs, endMs: performance.now() }
+  /** Length in milliseconds of the longest gap that overlaps the time since `fromMs`. */
+  longestGapMs(fromMs: number): number {
+    const toMs = performance.now()
+    const open: Gap = { startMs: this.#lastAckMs, endMs: toMs }
     return longestGapMs([...this.#gaps, open], fromMs, toMs)
   }
 
@@ -109,8 +96,8 @@ export class Writers {
 
   #setUp(helper: Client, index: number): void {
     const { root } = this.#options
-    if (index === 0) helper.add(createFrame(root, new Uint8Array(0)), 0)
-    helper.add(createFrame(`${root}/${index}`, new Uint8Array(0)), 0)
+    if (index === 0) helper.add(createFrame(root, NOTHING), 0)
+    helper.add(createFrame(`${root}/${index}`, NOTHING), 0)
   }
 
   /** Requests that cannot be sent in time are sent later. None is skipped. */
@@ -151,11 +138,11 @@ export class Writers {
       }
       try {
         const port = ports[at % ports.length]!
-        this.#clients[index] = await Client.open(port, index, events, this.faults, wish)
+        this.#clients[index] = await Client.open(port, index, events, noFaults(), wish)
         return
       } catch (error) {
         if (error instanceof SessionExpired) {
-          this.#expired++
+          this.expiredSessions++
           this.#sessions[index] = NO_SESSION
         }
         await pause(RETRY_AFTER_MS)
@@ -164,7 +151,7 @@ export class Writers {
   }
 
   #onLost(index: number, client: Client): void {
-    this.#lost += client.inFlight
+    this.lost += client.inFlight
     this.#sessions[index] = client.session
     this.#clients[index] = undefined
     void pause(RETRY_AFTER_MS).then(() => this.#connect(index))
@@ -176,6 +163,5 @@ export class Writers {
       this.#gaps.push({ startMs: this.#lastAckMs, endMs: nowMs })
     }
     this.#lastAckMs = nowMs
-    this.#acknowledged++
   }
 }

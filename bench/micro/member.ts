@@ -1,4 +1,5 @@
 /** A standalone member without sockets and disk, to measure requests from frame to reply. */
+
 import { makeMetrics } from '../../base/metrics.ts'
 import { Slices } from '../../base/slices.ts'
 import { TestRandom } from '../../base/testing/random.ts'
@@ -8,9 +9,8 @@ import { Pipeline } from '../../node/pipeline/pipeline.ts'
 import { STAGES } from '../../node/pipeline/stages.ts'
 import { NO_LOG, TestClock, testConfig } from '../../node/pipeline/testing/member.ts'
 import { Database } from '../../node/tree/database.ts'
-import { OpCode } from '../../wire/opcodes.ts'
+import { RequestFrames } from '../../wire/client-frames.ts'
 import { OPEN_ACL } from '../../wire/records/data.ts'
-import * as proto from '../../wire/records/proto.ts'
 import { writeTxn } from '../../wire/records/txn.ts'
 import { Writer } from '../../wire/writer.ts'
 
@@ -84,40 +84,13 @@ export function requestsTo(value: Uint8Array): Requests {
     deliver(pipeline, pipeline.lastProposed)
     return sentBytes
   }
-  send(
-    frameOf(out => {
-      const passwd = new Uint8Array(16)
-      const request = { protocolVersion: 0, lastZxidSeen: 0n, timeOut: 10_000, sessionId: 0n }
-      proto.connectRequest.write(out, { ...request, passwd, readOnly: false })
-    }),
-  )
+  const frames = new RequestFrames()
+  send(frames.connect().take())
   const acl = OPEN_ACL.map(({ perms, id }) => ({ perms, ...id }))
   for (const path of ['/app', '/app/services', PATH]) {
-    const data = value
-    send(
-      request(OpCode.create, out => proto.createRequest.write(out, { path, data, acl, flags: 0 })),
-    )
+    send(frames.ask(1, 'create', { path, data: value, acl, flags: 0 }).take())
   }
-  const set = request(OpCode.setData, out =>
-    proto.setDataRequest.write(out, { path: PATH, data: value, version: -1 }),
-  )
-  const get = request(OpCode.getData, out =>
-    proto.pathWatch.write(out, { path: PATH, watch: false }),
-  )
+  const set = frames.ask(1, 'setData', { path: PATH, data: value, version: -1 }).take()
+  const get = frames.ask(1, 'getData', { path: PATH, watch: false }).take()
   return { setData: () => send(set), getData: () => send(get) }
-}
-
-function request(type: number, write: (out: Writer) => unknown): Uint8Array {
-  return frameOf(out => {
-    out.int(1).int(type)
-    write(out)
-  })
-}
-
-function frameOf(write: (out: Writer) => unknown): Uint8Array {
-  const out = new Writer()
-  const mark = out.beginFrame()
-  write(out)
-  out.endFrame(mark)
-  return out.copy()
 }

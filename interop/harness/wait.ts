@@ -1,5 +1,8 @@
 /** Waiting with a timeout, so that a test that hangs fails with a reason. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setTimeout as pause } from 'node:timers/promises'
+
+/** Only for tests whose subject is the passing of time. */
+export { pause }
 
 /** How long a test waits for something that should happen at once. */
 export const WAIT_MS = 10_000
@@ -52,9 +55,4 @@ export async function until(
   intervalMs?: number,
 ): Promise<void> {
   await poll(what, async () => (await isSo()) || undefined, timeoutMs, intervalMs)
-}
-
-/** Waits. Only for tests whose subject is the passing of time. */
-export async function pause(ms: number): Promise<void> {
-  await sleep(ms)
 }
