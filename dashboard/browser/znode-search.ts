@@ -2,7 +2,7 @@
 
 import { below } from '../../cli/subtree.ts'
 import type { ZkClient } from '../../client/client.ts'
-import { ZkError } from '../../client/errors.ts'
+import { hasCode } from '../../client/persist.ts'
 import { messageOf } from '../state/fault.ts'
 import { Store } from './store.ts'
 
@@ -69,9 +69,8 @@ export class ZnodeSearch {
           if (name.toLowerCase().includes(this.#wanted)) found.push(below(path, name))
         }
       } catch (error) {
-        const code = error instanceof ZkError ? error.code : undefined
-        if (code === 'noAuth') hidden++
-        else if (code !== 'noNode') fault ??= messageOf(error)
+        if (hasCode(error, 'noAuth')) hidden++
+        else if (!hasCode(error, 'noNode')) fault ??= messageOf(error)
       }
     }
     while (this.#folders.length > 0 && !this.#isStopped && fault === undefined) {

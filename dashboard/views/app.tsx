@@ -13,13 +13,6 @@ import { LoadView } from './load.tsx'
 import { SessionsView } from './sessions.tsx'
 import { ZnodesView } from './znodes.tsx'
 
-const NAMES = {
-  ensemble: 'Ensemble',
-  load: 'Load',
-  znodes: 'Znodes',
-  sessions: 'Sessions',
-} as const
-
 export interface AppProps {
   readonly link: LiveLink
   readonly session: PageSession
@@ -41,7 +34,7 @@ export function App({ link, session }: AppProps): JSX.Element {
               href={hashOf(view)}
               aria-current={view === route.view ? 'page' : undefined}
             >
-              {NAMES[view]}
+              {capital(view)}
             </a>
           ))}
         </nav>

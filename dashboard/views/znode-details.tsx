@@ -1,9 +1,10 @@
 /** The selected znode: its data, stat and ACL, and buttons to change it. */
+
 import type { JSX } from 'preact'
-import { useCallback, useEffect, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { shownName } from '../../cli/shown.ts'
 import type { ZkClient } from '../../client/client.ts'
-import { ZkError } from '../../client/errors.ts'
+import { hasCode } from '../../client/persist.ts'
 import type { ZnodeData } from '../../client/znodes.ts'
 import { CONFIG_PATH, QUOTA_PATH, SYSTEM_PATH } from '../../wire/paths.ts'
 import type { LiveLink } from '../browser/live-link.ts'
@@ -101,29 +102,23 @@ function useZnode(
   const [found, setFound] = useState<Found | undefined>(undefined)
   const [last, setLast] = useState<Found | undefined>(undefined)
   const [fault, setFault] = useState<string | undefined>(undefined)
-  const follow = useCallback(
-    async (signal: AbortSignal): Promise<void> => {
-      try {
-        for await (const now of followZnode(zk, path, signal)) {
-          if (signal.aborted) return
-          setPast(before => remembered(before, pastOf(now?.znode)))
-          setFound(now)
-          setLast(before => now ?? before)
-          setFault(now === undefined ? 'There is no such znode.' : undefined)
-        }
-      } catch (error) {
-        if (signal.aborted) return
-        const isRefused = error instanceof ZkError && error.code === 'noAuth'
-        setFault(isRefused ? REFUSED : messageOf(error))
-      }
-    },
-    [zk, path],
-  )
   useEffect(() => {
     const controller = new AbortController()
-    void follow(controller.signal)
+    const { signal } = controller
+    const follow = async (): Promise<void> => {
+      for await (const now of followZnode(zk, path, signal)) {
+        if (signal.aborted) return
+        setPast(before => remembered(before, pastOf(now?.znode)))
+        setFound(now)
+        setLast(before => now ?? before)
+        setFault(now === undefined ? 'There is no such znode.' : undefined)
+      }
+    }
+    follow().catch((error: unknown) => {
+      if (!signal.aborted) setFault(hasCode(error, 'noAuth') ? REFUSED : messageOf(error))
+    })
     return () => controller.abort()
-  }, [follow])
+  }, [zk, path])
   return { found, last, past, fault }
 }
 

@@ -2,6 +2,7 @@ import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { shownName } from '../../cli/shown.ts'
 import type { AclEntry } from '../../client/znodes.ts'
+import { hex } from '../../wire/ids.ts'
 import type { Stat } from '../../wire/records/data.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { permsText } from '../state/znode-text.ts'
@@ -32,7 +33,7 @@ export function ZnodeStat({ stat, acl, link }: StatProps): JSX.Element {
         <div>
           <dt>Owner</dt>
           <dd>
-            <Owner session={hexOf(stat.ephemeralOwner)} link={link} />
+            <Owner session={hex(stat.ephemeralOwner)} link={link} />
           </dd>
         </div>
       )}
@@ -50,15 +51,11 @@ export function ZnodeStat({ stat, acl, link }: StatProps): JSX.Element {
   )
 }
 
-function hexOf(number: bigint): string {
-  return `0x${BigInt.asUintN(64, number).toString(16)}`
-}
-
 function Moment({ ms, zxid }: { readonly ms: number; readonly zxid: bigint }): JSX.Element {
   const text = ms === 0 ? 'at the beginning' : new Date(ms).toLocaleString()
   return (
     <>
-      {text} <code>{hexOf(zxid)}</code>
+      {text} <code>{hex(zxid)}</code>
     </>
   )
 }
