@@ -3,7 +3,7 @@
  * the operator chart's CRDs. Run `node tools/gen-charts.ts`.
  */
 import { existsSync, readFileSync } from 'node:fs'
-import { isMap, isScalar, type Pair, parse, parseDocument, type YAMLMap } from 'yaml'
+import { isMap, isNode, isScalar, type Pair, parse, parseDocument, type YAMLMap } from 'yaml'
 import { generatedFiles, inRepository, writeFiles } from './gen-crd.ts'
 
 export const CHARTS: readonly string[] = ['zk-operator', 'zk-cluster']
@@ -87,16 +87,10 @@ function entriesOf(map: YAMLMap, prefix: string, first: string): readonly Value[
     return {
       path,
       comment: sentence(comment),
-      value: isScalar(value) ? value.value : isMap(value) ? value.toJSON() : toJson(value),
+      value: isNode(value) ? value.toJSON() : value,
       inner: isNested ? entriesOf(value, path, '') : undefined,
     }
   })
-}
-
-function toJson(value: unknown): unknown {
-  return typeof value === 'object' && value !== null && 'toJSON' in value
-    ? (value as { toJSON: () => unknown }).toJSON()
-    : value
 }
 
 /** Whether the chart accepts any key below this path: Kubernetes objects and labels. */

@@ -15,9 +15,8 @@ import {
 } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, relative, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 
-const ROOT: string = resolve(dirname(fileURLToPath(import.meta.url)), '..')
+const ROOT: string = resolve(import.meta.dirname, '..')
 const OUT: string = join(ROOT, 'build', 'images')
 
 interface Image {
@@ -119,10 +118,7 @@ function findPackage(name: string, from: string): string {
   const lookIn = createRequire(join(from, 'package.json')).resolve.paths(name) ?? []
   for (const modules of lookIn) {
     const folder = join(modules, name)
-    try {
-      readFileSync(join(folder, 'package.json'))
-      return folder
-    } catch {}
+    if (existsSync(join(folder, 'package.json'))) return folder
   }
   throw new Error(`package ${name}, needed by ${from}, is not installed`)
 }
@@ -155,7 +151,7 @@ function stage({ name, entry, commands = {}, folders = [], packages, without = [
   }
   const manifest = { name: 'zkcluster', version, private: true, type: 'module' }
   writeFileSync(join(out, 'package.json'), `${JSON.stringify(manifest)}\n`)
-  for (const notice of ['LICENSE']) copy(join(ROOT, notice), join(out, notice))
+  copy(join(ROOT, 'LICENSE'), join(out, 'LICENSE'))
   process.stdout.write(`${relative(ROOT, out)}: ${reached.files.size} files`)
 }
 
