@@ -56,6 +56,8 @@ export class Election {
   #proposal: Vote
   #intervalMs: number
   #isWaiting = false
+  /** How long this member still waits for another leader, because it has just failed to lead. */
+  #yieldMs: number
   #decided: Decision | undefined = undefined
   readonly #oracle: Oracle
 
@@ -65,6 +67,8 @@ export class Election {
     this.#proposal = core.ownVote()
     this.#intervalMs = core.options.minNotificationMs
     this.#oracle = new Oracle(core)
+    const { initLimitTicks, tickTimeMs } = core.options
+    this.#yieldMs = core.quorumWait.takeFailure() ? (initLimitTicks + 1) * tickTimeMs : 0
   }
 
   /** The outcome, once there is one. */
@@ -84,12 +88,7 @@ export class Election {
   }
 
   onAlarm(name: AlarmName): void {
-    if (name === AlarmName.finalize && this.#isWaiting) {
-      // If this member has just led without a quorum, it prefers another leader. Otherwise a voter
-      // that votes but never follows would elect two members in turn, for ever.
-      const hasJoined = this.#core.quorumWait.takeFailure() && this.#joinInNeed()
-      if (!hasJoined) this.#elect()
-    }
+    if (name === AlarmName.finalize && this.#isWaiting) this.#finalize()
     if (name !== AlarmName.notify) return
     if (this.#core.isResigned && this.#intervalMs > this.#core.options.minNotificationMs) {
       // No other leader was found in two intervals: this member is better than none.
@@ -103,6 +102,22 @@ export class Election {
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
     // Every voter that can be reached has been heard by now.
     if (!this.#isWaiting && !this.#joinInNeed()) this.#oracle.ask()
+  }
+
+  /**
+   * No better vote has come. But a voter that votes and never follows could elect two members in
+   * turn, for ever. So a member that has just led without a quorum joins the other leader, or waits
+   * until that leader steps down and both can vote.
+   */
+  #finalize(): void {
+    const isLeading = ({ state }: Ballot): boolean => state === SenderState.leading
+    if (this.#yieldMs <= 0 || ![...this.#established.values()].some(isLeading)) {
+      this.#elect()
+    } else if (!this.#joinInNeed()) {
+      const afterMs = this.#core.options.finalizeWaitMs
+      this.#yieldMs -= afterMs
+      this.#core.emit({ do: 'setAlarm', name: AlarmName.finalize, afterMs })
+    }
   }
 
   /**
@@ -188,6 +203,7 @@ export class Election {
   }
 
   #onLooking(from: PeerId, notification: Notification): void {
+    this.#established.delete(from)
     const { round } = this.#core
     const isLate = notification.round < round
     if (isLate) {

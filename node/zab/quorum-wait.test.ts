@@ -87,25 +87,48 @@ test('an elected leader with a quorum stays, even if one of its followers connec
   assert.equal(other.describe().role, 'leading', 'the voter that looked for a leader follows now')
 })
 
-test('a leader that has failed joins another one, if the voter that elects both never follows', () => {
-  const ensembleId = 0xabn
+/** Member 3 has led without a quorum. Member 1 leads, and member 2 votes for 3 again. */
+function failedLeader(ensembleId: bigint): Peer {
   const state = { ...STATE, ensembleId }
   const peer = new Peer({ ...DEFAULT_ZAB_OPTIONS, me: 3 }, state, membership(3, 0))
   const leading = { ...looking(1), state: SenderState.leading, round: 0n, ensembleId }
-  const elect = (round: bigint): string => {
+  const elect = (round: bigint): void => {
     peer.step({ on: 'vote', from: 1, notification: leading })
     peer.step({ on: 'vote', from: 2, notification: { ...looking(3), round } })
     peer.step({ on: 'alarm', name: AlarmName.finalize })
-    return peer.describe().role
   }
   peer.step({ on: 'start' })
-  assert.equal(elect(1n), 'leading')
+  elect(1n)
+  assert.equal(peer.describe().role, 'leading')
   tick(peer, 2)
   const effects = peer.step({ on: 'vote', from: 2, notification: { ...looking(2), round: 2n } })
   const settle = effects.find(effect => effect.do === 'settle')
   assert.ok(settle !== undefined, 'it steps down')
   peer.step({ on: 'settled', generation: settle.generation, state })
-  assert.equal(elect(2n), 'following')
+  elect(2n)
+  return peer
+}
+
+test('a leader that has failed joins another leader of its ensemble', () => {
+  assert.equal(failedLeader(0xabn).describe().role, 'following')
+})
+
+test('without an identity it waits until the other leader steps down', () => {
+  const peer = failedLeader(0n)
+  assert.equal(peer.describe().role, 'looking')
+  peer.step({ on: 'vote', from: 1, notification: looking(1) })
+  peer.step({ on: 'alarm', name: AlarmName.finalize })
+  assert.equal(peer.describe().role, 'leading')
+})
+
+test('it waits for initLimit and a tick, because the other leader may hang', () => {
+  const { finalizeWaitMs, initLimitTicks, tickTimeMs } = DEFAULT_ZAB_OPTIONS
+  const peer = failedLeader(0n)
+  for (let ms = 0; ms < (initLimitTicks + 1) * tickTimeMs; ms += finalizeWaitMs) {
+    assert.equal(peer.describe().role, 'looking')
+    peer.step({ on: 'alarm', name: AlarmName.finalize })
+  }
+  assert.equal(peer.describe().role, 'leading')
 })
 
 test('a leader waits for a quorum that receives a long snapshot, as long as the transfer advances', () => {
