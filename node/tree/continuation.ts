@@ -16,7 +16,8 @@ export type Continuation = 'yes' | 'unrelated' | 'unclear' | 'no'
 
 /**
  * Whether `next` can be a later state of `former`. Transactions after `committed` may be void.
- * Without that record, all of them may have been committed.
+ * Without that record, an old znode that differs is proof, but the root's count is none: it would
+ * also differ after a single void creation.
  */
 export function continues(
   next: Database,

@@ -10,10 +10,10 @@ import {
 import { Feature, PacketType, type QuorumPacket, UNUSED_ZXID } from '../../wire/records/quorum.ts'
 import type { Effect, Envelope, Facts, Step } from './effects.ts'
 import { confirmedId, NO_ID } from './ensemble-id.ts'
+import { Foreigners } from './foreigners.ts'
 import { History } from './history.ts'
 import type { AlarmName, DurableState, LinkId } from './inputs.ts'
 import { configOfTxn, Members } from './members.ts'
-import { isQuorumOfAll } from './quorum.ts'
 import { QuorumWait } from './quorum-wait.ts'
 import { Refusals, WAYS_OUT } from './refusals.ts'
 import type { Vote } from './vote.ts'
@@ -223,8 +223,9 @@ export class Core {
   readonly sameDisks: Set<PeerId> = new Set()
   /** Numbers connection attempts and persist tokens, unique for this process. */
   #counter = 0
-  /** Members that were logged as foreign. The value says whether their last message was foreign. */
-  readonly #foreigners = new Map<PeerId, boolean>()
+  readonly foreigners: Foreigners = new Foreigners()
+  /** Members of other ensembles that were reported already. */
+  readonly #reported = new Set<PeerId>()
   #configText: string
   #configOf: Membership
   #out: Effect[] = []
@@ -371,24 +372,14 @@ export class Core {
         this.emit({ do: 'become', role: 'looking', why, leader: undefined })
       this.refusals.why = what
     }
-    const isKnown = this.#foreigners.has(id)
-    this.#foreigners.set(id, true)
-    if (isKnown) return
+    if (this.#reported.has(id)) return
+    this.#reported.add(id)
     this.warn(isKeptOut ? 'stays out' : 'member of another ensemble', { member: id, why: what })
   }
 
-  /** A member was heard whose data may belong to this ensemble. */
-  onNoForeigner(id: PeerId): void {
-    if (this.#foreigners.has(id)) this.#foreigners.set(id, false)
-  }
-
-  /**
-   * Too many voters are of another ensemble for this member to be elected. It must not stand then:
-   * Apache's members know no identities, and would pass its vote on to those voters.
-   */
+  /** Too many voters are of another ensemble: this member is no candidate. */
   get isOutnumbered(): boolean {
-    if (this.options.hasOracle) return false
-    return !isQuorumOfAll(this.members.rules, id => this.#foreigners.get(id) !== true)
+    return !this.options.hasOracle && this.foreigners.prevail(this.members.rules)
   }
 
   /** For administrators who must decide which disk is right. */

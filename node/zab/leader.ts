@@ -433,6 +433,7 @@ export class Leader {
     this.#enterPhase('established')
     this.#core.quorumWait.reset()
     this.#core.refusals.clear()
+    this.#core.foreigners.clear()
     this.#core.confirmEnsemble()
     this.#core.vote = { ...this.#core.vote, peerEpoch: BigInt(this.#epoch) }
     // A quorum has the whole history, so all of it is committed.

@@ -512,6 +512,7 @@ export class Learner {
     const { history } = this.#core
     this.#phase = 'serving'
     this.#core.refusals.clear()
+    this.#core.foreigners.clear()
     if (this.#belonging.hasLeaderId) this.#core.confirmEnsemble()
     // The leader has synchronised the others, or does so now.
     for (const { id } of this.#core.members.known.members) this.#core.sameDisks.add(id)

@@ -279,10 +279,9 @@ export class Peer {
    */
   #isForeign(from: PeerId, notification: Notification): boolean {
     const { ensembleId, state } = notification
-    if (!isForeign(ensembleId, this.#core.ensembleId)) {
-      this.#core.onNoForeigner(from)
-      return false
-    }
+    const isForeigner = isForeign(ensembleId, this.#core.ensembleId)
+    this.#core.foreigners.hear(from, notification, isForeigner)
+    if (!isForeigner) return false
     const isServed = state === SenderState.leading || state === SenderState.following
     this.#core.onForeigner(from, notification, this.#active instanceof Election && isServed)
     return true
