@@ -65,7 +65,11 @@ export async function changeMajority(
   change: Change,
 ): Promise<void> {
   await stage.stop()
-  const { lost, left } = halves(stage)
+  const hasAll = (voter: Member): boolean => stage.hasAll(voter)
+  assert.ok(stage.voters.filter(hasAll).length >= stage.quorumSize, 'a quorum has logged all')
+  // A slow follower may have been killed before it logged a write. It cannot be the survivor.
+  let { lost, left } = halves(stage)
+  while (!left.some(hasAll)) ({ lost, left } = halves(stage))
   for (const voter of lost) await change(voter)
   await stage.start(stage.voters, left)
   await stage.judge('together', service)

@@ -161,12 +161,22 @@ export class Stage {
    * log a write after the client has its answer.
    */
   async logged(batch: Batch, members: readonly Member[]): Promise<void> {
-    for (const { dataDir, id } of members) {
-      await until(
-        `${id} has logged ${batch.name}`,
-        () => missingOnDisk(batch, [dataDir]).length === 0,
-      )
+    for (const member of members) {
+      await until(`${member.id} has logged ${batch.name}`, () => this.#has(member, batch))
     }
+  }
+
+  /** Whether this member's disk has every write that the ensemble must keep. */
+  hasAll(member: Member): boolean {
+    return this.batches.every(batch => batch.home !== 'ensemble' || this.#has(member, batch))
+  }
+
+  #has(member: Member, batch: Batch): boolean {
+    return missingOnDisk(batch, this.#foldersOf(member)).length === 0
+  }
+
+  #foldersOf(member: Member): readonly string[] {
+    return [member.dataDir, this.logVolumeOf(member)].filter(folder => existsSync(folder))
   }
 
   /** Changes where `batches` must be from now on. */
@@ -217,9 +227,7 @@ export class Stage {
           this.#note(when, { who: 'no member', what: `takes writes${AFTER}` })
       }
     }
-    const folders = this.ensemble.members
-      .flatMap(member => [member.dataDir, this.logVolumeOf(member)])
-      .filter(folder => existsSync(folder))
+    const folders = this.ensemble.members.flatMap(member => this.#foldersOf(member))
     const { faults, summary } = await judge(this.ensemble, this.batches, folders)
     for (const fault of faults) this.#note(when, fault)
     for (const { id } of service === 'all' ? this.ensemble.running : []) {
