@@ -512,11 +512,13 @@ function idOf({ kind, namespace, name }: ObjectKey): string {
 
 /** A deep copy. */
 function structured<T>(value: T): T {
-  if (Array.isArray(value)) return value.map(structured) as T
   if (typeof value !== 'object' || value === null) return value
+  if (Array.isArray(value)) return value.map(structured) as T
   const copy: Record<string, unknown> = {}
-  for (const [key, inner] of Object.entries(value)) {
-    if (inner !== undefined) copy[key] = structured(inner as unknown)
+  // Unlike Object.entries, this makes no array for each field.
+  for (const key in value) {
+    const inner: unknown = value[key]
+    if (inner !== undefined) copy[key] = structured(inner)
   }
   return copy as T
 }
