@@ -18,7 +18,8 @@ interface Kind {
 const KINDS: Readonly<Record<string, Kind>> = {
   unit: {
     files: '{base,wire,client,cli,dashboard,node,operator,sim,fuzz,bench,tools}/**/*.test.ts',
-    flags: ['--test-isolation=none'],
+    // All processors are busy, so helper threads of the garbage collector only cost time.
+    flags: ['--test-isolation=none', '--no-parallel-scavenge'],
     processes: availableParallelism(),
   },
   io: {
