@@ -223,12 +223,14 @@ export class Ensemble {
       if (member.server.isRunning || member.plan.joins === true) continue
       await member.server.launch()
       // Two members without a connection to `first` would elect one of themselves. The member with
-      // the larger id opens the connection.
+      // the larger id opens the connection. It may close again once the election is over.
       const [callee, caller] = member.id < first.id ? [member, first] : [first, member]
       if (member.plan.role === 'observer') continue
       await until(
         `members ${member.id} and ${first.id} are connected`,
-        () => isConnectedTo(caller.server.pid, callee.ports.election),
+        async () =>
+          isConnectedTo(caller.server.pid, callee.ports.election) ||
+          ((await member.look())?.mode ?? 'read-only') !== 'read-only',
         ESTABLISH_MS,
       )
     }
