@@ -67,7 +67,7 @@ export class Belonging {
     if (epoch < currentEpoch && this.#core.divergence === undefined) {
       // A quorum follows that leader, so no quorum can have entered the epoch recorded here.
       const what = `the ensemble is in epoch ${epoch}, the data here is of epoch ${currentEpoch}`
-      // If the log is empty, no data can be lost, whatever the epoch files say.
+      // A learner with an empty log has no data to lose, even if its epoch files are later.
       const isOurs = isSameEnsemble(this.#core.ensembleId, this.#decision.ensembleId)
       if (history.last > 0n && !isOurs) {
         this.#refuse(what)

@@ -276,7 +276,7 @@ export class Leader {
       return
     }
     if (this.#proposal.decided === undefined) {
-      // The offer counts whatever role the learner has now, because an observer may be a voter of
+      // The learner's present role does not matter, because an observer may be a voter of
       // the proposed configuration. A member that votes in no configuration can raise the epoch,
       // but does not count for the quorum (ZOOKEEPER-2959).
       if (this.#proposal.offer(handle.id, accepted, members.rules)) this.#accept()
