@@ -29,7 +29,14 @@ const NEEDS_NODE_HERE = `if (Number.parseInt(process.versions.node) < 24) {
 const REQUIRE = `import { createRequire } from 'node:module'
 const require = createRequire(import.meta.url)`
 
-interface Bundle extends Pick<BuildOptions, 'packages' | 'external' | 'target' | 'banner'> {
+const COMMON_JS: BuildOptions = {
+  format: 'cjs',
+  splitting: false,
+  outExtension: { '.js': '.cjs' },
+  define: { 'import.meta.dirname': '__dirname' },
+}
+
+interface Bundle extends BuildOptions {
   readonly entries: readonly string[]
   /**
    * The folder in dist/. It is as deep as the source folder, because the programs look for
@@ -61,7 +68,14 @@ const BUNDLES: readonly Bundle[] = [
   // The npm package has no dependencies: otherwise users of the client would have to install the
   // member's packages.
   { entries: ['client/io/index.ts'], folder: 'client', target: 'node20' },
-  { entries: ['node/io/testing.ts'], folder: 'testing', banner: { js: NEEDS_NODE_HERE } },
+  { entries: ['node/io/testing.ts'], folder: 'testing', entryNames: 'servers', ...COMMON_JS },
+  {
+    entries: ['node/io/testing-entry.ts'],
+    folder: 'testing',
+    entryNames: 'testing',
+    banner: { js: NEEDS_NODE_HERE },
+    ...COMMON_JS,
+  },
   {
     entries: ['cli/io/zk.ts', 'cli/io/zk-cli.ts'],
     folder: 'zk',
@@ -82,8 +96,6 @@ await import('./main.js')
 
 async function bundle({ entries, folder, ...options }: Bundle): Promise<void> {
   const { outputFiles, metafile } = await build({
-    write: false,
-    metafile: true,
     absWorkingDir: ROOT,
     entryPoints: [...entries],
     outdir: join(OUT, folder),
@@ -94,6 +106,8 @@ async function bundle({ entries, folder, ...options }: Bundle): Promise<void> {
     target: 'es2024',
     logLevel: 'warning',
     ...options,
+    write: false,
+    metafile: true,
   })
   for (const { path, text } of outputFiles) write(path, await withConstants(text))
   const notices = noticesOf(ROOT, Object.keys(metafile.inputs))

@@ -51,7 +51,7 @@ void describe('the npm package', () => {
   void test('it holds built JavaScript, its types, and no test', () => {
     const paths = packed?.files.map(({ path }) => path) ?? []
     const strange =
-      /^(package\.json|README\.md|LICENSE|dist\/.*(\.js|\.d\.ts|NOTICES\.txt)|dist\/dashboard\/.*)$/
+      /^(package\.json|README\.md|LICENSE|dist\/.*(\.c?js|\.d\.ts|NOTICES\.txt)|dist\/dashboard\/.*)$/
     assert.ok(paths.length > 20)
     assert.deepEqual(
       paths.filter(path => !strange.test(path) || /\btest-|\.test\./.test(path)),
@@ -132,8 +132,12 @@ for (const start of [startServer, startEnsemble]) {
 console.log('done')
 `
     writeFileSync(join(folder, 'servers.js'), code)
-    const { stdout } = await run(process.execPath, ['servers.js'], { cwd: folder })
-    assert.equal(stdout, 'done\n')
+    const cache = join(folder, 'node_modules/zkcluster/dist/testing/servers.cjs.cache')
+    for (const isCached of [false, true]) {
+      assert.equal(existsSync(cache), isCached)
+      const { stdout } = await run(process.execPath, ['servers.js'], { cwd: folder })
+      assert.equal(stdout, 'done\n')
+    }
   })
 
   void test('its types are found', async () => {
