@@ -50,7 +50,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   ],
   'node/admin': ['base', 'wire', ...PURE_NODE.filter(layer => layer !== 'node/admin')],
   'node/server.ts': ['base', 'wire', ...PURE_NODE],
-  'node/io': ['*', 'base', 'wire', ...PURE_NODE, 'node/server.ts'],
+  'node/io': ['*', 'base', 'base/io', 'wire', ...PURE_NODE, 'node/server.ts'],
   'node/main.ts': ['base/io', 'node/io'],
   'client/io': ['*', 'base', 'wire', 'client', 'client/recipes'],
   'client/recipes': ['base', 'wire', 'client'],
@@ -61,6 +61,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   'cli/io': [
     '*',
     'base',
+    'base/io',
     'wire',
     'client',
     'client/io',
@@ -103,6 +104,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   'operator/io': [
     '*',
     'base',
+    'base/io',
     'wire',
     'client',
     'client/io',

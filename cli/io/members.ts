@@ -1,5 +1,6 @@
 /** Asks the members of an ensemble for their state. */
 
+import { askJson } from '../../base/io/ask.ts'
 import { parseAddresses } from '../../client/addresses.ts'
 import {
   type ConnectOptions,
@@ -234,13 +235,5 @@ export async function askAdmin(
   admin: string,
   command: 'monitor' | 'zabstate',
 ): Promise<Readonly<Record<string, unknown>> | undefined> {
-  const url = `http://${admin}/commands/${command}`
-  try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(ADMIN_MS), redirect: 'error' })
-    const answer: unknown = await response.json()
-    const isAnswer = response.ok && typeof answer === 'object' && answer !== null
-    return isAnswer ? (answer as Readonly<Record<string, unknown>>) : undefined
-  } catch {
-    return undefined
-  }
+  return await askJson(`http://${admin}/commands/${command}`, ADMIN_MS)
 }

@@ -2,6 +2,7 @@
  * `main.js --hand-over` and `zk hand-over`: ask the leader of a running ensemble to hand over its
  * leadership.
  */
+import { askHttp } from '../../base/io/ask.ts'
 import { NOT_LEADING } from '../admin/own-commands.ts'
 
 /** Sufficient if the ACL of the root znode lets every user change it. */
@@ -44,7 +45,7 @@ export async function handOver({ admins, to, auth, say }: HandOverRequest): Prom
   const query = to === undefined ? '' : `?to=${encodeURIComponent(to)}`
   let trouble = 'its AdminServer was not reached'
   for (const admin of admins) {
-    const answer = await ask(admin, `hand_over${query}`, { method: 'POST', auth })
+    const answer = await ask(admin, `hand_over${query}`, auth)
     if (answer?.status === 200) return awaitChange(admins, before, say)
     // Followers refuse. The leader may be a later entry of the list.
     const refusal = answer === undefined ? NOT_LEADING : String(answer.body['error'])
@@ -85,20 +86,11 @@ interface Answer {
   readonly body: Readonly<Record<string, unknown>>
 }
 
-async function ask(
-  admin: string,
-  command: string,
-  { method = 'GET', auth }: { readonly method?: string; readonly auth?: string } = {},
-): Promise<Answer | undefined> {
+async function ask(admin: string, command: string, auth?: string): Promise<Answer | undefined> {
   const server = admin.includes('://') ? admin : `http://${admin}`
-  const url = `${server}/commands/${command}`
   try {
-    const response = await fetch(url, {
-      method,
-      headers: auth === undefined ? {} : { authorization: auth },
-      signal: AbortSignal.timeout(ANSWER_MS),
-    })
-    return { status: response.status, body: (await response.json()) as Answer['body'] }
+    const { status, text } = await askHttp(`${server}/commands/${command}`, ANSWER_MS, auth)
+    return { status, body: JSON.parse(text) as Answer['body'] }
   } catch {
     return undefined
   }

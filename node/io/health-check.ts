@@ -2,12 +2,11 @@
 import { readFileSync } from 'node:fs'
 import { get as getHttp } from 'node:http'
 import { get as getHttps } from 'node:https'
-import { connect } from 'node:net'
 import { basename } from 'node:path'
+import { askWord } from '../../base/io/ask.ts'
 import { type HostPort, isAnyHost, printHostPort } from '../../wire/config-string.ts'
 import type { Config } from '../config/config.ts'
 import { readMemberConfig } from './member-config.ts'
-import { readAnswer } from './read-answer.ts'
 
 const TIMEOUT_MS = 3000
 
@@ -78,8 +77,8 @@ export function containerArguments(
 
 /** Asks with `srvr`, which every member answers. */
 async function servesAt(place: HostPort): Promise<boolean> {
-  const socket = connect(near(place), () => socket.write('srvr'))
-  return /^Mode: (?!read-only)/m.test((await readAnswer(socket, TIMEOUT_MS)).text)
+  const { host, port } = near(place)
+  return /^Mode: (?!read-only)/m.test((await askWord(host, port, 'srvr', TIMEOUT_MS)).text)
 }
 
 function near({ host, port }: HostPort): HostPort {

@@ -4,14 +4,13 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
-import { connect } from 'node:net'
 import { join, resolve } from 'node:path'
+import { askWord } from '../../base/io/ask.ts'
 import { DirectoryLocks } from './directory-lock.ts'
 import { EXIT_DATA_DIR } from './exit-codes.ts'
 import { isFree } from './free-ports.ts'
 import { onHangUp } from './hang-up.ts'
 import { makeDirs } from './make-dirs.ts'
-import { readAnswer } from './read-answer.ts'
 
 export interface LaptopOptions {
   readonly voters: number
@@ -200,9 +199,8 @@ async function stateOf(member: LaptopMember): Promise<string> {
 
 /** `leads`, `follows` and so on, from `srvr`; undefined: the port is closed. */
 async function modeOf(port: number): Promise<string | undefined> {
-  const socket = connect({ port, host: '127.0.0.1' }, () => socket.end('srvr'))
-  const { text, hadError } = await readAnswer(socket, ANSWER_MS)
-  return hadError ? undefined : (MODES[/Mode: (\S+)/.exec(text)?.[1] ?? ''] ?? 'is looking')
+  const { text, end } = await askWord('127.0.0.1', port, 'srvr', ANSWER_MS)
+  return end === 'failed' ? undefined : (MODES[/Mode: (\S+)/.exec(text)?.[1] ?? ''] ?? 'is looking')
 }
 
 const MODES: Readonly<Record<string, string>> = {

@@ -2,8 +2,8 @@
  * Reads the state of this member and, through their AdminServers, of the others, for the
  * dashboard.
  */
-import type { IncomingMessage } from 'node:http'
-import { connect } from 'node:net'
+
+import { askJson, askWord } from '../../base/io/ask.ts'
 import { hostAndPort } from '../../base/java-format.ts'
 import {
   type AdminAnswers,
@@ -20,10 +20,8 @@ import { runCommand } from '../admin/commands.ts'
 import type { AdminView, HostAndPort, MemberView } from '../admin/view.ts'
 import type { AdminConfig } from '../config/config.ts'
 import { systemClock } from './clock.ts'
-import { readAnswer } from './read-answer.ts'
 
 const ANSWER_MS = 900
-const ANSWER_MAX_BYTES = 4 << 20
 /** The counts that give a rate are at least this far apart, since few requests are no measure. */
 const RATE_MIN_MS = 500
 const RATE_MAX_MS = 10_000
@@ -103,18 +101,16 @@ export class MemberProbe {
   async #ask(member: MemberView): Promise<Member> {
     const known = this.#known(member)
     const url = `${known.admin}${this.#config.commandUrl}`
-    try {
-      const [monitor, zabState, disk] = await Promise.all([
-        getJson(`${url}/monitor`),
-        getJson(`${url}/zabstate`),
-        getJson(`${url}/disk`),
-      ])
-      // With several members on one machine, another one may listen there. Without a leader, only
-      // `disk` tells its id.
-      const ids = [zabState['myid'], disk['server_id']]
-      if (ids.every(id => id === undefined || id === known.id))
-        return this.#stateOf(known, { monitor, zabState, disk })
-    } catch {}
+    const [monitor, zabState, disk] = await Promise.all(
+      ['monitor', 'zabstate', 'disk'].map(command => askJson(`${url}/${command}`, ANSWER_MS)),
+    )
+    // With several members on one machine, another one may listen there. Without a leader, only
+    // `disk` tells its id.
+    const isOwn = [zabState?.['myid'], disk?.['server_id']].every(
+      id => id === undefined || id === known.id,
+    )
+    if (monitor && zabState && disk && isOwn)
+      return this.#stateOf(known, { monitor, zabState, disk })
     const client = this.#clientAddressOf(member)
     const role = client === undefined ? 'unknown' : await roleBySrvr(client)
     const reason = role === 'down' ? null : `its AdminServer does not answer at ${known.admin}`
@@ -154,26 +150,6 @@ export class MemberProbe {
   }
 }
 
-/** Follows no redirects and sends no credentials. */
-async function getJson(url: string): Promise<Answer> {
-  const { get } = process.getBuiltinModule(url.startsWith('https:') ? 'node:https' : 'node:http')
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    get(url, { signal: AbortSignal.timeout(ANSWER_MS) }, resolve).on('error', reject)
-  })
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length
-    if (bytes > ANSWER_MAX_BYTES) throw new Error('its answer is too long')
-    chunks.push(chunk)
-  }
-  const answer: unknown = JSON.parse(Buffer.concat(chunks).toString())
-  if (response.statusCode !== 200 || typeof answer !== 'object' || answer === null) {
-    throw new Error(`it answers ${response.statusCode}`)
-  }
-  return answer as Answer
-}
-
 const MODES: readonly (readonly [RegExp, Role])[] = [
   [/^Mode: leader/m, 'leading'],
   [/^Mode: follower/m, 'following'],
@@ -183,7 +159,6 @@ const MODES: readonly (readonly [RegExp, Role])[] = [
 
 /** Reads the role from `srvr`, which every member answers. */
 async function roleBySrvr({ host, port }: HostAndPort): Promise<Role> {
-  const socket = connect({ host, port }, () => socket.end('srvr'))
-  const { text, wasConnected } = await readAnswer(socket, ANSWER_MS)
+  const { text, wasConnected } = await askWord(host, port, 'srvr', ANSWER_MS)
   return MODES.find(([mode]) => mode.test(text))?.[1] ?? (wasConnected ? 'unknown' : 'down')
 }

@@ -1,5 +1,6 @@
 /** Talks to members: AdminServer, one four-letter word, and short sessions for reconfigurations. */
-import { createConnection } from 'node:net'
+import { askHttp, askWord } from '../../base/io/ask.ts'
+import { printHostPort } from '../../wire/config-string.ts'
 import type { Zxid } from '../../wire/ids.ts'
 import { PORTS } from '../api/limits.ts'
 import type {
@@ -12,7 +13,6 @@ import type {
   ReconfigOutcome,
   Reconfiguration,
 } from '../ports/ensemble-api.ts'
-import { http as builtin } from './builtin-http.ts'
 import { reconfigure } from './reconfig-session.ts'
 
 interface MemberPorts {
@@ -22,7 +22,6 @@ interface MemberPorts {
 
 const TIMEOUT_MS = 2000
 const HAND_OVER_TIMEOUT_MS = 10_000
-const ANSWER_BYTES_MAX = 4 * 1024 * 1024
 
 type Facts = Readonly<Record<string, unknown>>
 
@@ -41,18 +40,23 @@ export class MemberClient implements EnsembleApi {
         this.#facts(host, '/commands/monitor'),
       ])
       // Last, because this connection would count among the client connections.
-      const conf = await fourLetterWord(host, this.#ports.client, 'conf').catch(() => '')
-      return answerOf(pod, zab, monitor, conf)
+      const conf = await askWord(host, this.#ports.client, 'conf', TIMEOUT_MS)
+      // A part of the answer would be a membership without some members.
+      return answerOf(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
     } catch {
       // The state of a member that does not answer is unknown, whatever the reason.
       return undefined
     }
   }
 
+  #url(host: string, path: string): string {
+    return `http://${printHostPort({ host, port: this.#ports.admin })}${path}`
+  }
+
   async #facts(host: string, path: string): Promise<Facts> {
-    const { status, body } = await http(host, this.#ports.admin, 'GET', path, {}, TIMEOUT_MS)
+    const { status, text } = await askHttp(this.#url(host, path), TIMEOUT_MS)
     if (status !== 200) return {}
-    const facts: unknown = JSON.parse(body)
+    const facts: unknown = JSON.parse(text)
     return typeof facts === 'object' && facts !== null ? (facts as Facts) : {}
   }
 
@@ -66,12 +70,10 @@ export class MemberClient implements EnsembleApi {
     to: number | undefined,
   ): Promise<string | undefined> {
     const path = `/commands/hand_over${to === undefined ? '' : `?to=${to}`}`
-    const headers = { authorization: `digest ${as.digest}` }
     try {
-      const { admin } = this.#ports
-      const answer = await http(host, admin, 'POST', path, headers, HAND_OVER_TIMEOUT_MS)
-      if (answer.status === 200) return errorIn(answer.body)
-      return errorIn(answer.body) ?? `status ${answer.status}`
+      const auth = `digest ${as.digest}`
+      const { status, text } = await askHttp(this.#url(host, path), HAND_OVER_TIMEOUT_MS, auth)
+      return errorIn(text) ?? (status === 200 ? undefined : `status ${status}`)
     } catch (error) {
       return String(error)
     }
@@ -172,44 +174,4 @@ function membershipOf(conf: string): string | undefined {
     .map(line => line.trim())
     .filter(line => /^(server|group|weight)\.\d+=|^version=/.test(line))
   return lines.length === 0 ? undefined : lines.join('\n')
-}
-
-function http(
-  host: string,
-  port: number,
-  method: string,
-  path: string,
-  headers: Readonly<Record<string, string>>,
-  timeoutMs: number,
-): Promise<{ readonly status: number; readonly body: string }> {
-  const { promise, resolve, reject } = Promise.withResolvers<{ status: number; body: string }>()
-  const signal = AbortSignal.timeout(timeoutMs)
-  const call = builtin.request({ host, port, method, path, headers, signal }, response => {
-    let body = ''
-    response.setEncoding('utf8')
-    response.on('data', (chunk: string) => {
-      body += chunk
-      if (body.length > ANSWER_BYTES_MAX) response.destroy(new Error('the answer has no end'))
-    })
-    response.on('error', reject)
-    response.on('end', () => resolve({ status: response.statusCode ?? 0, body }))
-  })
-  call.on('error', reject)
-  call.end()
-  return promise
-}
-
-function fourLetterWord(host: string, port: number, word: string): Promise<string> {
-  const { promise, resolve, reject } = Promise.withResolvers<string>()
-  const socket = createConnection({ host, port, signal: AbortSignal.timeout(TIMEOUT_MS) })
-  let text = ''
-  socket.setEncoding('utf8')
-  socket.on('connect', () => socket.write(word))
-  socket.on('data', (chunk: string) => {
-    text += chunk
-    if (text.length > ANSWER_BYTES_MAX) socket.destroy(new Error('the answer has no end'))
-  })
-  socket.on('error', reject)
-  socket.on('close', () => resolve(text))
-  return promise
 }

@@ -1,0 +1,77 @@
+/** Asks a member, by a four-letter word or over HTTP. Every answer has a limit of time and size. */
+import type { IncomingMessage } from 'node:http'
+import { connect, type Socket } from 'node:net'
+
+const ANSWER_MAX_BYTES = 4 << 20
+
+interface Answer {
+  readonly text: string
+  readonly wasConnected: boolean
+  /** `cut off`: the answer exceeded a limit. */
+  readonly end: 'closed' | 'failed' | 'cut off'
+}
+
+/** Reads a new connection until it closes. Never rejects. */
+export function readAnswer(socket: Socket, limitMs: number): Promise<Answer> {
+  let text = ''
+  let wasConnected = false
+  let end: Answer['end'] = 'closed'
+  const cutOff = (): void => {
+    end = 'cut off'
+    socket.destroy()
+  }
+  const limit = setTimeout(cutOff, limitMs)
+  socket.once('connect', () => (wasConnected = true))
+  socket.setEncoding('utf8').on('data', (chunk: string) => {
+    text += chunk
+    if (text.length > ANSWER_MAX_BYTES) cutOff()
+  })
+  socket.on('error', () => (end = 'failed'))
+  return new Promise(resolve => {
+    socket.once('close', () => {
+      clearTimeout(limit)
+      resolve({ text, wasConnected, end })
+    })
+  })
+}
+
+export function askWord(host: string, port: number, word: string, ms: number): Promise<Answer> {
+  const socket = connect({ host, port }, () => socket.write(word))
+  return readAnswer(socket, ms)
+}
+
+/** `auth` is the Authorization header of a command that changes something, and makes it a POST. */
+export async function askHttp(
+  url: string,
+  limitMs: number,
+  auth?: string,
+): Promise<{ readonly status: number; readonly text: string }> {
+  // `fetch`, and an import of these modules, would load a client of 16 MB.
+  const { request } = process.getBuiltinModule(/^https:/i.test(url) ? 'node:https' : 'node:http')
+  const how = auth === undefined ? {} : { method: 'POST', headers: { authorization: auth } }
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    request(url, { ...how, signal: AbortSignal.timeout(limitMs) }, resolve)
+      .on('error', reject)
+      .end()
+  })
+  let text = ''
+  for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
+    text += chunk
+    if (text.length > ANSWER_MAX_BYTES) throw new Error('the answer has no end')
+  }
+  return { status: response.statusCode ?? 0, text }
+}
+
+/** The JSON object at `url`. Undefined after any failure, or with a status other than 200. */
+export async function askJson(
+  url: string,
+  limitMs: number,
+): Promise<Readonly<Record<string, unknown>> | undefined> {
+  try {
+    const { status, text } = await askHttp(url, limitMs)
+    const answer: unknown = JSON.parse(text)
+    return status === 200 && typeof answer === 'object' && answer ? { ...answer } : undefined
+  } catch {
+    return undefined
+  }
+}
