@@ -1,5 +1,5 @@
 /** Acknowledged writes, and how to find each of them in a tree or on a disk. */
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Member } from '../ensemble/ensemble.ts'
 import { ok } from '../harness/client.ts'
@@ -44,14 +44,21 @@ export async function writeBatch(member: Member, name: string, token: string): P
 
 /** The nodes of the batch that are in no file below the folders. Files of all kinds count. */
 export function missingOnDisk(batch: Batch, folders: readonly string[]): readonly string[] {
-  const files = folders.flatMap(filesBelow).map(file => readFileSync(file))
+  const files = folders.flatMap(contentsBelow)
   return batch.nodes
     .filter(({ data }) => !files.some(bytes => bytes.includes(data)))
     .map(({ path }) => path)
 }
 
-function filesBelow(folder: string): readonly string[] {
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .map(name => join(folder, name))
-    .filter(file => statSync(file).isFile())
+function contentsBelow(folder: string): readonly Buffer[] {
+  try {
+    return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+      .map(name => join(folder, name))
+      .filter(file => statSync(file).isFile())
+      .map(file => readFileSync(file))
+  } catch (error) {
+    // A running member has renamed a file. A new listing has its new name.
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || !existsSync(folder)) throw error
+    return contentsBelow(folder)
+  }
 }
