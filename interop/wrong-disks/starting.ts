@@ -1,5 +1,6 @@
 /** Scenes in which all members stop, some disks are replaced, and all members start together. */
 import { loseEpochs, loseLogs, putBack } from './disk-states.ts'
+import { settle } from './judge.ts'
 import { beginWith, changeMajority, halves, type Scene } from './scene.ts'
 
 export const STARTING: readonly Scene[] = [
@@ -51,6 +52,23 @@ export const STARTING: readonly Scene[] = [
       stage.move('somewhere', ...stage.batches)
       await stage.start(stage.voters, left)
       await stage.judge('together', 'perhaps')
+    },
+  },
+  {
+    // In a mixed ensemble an Apache member leads. The others see the difference at the first write.
+    name: 'foreign-followers',
+    title: "a majority returns with another ensemble's disk; the last of them starts late",
+    play: async stage => {
+      await stage.logged(await beginWith(stage, 'all'), stage.voters)
+      await stage.stop()
+      const lost = stage.voters.filter(({ id }) => id % 2 === 1)
+      const foreign = await stage.foreignDisk(lost[0]!.kind, 1)
+      for (const member of lost) putBack(member, foreign)
+      stage.move('somewhere', ...stage.batches)
+      await stage.start(stage.voters.slice(0, -1))
+      await settle(stage.ensemble, 'perhaps')
+      await stage.start(stage.voters.slice(-1))
+      await stage.judge('the last one has started', 'perhaps')
     },
   },
   {

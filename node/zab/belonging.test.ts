@@ -120,3 +120,13 @@ test('a leader with another history gets no quorum with this member', () => {
     why: 'the leader has another history',
   })
 })
+
+test('a learner with a wrong tree no longer assumes that other members have its data', () => {
+  const { belonging, core } = learner()
+  // The second difference in an epoch asks for no snapshot, but it is evidence as well.
+  for (const time of ['first', 'second']) {
+    core.sameDisks.add(2).add(3)
+    belonging.onWrongTree(1)
+    assert.deepEqual([...core.sameDisks], [], time)
+  }
+})

@@ -179,6 +179,9 @@ export class Belonging {
    * at most once an epoch: if the digests differ again, the leader computes them in another way.
    */
   onWrongTree(epoch: number): void {
+    // This member may be elected before it is repaired. A DIFF would then leave Apache learners
+    // with another tree, and they continue to serve when their digest differs.
+    this.#core.sameDisks.clear()
     if (this.#core.repairedEpoch === epoch) return
     this.#core.repairedEpoch = epoch
     const why = 'the tree differs from that of the leader'
