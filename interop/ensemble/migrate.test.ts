@@ -6,7 +6,7 @@ import { Client, ok } from '../harness/client.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { pause, within } from '../harness/wait.ts'
 import { write } from '../storage/disk.ts'
-import { APACHE, type Ensemble, type Member, withEnsemble } from './ensemble.ts'
+import { APACHE, type Ensemble, type Member, OURS, withEnsemble } from './ensemble.ts'
 import { assertSameState } from './state.ts'
 
 const ANSWER_MS = 3000
@@ -91,5 +91,19 @@ void describe('an ensemble of Apache migrates to zkcluster', () => {
       await travelling
       await assertSameState(ensemble)
     })
+  })
+})
+
+// Apache's leader shows the znode as its snapshot has it, and Curator reads the servers from there.
+void test('Apache finds the members in the first snapshot of ours', async () => {
+  await withEnsemble([OURS], { cfg: { standaloneEnabled: false } }, async ensemble => {
+    const member = ensemble.member(1)
+    await ensemble.replace(member, 'apache')
+    await member.server.launch()
+    await ensemble.awaitServing()
+    const client = await member.connect()
+    const { data } = ok(await client.getData('/zookeeper/config'))
+    assert.equal(String(Buffer.from(data ?? [])).split('\n')[0], member.line)
+    await client.close()
   })
 })

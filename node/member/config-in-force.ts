@@ -1,16 +1,19 @@
 /** What the configuration in force means for a member's clients. */
+import type { Clock } from '../../base/ports.ts'
 import { type Membership, printMembership, votersOf } from '../../wire/config-string.ts'
 import { utf8Bytes } from '../../wire/utf8.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
+import type { Database } from '../tree/database.ts'
 
-/**
- * `/zookeeper/config` shows it, without a transaction (client.md "Configuration node"), and voters
- * share `globalOutstandingLimit`.
- */
+/** `/zookeeper/config` changes without a transaction (client.md "Configuration node"). */
+export function showConfig({ tree }: Database, membership: Membership, clock: Clock): void {
+  tree.setConfig(utf8Bytes(printMembership(membership)), membership.version, clock.wallMs())
+}
+
+/** Clients see the configuration, and its voters share `globalOutstandingLimit`. */
 export function useConfig(pipeline: Pipeline, membership: Membership, isObserver: boolean): void {
-  const { config, database } = pipeline
-  const text = utf8Bytes(printMembership(membership))
-  database.tree.setConfig(text, membership.version, pipeline.ports.clock.wallMs())
+  const { config, database, ports } = pipeline
+  showConfig(database, membership, ports.clock)
   const voters = isObserver ? 0 : votersOf(membership).length
   pipeline.limits.outstandingLimit = shareOf(config.limits.globalOutstandingLimit, voters)
 }

@@ -9,6 +9,7 @@ import type { DataDirs } from '../storage/file-names.ts'
 import type { RecoveryOptions } from '../storage/recovery.ts'
 import { Database } from '../tree/database.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from '../zab/core.ts'
+import { showConfig } from './config-in-force.ts'
 
 export function newDatabase(config: Config, hashSeed: number, crc32: Crc32 | undefined): Database {
   return new Database({
@@ -61,7 +62,7 @@ export function recoveryOptions(
   dirs: DataDirs,
 ): RecoveryOptions {
   const seed = ports.random.int(HASH_SEED_BELOW)
-  const { storage } = config
+  const { storage, quorum } = config
   return {
     disk: ports.disk,
     dirs,
@@ -70,9 +71,11 @@ export function recoveryOptions(
     clock: ports.clock,
     log: ports.log,
     newDatabase: () => newDatabase(config, seed, ports.crc32),
+    // An Apache member that takes over the directory shows its clients what the snapshot has.
+    onNew: database => quorum && showConfig(database, quorum.membership, ports.clock),
     createDirs: storage.createDataDir,
     // No other member has the data of a standalone member, so an empty directory is accepted.
-    autocreate: config.quorum === undefined || storage.createDatabase,
+    autocreate: quorum === undefined || storage.createDatabase,
     trustEmptySnapshot: storage.trustEmptySnapshot,
     snapshotMethod: storage.snapshotCompression || 'plain',
   }

@@ -42,6 +42,8 @@ export interface RecoveryOptions {
   readonly autocreate: boolean
   /** zookeeper.snapshot.trust.empty: a log without a snapshot is replayed over nothing. */
   readonly trustEmptySnapshot: boolean
+  /** Completes the tree of a new member, before it is written to snapshot.0. */
+  readonly onNew?: (database: Database) => void
   /** Method of the snapshot.0 that an empty member writes. */
   readonly snapshotMethod: SnapshotMethod
   /** zookeeper.datadir.autocreate; default true. */
@@ -358,6 +360,7 @@ async function removeEmptyLog(options: RecoveryOptions, file: StorageFile | null
 
 async function startEmpty(options: RecoveryOptions, isMarkedNew: boolean): Promise<Recovered> {
   const database = options.newDatabase()
+  options.onNew?.(database)
   let snapshot: SnapshotFile | null = null
   if (isMarkedNew || options.autocreate) snapshot = await writeBase(options, database)
   else database.lastZxid = zxid(-1n)
