@@ -47,3 +47,10 @@ void test('only a JSON object within the limits is an answer, and no redirect is
   }
   assert.equal(await askJson(`${url}/mute`, 1), undefined)
 })
+
+void test('requests work on a Node.js before 20.16, which has no getBuiltinModule', async t => {
+  const server = createHttpServer((_request, response) => response.end('{"myid":1}'))
+  const url = `http://${HOST}:${await portOf(t, server)}`
+  t.mock.property(process, 'getBuiltinModule', undefined as never)
+  assert.deepEqual(await askJson(url, LONG_MS), { myid: 1 })
+})

@@ -46,8 +46,10 @@ export async function askHttp(
   limitMs: number,
   auth?: string,
 ): Promise<{ readonly status: number; readonly text: string }> {
-  // `fetch`, and an import of these modules, would load a client of 16 MB.
-  const { request } = process.getBuiltinModule(/^https:/i.test(url) ? 'node:https' : 'node:http')
+  const name = /^https:/i.test(url) ? 'node:https' : 'node:http'
+  // An import also loads the fetch client, with 16 MB. Only `zk` on Node.js before 20.16 needs it.
+  const { request } =
+    process.getBuiltinModule?.(name) ?? ((await import(name)) as typeof import('node:http'))
   const how = auth === undefined ? {} : { method: 'POST', headers: { authorization: auth } }
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request(url, { ...how, signal: AbortSignal.timeout(limitMs) }, resolve)
