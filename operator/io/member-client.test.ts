@@ -1,9 +1,13 @@
 /** The operator's requests to an ensemble of real processes on this machine. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
 import { test } from 'node:test'
 import { freePorts } from '../../tools/free-ports.ts'
 import { parseMembership } from '../../wire/config-string.ts'
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
+import { http } from './builtin-http.ts'
+import { MemberClient } from './member-client.ts'
 import { AS, ensemble, HOST, isSettled, PORTS_EACH, until } from './testing/members.ts'
 
 test('members report their state, hand over leadership and reconfigure the ensemble', async t => {
@@ -79,4 +83,31 @@ test('a pinned observer stays an observer although no configuration lists it', a
   })
   equal(after[1]?.role, 'observer')
   equal(after[1]?.isVoting, false)
+})
+
+test('an answer to conf that was cut off gives no membership', async t => {
+  const facts = { myid: 1, zabstate: 'broadcast', error: null, server_state: 'follower' }
+  const line = 'server.1=a:2888:3888:participant'
+  let rest = ''
+  const servers = [
+    http.createServer((_request, response) => response.end(JSON.stringify(facts))),
+    createServer(socket =>
+      socket
+        .on('error', () => {})
+        .resume()
+        .end(`membership:\n${line}\n${rest}`),
+    ),
+  ]
+  const [admin = 0, client = 0] = await Promise.all(
+    servers.map(async server => {
+      await once(server.listen(0, HOST), 'listening')
+      t.after(() => void server.close())
+      return (server.address() as AddressInfo).port
+    }),
+  )
+  const members = new MemberClient({ admin, client })
+  equal((await members.describe(HOST))?.membership, line)
+  rest = 'x'.repeat(5 << 20)
+  const answer = await members.describe(HOST)
+  deepEqual([answer?.isServing, answer?.membership], [true, undefined])
 })
