@@ -35,7 +35,13 @@ export function readAnswer(socket: Socket, limitMs: number): Promise<Answer> {
   })
 }
 
-export function askWord(host: string, port: number, word: string, ms: number): Promise<Answer> {
+/** Without TLS. The client's `askWord` has TLS, and explains failures to users. */
+export function askPlainWord(
+  host: string,
+  port: number,
+  word: string,
+  ms: number,
+): Promise<Answer> {
   const socket = connect({ host, port }, () => socket.write(word))
   return readAnswer(socket, ms)
 }

@@ -47,7 +47,7 @@ export class ClientListener {
     this.#turn = turn
   }
 
-  /** Binds; rejects with the system's error (EADDRINUSE, EACCES). */
+  /** Binds; rejects with the system's error, such as EADDRINUSE. */
   static async listen(member: Server, options: ClientListenerOptions): Promise<ClientListener> {
     const server = createServer({ noDelay: true, keepAlive: options.keepAlive })
     const self = new ClientListener(server, new ReadTurn(member.pipeline.ports.clock, systemTimers))

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { get as getHttp } from 'node:http'
 import { get as getHttps } from 'node:https'
 import { basename } from 'node:path'
-import { askWord } from '../../base/io/ask.ts'
+import { askPlainWord } from '../../base/io/ask.ts'
 import { type HostPort, isAnyHost, printHostPort } from '../../wire/config-string.ts'
 import type { Config } from '../config/config.ts'
 import { readMemberConfig } from './member-config.ts'
@@ -78,7 +78,7 @@ export function containerArguments(
 /** Asks with `srvr`, which every member answers. */
 async function servesAt(place: HostPort): Promise<boolean> {
   const { host, port } = near(place)
-  return /^Mode: (?!read-only)/m.test((await askWord(host, port, 'srvr', TIMEOUT_MS)).text)
+  return /^Mode: (?!read-only)/m.test((await askPlainWord(host, port, 'srvr', TIMEOUT_MS)).text)
 }
 
 function near({ host, port }: HostPort): HostPort {

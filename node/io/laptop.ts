@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { askWord } from '../../base/io/ask.ts'
+import { askPlainWord } from '../../base/io/ask.ts'
 import { DirectoryLocks } from './directory-lock.ts'
 import { EXIT_DATA_DIR } from './exit-codes.ts'
 import { isFree } from './free-ports.ts'
@@ -199,7 +199,7 @@ async function stateOf(member: LaptopMember): Promise<string> {
 
 /** `leads`, `follows` and so on, from `srvr`; undefined: the port is closed. */
 async function modeOf(port: number): Promise<string | undefined> {
-  const { text, end } = await askWord('127.0.0.1', port, 'srvr', ANSWER_MS)
+  const { text, end } = await askPlainWord('127.0.0.1', port, 'srvr', ANSWER_MS)
   return end === 'failed' ? undefined : (MODES[/Mode: (\S+)/.exec(text)?.[1] ?? ''] ?? 'is looking')
 }
 

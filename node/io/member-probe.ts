@@ -3,7 +3,7 @@
  * dashboard.
  */
 
-import { askJson, askWord } from '../../base/io/ask.ts'
+import { askJson, askPlainWord } from '../../base/io/ask.ts'
 import { hostAndPort } from '../../base/java-format.ts'
 import {
   type AdminAnswers,
@@ -159,6 +159,6 @@ const MODES: readonly (readonly [RegExp, Role])[] = [
 
 /** Reads the role from `srvr`, which every member answers. */
 async function roleBySrvr({ host, port }: HostAndPort): Promise<Role> {
-  const { text, wasConnected } = await askWord(host, port, 'srvr', ANSWER_MS)
+  const { text, wasConnected } = await askPlainWord(host, port, 'srvr', ANSWER_MS)
   return MODES.find(([mode]) => mode.test(text))?.[1] ?? (wasConnected ? 'unknown' : 'down')
 }

@@ -1,5 +1,5 @@
 /** Talks to members: AdminServer, one four-letter word, and short sessions for reconfigurations. */
-import { askHttp, askWord } from '../../base/io/ask.ts'
+import { askHttp, askPlainWord } from '../../base/io/ask.ts'
 import { printHostPort } from '../../wire/config-string.ts'
 import type { Zxid } from '../../wire/ids.ts'
 import { PORTS } from '../api/limits.ts'
@@ -40,7 +40,7 @@ export class MemberClient implements EnsembleApi {
         this.#facts(host, '/commands/monitor'),
       ])
       // Last, because this connection would count among the client connections.
-      const conf = await askWord(host, this.#ports.client, 'conf', TIMEOUT_MS)
+      const conf = await askPlainWord(host, this.#ports.client, 'conf', TIMEOUT_MS)
       // A part of the answer would be a membership without some members.
       return answerOf(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
     } catch {
