@@ -51,6 +51,6 @@ void test('only a JSON object within the limits is an answer, and no redirect is
 void test('requests work on a Node.js before 20.16, which has no getBuiltinModule', async t => {
   const server = createHttpServer((_request, response) => response.end('{"myid":1}'))
   const url = `http://${HOST}:${await portOf(t, server)}`
-  t.mock.property(process, 'getBuiltinModule', undefined as never)
+  t.mock.property(process, 'getBuiltinModule', undefined)
   assert.deepEqual(await askJson(url, LONG_MS), { myid: 1 })
 })
