@@ -5,6 +5,7 @@
  * epoch a snapshot to which no record leads shows it, because only a member that received a SNAP
  * has such a snapshot.
  */
+import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
 import { epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Disk } from './disk.ts'
 import { type DataDirs, listLogs, listSnapshots, type StorageFile } from './file-names.ts'
@@ -25,6 +26,8 @@ interface LogCursorEntry {
 interface LogCursorSlice {
   /** The transaction before the first entry in the log. */
   readonly base: Zxid
+  /** Adler-32 of `base`, if that is the learner's last transaction. */
+  readonly checksum?: number
   readonly entries: readonly LogCursorEntry[]
 }
 
@@ -45,6 +48,7 @@ export class LogCursor {
   /** The last record that was skipped or returned. */
   #last: Zxid | undefined = undefined
   #base: Zxid | undefined = undefined
+  #checksumOfAfter = 0
   #entries: LogCursorEntry[] = []
   #upTo: Zxid
   #entriesLeft = 0
@@ -120,7 +124,10 @@ export class LogCursor {
     const base = this.#base
     if (base === undefined) this.#trouble ??= `the log ends before ${hex(upTo)}`
     if (base === undefined || this.#trouble !== undefined) return undefined
-    return { base, entries: this.#entries }
+    const entries = this.#entries
+    return base === this.#after
+      ? { base, checksum: this.#checksumOfAfter, entries }
+      : { base, entries }
   }
 
   /** Returns whether the scan continues. A record at which it stopped is shown again. */
@@ -128,6 +135,7 @@ export class LogCursor {
     const previous = this.#last
     if (zxid <= this.#after) {
       if (previous === undefined || zxid > previous) this.#last = zxid
+      if (zxid === this.#after) this.#checksumOfAfter = adler32(ADLER_START, bytes, start, end) | 0
       return true
     }
     if (previous === undefined) {

@@ -68,6 +68,15 @@ test('where the terms do not tell, the snapshot of another identity is on trial'
   assert.deepEqual([trial('yes'), trial('unrelated'), trial('no')], ['setAside', refused, refused])
 })
 
+test('a DIFF without proof is refused if the identity is another, final or not', () => {
+  const asks = [OTHER_ID, OTHER_ID - 1n, ID, ID - 1n].map(ensembleId => {
+    const { admission, meet } = learner()
+    meet(diskOf('70?:1', { ensembleId }), LAST.zxid)
+    return admission.asksForSnapshot()
+  })
+  assert.deepEqual(asks, [true, true, false, false])
+})
+
 test('a learner stays out of a leader that lacks its acknowledged changes, and says so', () => {
   const { core, meet, question } = learner()
   meet(diskOf('1a:5'), makeZxid(1, 5))

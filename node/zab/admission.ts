@@ -9,7 +9,14 @@ import { type QuorumPacket, readAncestry, UNUSED_ZXID } from '../../lib/wire/rec
 import { checksumAt } from './ancestry.ts'
 import type { Core } from './core.ts'
 import type { Step } from './effects.ts'
-import { isForeign, isSameEnsemble, NO_ID, proposedId } from './ensemble-id.ts'
+import {
+  areOthers,
+  isConfirmed,
+  isForeign,
+  isSameEnsemble,
+  NO_ID,
+  proposedId,
+} from './ensemble-id.ts'
 import { EPOCH_MAX, isAhead } from './epochs.ts'
 import type { Input } from './inputs.ts'
 import type { SyncKind } from './sync-buffer.ts'
@@ -123,8 +130,8 @@ export class Admission {
     const ownChecksum = checksum === 0 ? 0 : checksumAt(this.#core.history, common)
     const isSame = ownChecksum === 0 ? undefined : ownChecksum === checksum
     const isShared = leader && contains(leader.terms, own.terms, common)
-    const isUnproven =
-      isForeign(ensembleId, own.ensembleId) && (common === UNUSED_ZXID || !(isSame ?? isShared))
+    const isOther = isConfirmed(own.ensembleId) && areOthers(ensembleId, own.ensembleId)
+    const isUnproven = isOther && (common === UNUSED_ZXID || !(isSame ?? isShared))
     this.#needsSnapshot = isSame === false || isShared === false || (isUnproven && own.last > 0n)
     const acknowledged = acknowledgedOf(own, leader ?? own)
     const isCut = (upTo: Zxid): boolean => {

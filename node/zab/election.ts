@@ -169,8 +169,9 @@ export class Election {
   }
 
   /** A member can be reached again: do not let it wait for the end of a long pause. */
-  onPeerUp(): void {
+  onPeerUp(peer: PeerId): void {
     const { minNotificationMs } = this.#core.options
+    this.#tell([peer])
     if (this.#intervalMs <= minNotificationMs) return
     this.#intervalMs = minNotificationMs
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: minNotificationMs })
@@ -268,10 +269,7 @@ export class Election {
     this.#established.delete(from)
     const { round } = this.#core.voting
     const isLate = notification.round < round
-    if (isLate) {
-      const answer = this.#core.notification(this.#proposal, SenderState.looking)
-      this.#core.emit({ do: 'notify', to: [from], notification: answer })
-    }
+    if (isLate) this.#tell([from])
     if (this.#core.disk.isBlank) this.#overhear(from, notification)
     else if (!isLate) this.#onBallot(from, notification)
   }
@@ -449,7 +447,10 @@ export class Election {
   /** At a start observers are told too: their answers show what their disks hold. */
   #tellAll(): void {
     const { me, members } = this.#core
-    const to = [...members.voters, ...this.#awaitedObservers()].filter(id => id !== me)
+    this.#tell([...members.voters, ...this.#awaitedObservers()].filter(id => id !== me))
+  }
+
+  #tell(to: readonly PeerId[]): void {
     if (to.length === 0) return
     const notification = this.#core.notification(this.#proposal, SenderState.looking)
     this.#core.emit({ do: 'notify', to, notification })

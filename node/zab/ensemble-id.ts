@@ -32,3 +32,8 @@ export function isSameEnsemble(a: bigint, b: bigint): boolean {
 export function isForeign(a: bigint, b: bigint): boolean {
   return isConfirmed(a) && isConfirmed(b) && a !== b
 }
+
+/** Whether both are identities, final or not, and differ. */
+export function areOthers(a: bigint, b: bigint): boolean {
+  return a !== NO_ID && b !== NO_ID && proposedId(a) !== proposedId(b)
+}

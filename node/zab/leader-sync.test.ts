@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid, type Zxid, zxid } from '../../lib/wire/ids.ts'
-import { PacketType, packetName } from '../../lib/wire/records/quorum.ts'
+import { Feature, PacketType, packetName, readAncestry } from '../../lib/wire/records/quorum.ts'
 import { Core } from './core.ts'
 import type { Effect } from './effects.ts'
 import type { Entry } from './inputs.ts'
@@ -170,6 +170,19 @@ test('a learner that missed more than the leader keeps in memory gets the log on
   assert.equal(countOf(third, PacketType.commit), 10)
   assert.equal(countOf(third, PacketType.proposal), 12)
   assert.equal(third.at(-1), 'NEWLEADER')
+})
+
+test('a DIFF from the log on disk begins with the checksum of the common transaction', () => {
+  const source = new Source(100, 2, { historyCount: 20, features: Feature.ancestry })
+  const base = makeZxid(1, 60)
+  const handle = source.learner(7, base)
+  handle.features = Feature.ancestry
+  const [request] = source.effects(() => source.sync.begin(handle))
+  assert.ok(request?.do === 'readLog')
+  const slice = { base, checksum: 1234, entries: [entry(61)] }
+  const [first] = source.effects(() => source.sync.onLogRead(request.token, slice))
+  assert.ok(first?.do === 'send' && first.packet.data !== null)
+  assert.deepEqual([first.packet.zxid, readAncestry(first.packet.data).checksum], [base, 1234])
 })
 
 test('if the log cannot be read, the learner gets a SNAP, or must reconnect if the DIFF has begun', () => {

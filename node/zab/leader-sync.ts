@@ -146,7 +146,8 @@ export class LearnerSync {
       // A learner with a transaction that is not in our log would have to truncate across epochs,
       // which Apache learners cannot do. epoch<<32 names no transaction: it says that the learner
       // has everything before that epoch.
-      const common = slice === undefined ? NO_COMMON_POINT : { zxid: slice.base, checksum: 0 }
+      const common =
+        slice === undefined ? NO_COMMON_POINT : { zxid: slice.base, checksum: slice.checksum ?? 0 }
       if (slice === undefined || (slice.base !== peer && counterOf(peer) !== 0)) {
         this.#sendSnapshot(handle, common)
         return

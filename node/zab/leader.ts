@@ -18,7 +18,7 @@ import {
 import { Broadcast } from './broadcast.ts'
 import { type Core, epochZxid, packet } from './core.ts'
 import type { Step } from './effects.ts'
-import { isConfirmed, NO_ID, proposedId } from './ensemble-id.ts'
+import { areOthers, isConfirmed, NO_ID, proposedId } from './ensemble-id.ts'
 import { EPOCH_MAX, EpochProposal, isAhead, loneEpoch, type Summary } from './epochs.ts'
 import { handOver } from './hand-over.ts'
 import { AlarmName, type LinkId, type RoleInput } from './inputs.ts'
@@ -350,23 +350,19 @@ export class Leader {
   }
 
   /**
-   * The identity of this member, that of a follower, or a new one. A quorum with an Apache member
-   * chooses no new one: Apache members store none, so the next leader might not get it.
+   * The identity of this member, that of a follower, or a new one. A follower's never replaces one
+   * that this disk has, because that follower would take it as proof of a common history. A quorum
+   * with an Apache member chooses no new one: Apache members store none, so the next leader might
+   * not get it.
    */
   #chooseIdentity(): bigint {
-    const { me, options } = this.#core
-    const { ensembleId } = this.#core.disk
-    if (isConfirmed(ensembleId)) return ensembleId
-    let id = ensembleId
-    let canKeep = true
-    for (const promised of this.#promises) {
-      const handle = this.#handles.get(promised)
-      if (promised !== me && !((handle?.features ?? 0) & Feature.ancestry)) canKeep = false
-      const known = handle?.ensembleId ?? NO_ID
-      if (isConfirmed(known) || id === NO_ID) id = known
-      if (isConfirmed(known)) break
-    }
-    return id === NO_ID && canKeep ? proposedId(options.freshId) : id
+    const { disk, me, options } = this.#core
+    const followers = [...this.#promises].filter(id => id !== me).map(id => this.#handles.get(id))
+    const known = [disk.ensembleId, ...followers.map(each => each?.ensembleId ?? NO_ID)]
+    const candidates = known.filter(id => id !== NO_ID && !areOthers(id, disk.ensembleId))
+    const canKeep = followers.every(each => (each?.features ?? 0) & Feature.ancestry)
+    const fresh = canKeep ? proposedId(options.freshId) : NO_ID
+    return candidates.find(isConfirmed) ?? candidates[0] ?? fresh
   }
 
   #onPersisted(): void {

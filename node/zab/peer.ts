@@ -106,7 +106,7 @@ export class Peer {
   /** A recovery that is carried out once the role has ended. */
   #order: RecoveryOrder | undefined = undefined
   #isRecovering = false
-  /** The recorded commits include a transaction of the current epoch. */
+  /** The recorded commits include a transaction of the role's epoch. */
   #isEpochNoted = false
 
   /** `readTree` tells what the tree holds after the effects of earlier steps. */
@@ -215,9 +215,7 @@ export class Peer {
         if (this.#active instanceof Learner) this.#active.onPeerDown(this.#unreachable)
         return
       case 'peerUp':
-        this.#unreachable.delete(input.peer)
-        this.#core.survey.doubtDisk(input.peer)
-        if (this.#active instanceof Election) this.#active.onPeerUp()
+        this.#onPeerUp(input.peer)
         return
       case 'settled':
         if (this.#isSettling && input.generation === this.#generation) this.#onSettled(input.state)
@@ -239,6 +237,17 @@ export class Peer {
       default:
         this.#toRole(input)
     }
+  }
+
+  /**
+   * A connection begins with the present vote. Apache repeats the last one, which may be older than
+   * writes of this member. A peer with an emptied disk would then take that vote for the best.
+   */
+  #onPeerUp(peer: PeerId): void {
+    this.#unreachable.delete(peer)
+    this.#core.survey.doubtDisk(peer)
+    if (this.#active instanceof Election) this.#active.onPeerUp(peer)
+    else if (this.#active !== undefined) this.#answer(peer)
   }
 
   /** The oracle's verdict holds for this step only: the next decision asks again. */
@@ -406,7 +415,6 @@ export class Peer {
   #look(why: string): void {
     this.#role = 'looking'
     this.#core.disk.beginElection()
-    this.#isEpochNoted = false
     const election = new Election(this.#core, this.#unreachable)
     this.#active = election
     this.#core.emit({ do: 'become', role: 'looking', leader: undefined, why })
@@ -419,6 +427,7 @@ export class Peer {
     const { me } = this.#core
     const leader = Number(decision.leader)
     this.#core.voting.decide(decision)
+    this.#isEpochNoted = false
     const active = leader === me ? new Leader(this.#core) : new Learner(this.#core, decision)
     this.#active = active
     if (active instanceof Leader) this.#role = 'leading'

@@ -1,8 +1,8 @@
 /**
  * Connections between members. Each direction of a link keeps its order, takes time, and can be cut
  * alone. Packets sent into a cut wait, as TCP retransmits, until the cut heals or an end closes the
- * link. As in Apache, only the newest unsent election message of each pair is kept, and the last
- * one is sent again when the pair reconnects. Simplification: bandwidth is unlimited.
+ * link. Of the election messages in a cut only the newest arrives. None reaches a later process
+ * than the one it was sent to. Simplification: bandwidth is unlimited.
  */
 
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -57,6 +57,8 @@ export class SimNet {
   readonly #cuts: Set<string>
   /** Members whose ports are not open yet. */
   readonly #late: Set<PeerId> = new Set()
+  /** `from>to` of every direction in which a cut hides that `from` has started. */
+  readonly #hiddenStarts: Set<string> = new Set()
   readonly #lastVote: Map<string, unknown>
   readonly #voteAtMs: Map<string, number>
   #counter: number
@@ -80,6 +82,9 @@ export class SimNet {
     this.#running.add(endpoint)
     this.#endpoints.set(endpoint.id, endpoint)
     this.#announce(endpoint.id, true)
+    for (const key of this.#lastVote.keys()) {
+      if (key.endsWith(`>${endpoint.id}`)) this.#lastVote.delete(key)
+    }
   }
 
   /** The process has ended. Its sockets close, but a cut hides that from the other end. */
@@ -116,6 +121,7 @@ export class SimNet {
       const message = this.#lastVote.get(key)
       const [from, to] = key.split('>').map(Number)
       if (message !== undefined) this.#carryVote(from!, to!, message)
+      if (this.#hiddenStarts.delete(key)) this.#tellOf(from!, to!, true)
     }
   }
 
@@ -183,12 +189,19 @@ export class SimNet {
    * hides it.
    */
   #announce(id: PeerId, isUp: boolean): void {
-    for (const other of this.#endpoints.values()) {
-      if (other.id === id || this.isCut(id, other.id)) continue
-      this.#world.after(this.#delay(), () => {
-        if (this.#endpoints.get(other.id) === other) other.onPeer(id, isUp)
-      })
+    for (const other of this.#endpoints.keys()) {
+      if (other === id) continue
+      if (!this.isCut(id, other)) this.#tellOf(id, other, isUp)
+      else if (isUp) this.#hiddenStarts.add(`${id}>${other}`)
+      else this.#hiddenStarts.delete(`${id}>${other}`)
     }
+  }
+
+  #tellOf(id: PeerId, to: PeerId, isUp: boolean): void {
+    const other = this.#endpoints.get(to)
+    this.#world.after(this.#delay(), () => {
+      if (this.#endpoints.get(to) === other) other?.onPeer(id, isUp)
+    })
   }
 
   #shut(link: Link, end: End): void {
@@ -239,8 +252,9 @@ export class SimNet {
     const key = `${from}>${to}`
     const atMs = Math.max(this.#voteAtMs.get(key) ?? 0, this.#world.nowMs + this.#delay())
     this.#voteAtMs.set(key, atMs)
+    const target = this.#endpoints.get(to)
     this.#world.after(atMs - this.#world.nowMs, () => {
-      if (!this.isCut(from, to)) this.#endpoints.get(to)?.onVote(from, message)
+      if (!this.isCut(from, to) && this.#endpoints.get(to) === target) target?.onVote(from, message)
     })
   }
 

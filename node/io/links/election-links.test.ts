@@ -107,6 +107,34 @@ function sasl(isRequired: boolean): LinkAuth {
   })
 }
 
+/** Sends a message on each new connection, as a member sends its present vote. */
+function greeting(from: ElectionLinks, events: NetworkEvents): NetworkEvents {
+  return { ...events, onPeerUp: peer => from.notify(peer, new Uint8Array([1, 0, 0, 0])) }
+}
+
+test('a new connection repeats no earlier message', IN_TIME, async () => {
+  const [small = 0, large = 0] = await freePorts(2)
+  const both = members({ 2: small, 3: large })
+  const three = links(3, both)
+  const silent = { onPeerUp: NOTHING, onPeerDown: NOTHING, onNotification: NOTHING }
+  let onUp = NOTHING
+  await three.start({ ...silent, onPeerUp: () => onUp() } as unknown as NetworkEvents, noneSeen)
+  for (const vote of [1, 2]) {
+    // It finds no connection, and is outdated when there is one.
+    three.notify(2, new Uint8Array([0]))
+    onUp = () => setImmediate(() => three.notify(2, new Uint8Array([vote])))
+    const two = links(2, both)
+    const heard = Promise.withResolvers<number | undefined>()
+    const onNotification = (_from: PeerId, [first]: Uint8Array): void => heard.resolve(first)
+    await two.start({ ...silent, onNotification } as unknown as NetworkEvents, noneSeen)
+    two.notify(3, new Uint8Array([9]))
+    equal(await heard.promise, vote)
+    two.stop()
+    await until('it ends', async () => !(await takes(small)))
+  }
+  three.stop()
+})
+
 async function callsBack(multiAddress: boolean, auth?: LinkAuth): Promise<void> {
   const [small = 0, large = 0] = await freePorts(2)
   const both = members({ 2: small, 3: large })
@@ -119,12 +147,10 @@ async function callsBack(multiAddress: boolean, auth?: LinkAuth): Promise<void> 
     onNotification: NOTHING,
   } as unknown as NetworkEvents
   const listening = { ...silent, onNotification: (from: PeerId) => heard.resolve(from) }
-  await two.start(silent, noneSeen)
-  await three.start(listening, noneSeen)
+  await two.start(greeting(two, silent), noneSeen)
+  await three.start(greeting(three, listening), noneSeen)
   // This member learned of its removal before it had ever reached the other one.
   two.reconfigure(members({ 3: large }))
-  // As an observer does, to which no member sends a message first.
-  three.notify(1, new Uint8Array([7, 7, 7, 7]))
   two.notify(3, new Uint8Array([1]))
   equal(await heard.promise, 2)
   two.stop()
@@ -393,7 +419,7 @@ test("the port follows the member's server line at once, and connections stay", 
     },
   }
   await two.start(listening, noneSeen)
-  await three.start(silent, noneSeen)
+  await three.start(greeting(three, silent), noneSeen)
   three.notify(2, new Uint8Array([1]))
   await until('the first message', async () => Promise.resolve(heard.length > 0))
   three.reconfigure(members({ 2: small, 3: behind }))

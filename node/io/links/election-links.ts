@@ -64,10 +64,8 @@ class PeerLink {
   unreachedSinceMs: number | undefined = undefined
   /** A check whether its address still answers is in progress. */
   isChecking = false
-  /** The message that is not sent yet. */
+  /** The message that `socket` has not taken yet. */
   waiting: Uint8Array | undefined = undefined
-  /** The last message sent, on any connection. */
-  last: Uint8Array | undefined = undefined
   /** Messages since the last data from this connection, and when the first of them was sent. */
   unanswered = 0
   unansweredSinceMs = 0
@@ -95,8 +93,6 @@ export class ElectionLinks {
   #membership: Membership
   /** The newest known configuration, which may not be in force yet. */
   #lastSeen: () => Membership
-  /** The newest message to any peer. All peers get the same. */
-  #said: Uint8Array | undefined = undefined
   /** Observers without an id get negative ids. */
   #lastNameless = 0
   /**
@@ -153,14 +149,13 @@ export class ElectionLinks {
       setImmediate(() => this.#events?.onNotification(to, content))
       return
     }
-    this.#said = content
     if (isNameless(to) && !this.#peers.has(to)) return
     const peer = this.#peer(to)
-    peer.waiting = content
     if (peer.socket === undefined) {
       this.#open(to)
       return
     }
+    peer.waiting = content
     this.#sendWaiting(peer)
     void this.#checkAddress(to, peer, peer.socket)
     const nowMs = performance.now()
@@ -392,16 +387,15 @@ export class ElectionLinks {
       if (isNameless(id)) this.#peers.delete(id)
       else this.#events?.onPeerDown(id)
     })
+    // No message outlives its connection. The member answers this event with its present vote.
+    peer.waiting = undefined
     this.#events?.onPeerUp(id)
-    peer.waiting ??= peer.last ?? (this.#options.auth.waitsForOpener ? this.#said : undefined)
-    this.#sendWaiting(peer)
   }
 
   #sendWaiting(peer: PeerLink): void {
     const { socket, waiting } = peer
     if (socket === undefined || waiting === undefined || socket.writableNeedDrain) return
     peer.waiting = undefined
-    peer.last = waiting
     if (peer.unanswered++ === 0) peer.unansweredSinceMs = performance.now()
     socket.write(new Writer(4 + waiting.length).buffer(waiting).written())
   }

@@ -31,18 +31,12 @@ import type { LinkSecurity } from './link-security.ts'
  * authentication fails. A failed connection is closed. The callee must then listen for data.
  */
 export interface LinkAuth {
-  /**
-   * Whether this member must send first on connections that it opens. It opens them without
-   * authentication, and the accepting side waits for the first bytes to see that.
-   */
-  readonly waitsForOpener: boolean
   /** For a connection that this member has opened to the member at `host`. */
   opened(socket: Socket, host: string, onReady: () => void): void
   accepted(socket: Socket, onReady: () => void): void
 }
 
 export const NO_AUTH: LinkAuth = {
-  waitsForOpener: false,
   opened: (_socket, _host, onReady) => onReady(),
   accepted: (_socket, onReady) => onReady(),
 }
@@ -75,14 +69,12 @@ interface SaslOptions {
 const CLOSED = 'it has closed the connection'
 
 export class SaslAuth implements LinkAuth {
-  readonly waitsForOpener: boolean
   readonly #options: SaslOptions
   readonly #warnings: WarningLimiter
 
   constructor(options: SaslOptions) {
     this.#options = options
     this.#warnings = new WarningLimiter(options.log, systemClock)
-    this.waitsForOpener = !options.sasl.learnerRequired
   }
 
   opened(socket: Socket, host: string, onReady: () => void): void {

@@ -6,6 +6,7 @@
  * stopped)
  *   start 1 2 | kill 1 | deliver 1->2 3->1 | drop 1->2 | disk 1 | fail 1 | advance 200ms
  *   propose 1 x | reconfig 1 1,2,4o | sync 1 | handover 1 2 | break 1-2 | settle-all | show
+ *   meet 1 2 (1 has a new election connection to 2)
  *
  * `settle-all` leaves nothing but alarms. Simplification: a snapshot is only its zxid.
  */
@@ -78,6 +79,11 @@ export class ScriptedEnsemble {
     return this.#lines
   }
 
+  /** What the disk of a member records. */
+  records(id: PeerId): Pick<Member, 'committed' | 'ensembleId'> {
+    return this.#member(String(id))
+  }
+
   #dispatch(name: string, words: readonly string[]): void {
     switch (name) {
       case 'ensemble':
@@ -125,6 +131,9 @@ export class ScriptedEnsemble {
         })
         return
       }
+      case 'meet':
+        this.#input(this.#member(words[0]), { on: 'peerUp', peer: Number(words[1]) })
+        return
       case 'break':
         this.#break(words[0] ?? '')
         return
@@ -155,7 +164,7 @@ export class ScriptedEnsemble {
         lastLogged: last,
         delivered: last,
         acceptedEpoch: epoch,
-        ensembleId: undefined,
+        ensembleId: this.#setup.idOf(id),
         committed: last > 0n ? makeZxid(epochOf(last), 1) : undefined,
         currentEpoch: epoch,
       })
@@ -436,6 +445,8 @@ export class ScriptedEnsemble {
         this.#closeLink(member, effect)
         return
       case 'remember':
+        member.committed = effect.committed
+        return
       case 'endReadOnly':
       case 'recovered':
         return

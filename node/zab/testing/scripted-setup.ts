@@ -15,13 +15,14 @@ export interface Setup {
   readonly features: number
   readonly epochOf: (id: PeerId) => number
   readonly lastOf: (id: PeerId) => Zxid
+  readonly idOf: (id: PeerId) => bigint
   /** The command gives no data: the members are new, and marked so (`initialize`). */
   readonly areNew: boolean
 }
 
 /**
  * `voters=3 observers=1 last=1=0x100000004,2=-1 epochs=1=2,2=1 reconfig=1 features=0
- * masters=1 oracle=1 counter=3`; `epochs=1` is for all.
+ * masters=1 oracle=1 counter=3 ids=1=0xab`; `epochs=1` is for all.
  */
 export function parseSetup(words: readonly string[]): Setup {
   const given = new Map(
@@ -29,6 +30,7 @@ export function parseSetup(words: readonly string[]): Setup {
   )
   const last = pairs(given.get('last'))
   const epochs = pairs(given.get('epochs'))
+  const ids = pairs(given.get('ids'))
   return {
     voters: Number(given.get('voters') ?? 3),
     observers: Number(given.get('observers') ?? 0),
@@ -37,6 +39,7 @@ export function parseSetup(words: readonly string[]): Setup {
     hasOracle: given.get('oracle') === '1',
     lastCounter: Number(given.get('counter') ?? DEFAULT_ZAB_OPTIONS.lastCounter),
     features: Number(given.get('features') ?? 1),
+    idOf: id => BigInt(ids.get(String(id)) ?? 0),
     epochOf: id => Number(epochs.get(String(id)) ?? epochs.get('all') ?? 0),
     areNew: last.size === 0 && epochs.size === 0 && given.get('oracle') !== '1',
     lastOf: id => zxid(BigInt(last.get(String(id)) ?? last.get('all') ?? 0)),
