@@ -2394,6 +2394,10 @@ spec:
                           description: As in `members`.
                           maxLength: 32
                           type: string
+                        since:
+                          description: Since when it has this role.
+                          format: date-time
+                          type: string
                       required:
                       - id
                       - address

@@ -2183,6 +2183,10 @@ spec:
                             type: string
                             maxLength: 32
                             description: As in `members`.
+                          since:
+                            type: string
+                            format: date-time
+                            description: Since when it has this role.
                           connections:
                             type: integer
                             format: int64

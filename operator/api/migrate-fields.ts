@@ -153,6 +153,7 @@ const OLD_MEMBER: Field = {
     id: { ...integer(0), required: true, description: 'Id in the ensemble.' },
     address: { ...text(512, 'Where the operator asks it.'), required: true },
     role: { ...text(32, 'As in `members`.'), required: true },
+    since: { kind: 'string', format: 'date-time', description: 'Since when it has this role.' },
     connections: { ...integer(0), description: 'Number of its clients.' },
   },
 }

@@ -653,6 +653,8 @@ export interface OldMemberStatus {
   readonly address: string
   /** As in `members`. */
   readonly role: string
+  /** Since when it has this role. */
+  readonly since?: string
   /** Number of its clients. */
   readonly connections?: number
 }

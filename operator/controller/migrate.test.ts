@@ -115,6 +115,22 @@ test('the way back restores the old roles, and a new cluster can begin on the cl
   deepEqual(voters(world), NEW)
 })
 
+test('the leader stays until Apache knows the addresses of its successors', async () => {
+  const world = await reach(begin('Shadow'), 'Shadow')
+  for (const [stage, successor] of [
+    ['Switch', 'zk-0'],
+    ['Shadow', 'old member 1'],
+  ] as const) {
+    const leader = world.ensemble.leader?.id
+    ask(world, stage)
+    const isHeld = (): boolean => world.plan.step.why.startsWith('the leader stays')
+    for (let pass = 0; pass < 40 && !isHeld(); pass++) await world.settle(1)
+    match(world.plan.step.why, new RegExp(`until ${successor} has served for a minute`))
+    deepEqual([voters(world).length, world.ensemble.leader?.id], [4, leader])
+    await reach(world, stage)
+  }
+})
+
 test('the way back needs no new member that is broken', async () => {
   const world = await reach(begin('Shadow'), 'Shadow', 'Switch')
   world.edit({ image: 'node:bad' })

@@ -2,7 +2,7 @@
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { counterOf, epochOf } from '../../lib/wire/ids.ts'
 import { defined } from '../api/defined.ts'
-import { formatTime } from '../api/time.ts'
+import { formatTime, parseTime } from '../api/time.ts'
 import type { MigrationStatus, ObstacleStatus } from '../api/types.ts'
 import { isOldMember, memoryFor } from '../desired/migrate.ts'
 import {
@@ -153,6 +153,16 @@ function lagOf(observed: Observed): number | undefined {
   return lags.length === 0 || lags.some(Number.isNaN) ? undefined : Math.max(0, ...lags)
 }
 
+function roleOf({ answer }: ObservedPod): string {
+  return answer?.role ?? 'unreachable'
+}
+
+/** When the operator first saw an old member in its present role. */
+export function roleSinceMs({ cluster, nowMs }: Observed, member: ObservedPod): number {
+  const before = cluster.status.migration?.oldMembers?.find(({ id }) => id === member.id)
+  return (before?.role === roleOf(member) ? parseTime(before.since) : undefined) ?? nowMs
+}
+
 export function migrationStatus(observed: Observed): MigrationStatus | undefined {
   const { migration, cluster } = observed
   const before = cluster.status.migration
@@ -160,11 +170,12 @@ export function migrationStatus(observed: Observed): MigrationStatus | undefined
     const isOver = before?.record !== undefined || before?.stage === 'Finish'
     return isOver ? { stage: 'Finish' } : undefined
   }
-  const oldMembers = migration.members.map(({ id, old, answer }) => ({
-    id,
-    address: old === undefined ? '' : printHostPort(old.place),
-    role: answer?.role ?? 'unreachable',
-    ...defined({ connections: answer?.connections }),
+  const oldMembers = migration.members.map(member => ({
+    id: member.id,
+    address: member.old === undefined ? '' : printHostPort(member.old.place),
+    role: roleOf(member),
+    since: formatTime(roleSinceMs(observed, member)),
+    ...defined({ connections: member.answer?.connections }),
   }))
   const stage = reachedStage(observed, migration)
   const status = { stage, obstacles: obstaclesOf(observed, migration), oldMembers }

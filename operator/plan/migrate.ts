@@ -16,6 +16,7 @@ import {
   isAccepted,
   obstaclesOf,
   reachedStage,
+  roleSinceMs,
   silentTowards,
   TWO_ENSEMBLES,
 } from './migrate-status.ts'
@@ -36,6 +37,9 @@ import {
 } from './world.ts'
 
 type Stage = MigrateFrom['stage']
+
+/** Java remembers the address of a name for 30 s, and so does CoreDNS before it. */
+const OLD_ADDRESS_MS = 60_000
 
 /** Undefined: nothing is in the way of this stage. */
 function blocked(observed: Observed, migration: ObservedMigration, stage: Stage): Step | undefined {
@@ -147,7 +151,11 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
   }
   if (voterPods(observed).length < observed.cluster.spec.voters) return undefined
   const next = dead ?? voting.find(({ id }) => id !== open.leader.id) ?? open.leader
-  return withRole(observed, open, next, 'observer', `Switch: ${next.name} becomes an observer`)
+  const early =
+    next.id === open.leader.id ? awaitAddresses(observed, voterPods(observed)) : undefined
+  return (
+    early ?? withRole(observed, open, next, 'observer', `Switch: ${next.name} becomes an observer`)
+  )
 }
 
 /** The old voters get their votes back first. Then the new members leave, the leader last. */
@@ -179,11 +187,23 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
     }
   }
   const id = broken[0] ?? own.find(each => each.id !== open.leader.id)?.id ?? open.leader.id
-  return reconfig(
-    open,
-    { leaving: [id] },
-    `the way back: ${voterName(cluster, id)} gives up its vote`,
-  )
+  const early = id === open.leader.id ? awaitAddresses(observed, wanted) : undefined
+  const why = `the way back: ${voterName(cluster, id)} gives up its vote`
+  return early ?? reconfig(open, { leaving: [id] }, why)
+}
+
+/**
+ * The leader stays while a successor may just have got another address. Apache's members would call
+ * the former one for `initLimit` ticks, and serve no client meanwhile.
+ */
+function awaitAddresses(observed: Observed, successors: readonly ObservedPod[]): Step | undefined {
+  const young = successors.find(pod => {
+    const sinceMs = pod.old === undefined ? pod.changedMs : roleSinceMs(observed, pod)
+    return observed.nowMs - sinceMs < OLD_ADDRESS_MS
+  })
+  if (young === undefined) return undefined
+  const why = 'so that the old members know its address'
+  return wait('NotSettled', `the leader stays until ${young.name} has served for a minute, ${why}`)
 }
 
 /** After the way back, a new ZkCluster over these claims must not take them for an ensemble. */

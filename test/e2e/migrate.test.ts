@@ -9,7 +9,7 @@ import { after, before, describe, test } from 'node:test'
 import { connect } from '../../client/io/connect.ts'
 import type { MigrationStatus, ZkClusterStatus } from '../../operator/api/types.ts'
 import { Authority } from '../../tools/certificates.ts'
-import { poll } from '../interop/harness/wait.ts'
+import { pause, poll } from '../interop/harness/wait.ts'
 import {
   type ApacheEnsemble,
   type ApacheOptions,
@@ -81,12 +81,24 @@ function reached(stage: string): Promise<Status> {
   })
 }
 
-/** Deletes a pod without time to hand over, and waits until its successor serves. */
+/**
+ * Java remembers the former address of a pod for 30 s, and the DNS of this cluster for 2 s. If that
+ * pod is elected meanwhile, Apache's members call in vain for 20 s, also without any of ours.
+ */
+const addressesAreKnown = (): Promise<void> => pause(33_000)
+
+/**
+ * Deletes a pod without time to hand over, and waits until its successor serves. An old member
+ * serves no more once Finish has removed it.
+ */
 async function kill(old: ApacheEnsemble | undefined, pod: string): Promise<void> {
   const where = ['-n', old?.namespace ?? 'default']
   await kubectl(...where, 'delete', 'pod', pod, '--now')
   const serves = async (): Promise<string | undefined> => {
-    if (old !== undefined) return await apacheMode(old, pod)
+    if (old !== undefined) {
+      const stage = await kubectl('get', 'zk', NAME, '-o=jsonpath={.status.migration.stage}')
+      return stage === 'Finish' ? stage : await apacheMode(old, pod)
+    }
     const isSo = ['wait', '--for=condition=Ready', `pod/${pod}`, '--timeout=20s']
     return await kubectl(...isSo).catch(() => undefined)
   }
@@ -379,7 +391,9 @@ void describe('live migration', () => {
       async () => {
         const before = await roles('default', `${NAME}-0`)
         await killOperator()
+        await addressesAreKnown()
         await kill(old, await oldLeader(old))
+        await addressesAreKnown()
         await kill(undefined, `${NAME}-0`)
         assert.equal(await roles('default', `${NAME}-0`), before)
       },
