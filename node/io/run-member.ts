@@ -44,7 +44,7 @@ import { onHangUp } from './process/hang-up.ts'
 import { HotSettings } from './process/hot-settings.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import { memberSecurity } from './process/member-security.ts'
-import { memoryOfProcess, watchMemory } from './process/memory-watch.ts'
+import { collectRarely, memoryOfProcess, watchMemory } from './process/memory-watch.ts'
 import { type PresentLogins, watchSaslUsers } from './process/sasl-user-file.ts'
 import { systemInfo, userName } from './process/system-info.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
@@ -86,6 +86,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   let clients: MovingPort | undefined
   const logins = watchSaslUsers(settings, systemTimers, log)
   let network: MemberNetwork | undefined
+  const collectAsUsual = collectRarely()
   const server = await Server.open(config, {
     disk: new FileDisk(),
     compression: zlibCompression,
@@ -122,6 +123,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
       process.exit(EXIT_STORAGE)
     },
   }).catch((error: unknown) => endWithoutData(error, config, log))
+  collectAsUsual()
   server.view.certificate = security.certificate
   if (config.auth.sasl.closesRemovedUsers) {
     logins.onChange(users => closeRemovedUsers(server.pipeline, user => users.has(user)))

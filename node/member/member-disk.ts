@@ -1,4 +1,5 @@
 /** What consensus needs to know about the disk of an ensemble member. */
+import { copyOf } from '../../lib/wire/byte-pool.ts'
 import type { Lineage } from '../../lib/wire/disk-report.ts'
 import { hex, type SessionId, zxid } from '../../lib/wire/ids.ts'
 import { DiskRecords } from '../storage/disk-records.ts'
@@ -65,7 +66,7 @@ export async function recoverWithRecent(
     terms = new ReplayedTerms()
     recent = new RecentEntries(recentMax)
     const onReplayed: RecoveryOptions['onReplayed'] = (txn, record) => {
-      recent.add(txn.zxid, record.bytes.slice(record.start, record.end))
+      recent.add(txn.zxid, copyOf(record.bytes, record.start, record.end))
       terms.add(record)
       recovery.onReplayed?.(txn, record)
     }
