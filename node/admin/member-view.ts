@@ -258,7 +258,7 @@ export class MemberView implements AdminView {
   }
 
   watchesBySession(): Groups<SessionId, string> {
-    return groups(this.#pipeline.watches.data.byWatcher, sessionOf, path => path)
+    return groups(this.#pipeline.watches.data.byWatcher, sessionOf, (path: string) => path)
   }
 
   watchesByPath(): Groups<string, SessionId> {
