@@ -367,6 +367,17 @@ test('open requests of a session that moved are not sent again', () => {
   }
 })
 
+test('unread requests of a session that has moved meanwhile are not executed', () => {
+  const { member, forwarded } = learner()
+  const client = member.connect()
+  follow(member)
+  loseRole(member.pipeline, 'the leader is gone')
+  const xid = client.create('/a')
+  deliver(member, client.session!, xid + 1, created('/elsewhere'))
+  next(member)
+  assert.deepEqual([client.isOpen, forwarded.length], [false, 0])
+})
+
 test('open requests of a disconnected client are not sent again', () => {
   for (const [waitedMs, isKept] of [
     [6000, true],

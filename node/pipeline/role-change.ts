@@ -135,11 +135,12 @@ function troubleOf(
     return 'what it watches was replaced'
   }
   if (!database.sessions.has(session.id)) return 'its session ended while there was no leader'
+  // Unread requests may be older than the move, and a later leader does not know of it.
+  if (sentToLeader.isMoved(connection)) return 'its session has moved to another member'
   if (oldestForwarded(connection) === undefined) return undefined
   // Writes may be sent again once their outcome is known and no leader will propose them any more.
   const isDecided = established?.isHistoryWhole === true && established.epoch > lastRole.askedIn
   if (!isDecided) return 'the outcome of its requests is unknown'
-  if (sentToLeader.isMoved(connection)) return 'its session has moved to another member'
   const silentMs = nowMs - loss.atMs
   return silentMs < session.timeoutMs * CLIENT_READ_TIMEOUT_SHARE
     ? undefined
