@@ -94,6 +94,7 @@ export class Election {
     this.#established.clear()
     this.#intervalMs = this.#core.options.minNotificationMs
     this.#verdict = this.#core.judge()
+    this.#confirming.clear()
     this.#propose(this.#ownVote(), 'own vote')
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
     if (this.#core.disk.isBlank) this.#helpTheBest()
