@@ -105,3 +105,14 @@ test('a fuzzy snapshot may have a top-level znode that its root has not counted'
   next.tree.columns.set(ROOT, Field.cversion, 1)
   assert.equal(isLater(next, databaseOf(past)), 'unrelated')
 })
+
+test('without a record of commits, only a deletion in the last epoch may be void', () => {
+  const past = changes(1, '/a', '/b')
+  const next = databaseOf([...past, ...changes(2, '/c')])
+  const from = (...txns: readonly Txn[]): Continuation =>
+    new Comparison(next, databaseOf(txns), undefined).result()
+  assert.equal(from(...changes(1, '/a', '/b', '-/b')), 'unclear')
+  assert.equal(from(...changes(1, '/a', '/b', '-/b', '/b')), 'unclear')
+  assert.equal(from(...changes(1, '/a', '/other', '/more')), 'no')
+  assert.equal(from(...changes(1, '/a', '/b', '-/b'), ...changes(3, '/a/x')), 'no')
+})

@@ -1,5 +1,5 @@
 /** Compares the znodes of two trees to find out whether they have a common history. */
-import { type Zxid, zxid } from '../../lib/wire/ids.ts'
+import { epochOf, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { parentOf } from '../../lib/wire/paths.ts'
 import { Field } from './columns.ts'
 import { type DataTree, NOT_FOUND, ROOT } from './data-tree.ts'
@@ -29,12 +29,13 @@ export class Comparison {
 
   /**
    * Transactions after `committed` may be void. Without that record, an old znode that differs is
-   * proof, but the root's count is none: it would also differ after a single void creation.
+   * proof unless it may just have been deleted. The root's count is none: it would also differ after
+   * a single void creation.
    */
   constructor(next: Database, former: Database, committed: Zxid | undefined) {
     const { tree } = former
     this.next = next
-    this.#ofOldZnodes = compareOldZnodes(next, former, committed ?? former.lastZxid)
+    this.#ofOldZnodes = compareOldZnodes(next, former, committed)
     this.#committed = committed ?? 0n
     const ids = topLevel(tree)
     this.#marks = BigInt64Array.from(ids, id => markOf(tree, id, next.tree)).sort()
@@ -72,7 +73,11 @@ export class Comparison {
  * Each znode that is older than the end of `former` must exist there, created by the same
  * transaction at the same time. Only the first znodes are compared.
  */
-function compareOldZnodes(next: Database, former: Database, committed: Zxid): Continuation {
+function compareOldZnodes(
+  next: Database,
+  former: Database,
+  committed: Zxid | undefined,
+): Continuation {
   const { tree } = next
   let result: Continuation = 'yes'
   let count = 0
@@ -84,18 +89,34 @@ function compareOldZnodes(next: Database, former: Database, committed: Zxid): Co
     const own = former.tree.find(path)
     const stat = own === NOT_FOUND ? undefined : former.tree.stat(own)
     if (stat?.czxid === czxid && stat.ctime === ctime) continue
-    const changedAt = stat?.czxid ?? removedAt(former.tree, path)
-    result = changedAt > committed ? 'unclear' : 'no'
+    const above = ancestorOf(former.tree, path)
+    // A znode that is missing was deleted at this zxid or before, if at all.
+    const changedAt = zxid(stat?.czxid ?? former.tree.stat(above).pzxid)
+    const mayBeVoid =
+      committed === undefined
+        ? changedAt > czxid && isInLastEpoch(former, changedAt) && hasLostChild(former.tree, above)
+        : changedAt > committed
+    result = mayBeVoid ? 'unclear' : 'no'
   }
   tree.endScan()
   return result
 }
 
-/** No znode has this path. If it was deleted, then at the returned zxid or before. */
-function removedAt(tree: DataTree, path: string): Zxid {
+/** The nearest znode above this path. */
+function ancestorOf(tree: DataTree, path: string): number {
   let parent = parentOf(path)
   while (tree.find(parent) === NOT_FOUND) parent = parentOf(parent)
-  return zxid(tree.stat(tree.find(parent)).pzxid)
+  return tree.find(parent)
+}
+
+function isInLastEpoch({ lastZxid }: Database, at: Zxid): boolean {
+  return epochOf(at) === epochOf(lastZxid)
+}
+
+/** `cversion` counts creations. The root has /zookeeper without one. */
+function hasLostChild(tree: DataTree, id: number): boolean {
+  const created = tree.columns.get(id, Field.cversion) + (id === ROOT ? 1 : 0)
+  return created > tree.childCount(id)
 }
 
 /** The children of the root that clients created. */
