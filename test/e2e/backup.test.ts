@@ -68,8 +68,10 @@ async function takeCopy(name: string, cluster: string = 'zk'): Promise<ZkBackupS
 
 /** The digests that a member has recorded, at every 128th zxid. */
 async function digestsOf(pod: string): Promise<readonly { zxid: string; digest: string }[]> {
-  const path = `/api/v1/namespaces/${NAMESPACE}/pods/${pod}:8080/proxy/commands/hash`
-  const text = await kubectl('get', '--raw', path)
+  // The NetworkPolicy keeps the API server's proxy from this port.
+  const script =
+    "fetch('http://127.0.0.1:8080/commands/hash').then(r => r.text()).then(console.log)"
+  const text = await kubectl(...HERE, 'exec', pod, '-c', 'zookeeper', '--', 'node', '-e', script)
   const hex = (digits: string = ''): string =>
     `0x${BigInt.asUintN(64, BigInt(digits)).toString(16)}`
   return [...text.matchAll(/"zxid"\s*:\s*(\d+),\s*"digest"\s*:\s*(-?\d+)/g)].map(
