@@ -200,7 +200,8 @@ const foreignDisk: Fault = {
     if (machine === undefined || foreign === undefined) return
     // A crash can cost the leader its older terms. Then only its snapshot shows that the disk is
     // foreign, and a leader sends that after the promise of its epoch.
-    insertForeignDisk(machine, foreign, random, [`${VERSION_DIR}/acceptedEpoch`])
+    const promise = `${VERSION_DIR}/acceptedEpoch`
+    insertForeignDisk(machine, foreign, random, [promise, `${promise}.tmp`])
   },
 }
 
