@@ -37,7 +37,10 @@ void describe('one ensemble', () => {
     await installOperator()
   })
 
-  after(removeEnsemble)
+  after(async () => {
+    await kubectl('delete', 'zkobservers', 'readers', '--ignore-not-found', '--cascade=foreground')
+    await removeEnsemble()
+  })
 
   void test('apply creates three serving voters', async () => {
     await createEnsemble({ voters: 3 })

@@ -32,6 +32,7 @@ import {
   startLoad,
   stopAllLoad,
   stopLoad,
+  VOTERS,
 } from './scene.ts'
 
 const WAIT_MS = 300_000
@@ -253,12 +254,15 @@ void describe('live migration', () => {
     const phases = new Phases()
 
     await phases.run('Check', async () => {
+      const objects = async (): Promise<readonly string[]> =>
+        (await kubectl('get', 'sts,svc,cm,secret', '-l', VOTERS, '-o=name')).split('\n')
+      const left = await objects()
       await createEnsemble({ migrateFrom: { servers: `${old.clientHost}:2181` } })
       await obstacles('ReconfigOff NoPermission SettingsUnknown')
       await killOperator()
-      assert.equal(
-        await kubectl('get', 'sts,svc,cm,secret', '-l', `zkcluster.dev/cluster=${NAME}`),
-        '',
+      assert.deepEqual(
+        (await objects()).filter(name => !left.includes(name)),
+        [],
       )
     })
     await phases.run('Shadow, without reconfig', async () => {
