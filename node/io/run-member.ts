@@ -33,6 +33,7 @@ import {
 import { AuditFile, AuditLog, LoggedAudit } from './log/audit-log.ts'
 import { lineWriter, standardOutput } from './log/log-output.ts'
 import { followOwnLine, type MovingPort } from './net/moving-port.ts'
+import { collectRarely } from './process/collect-rarely.ts'
 import {
   EXIT_DATA_DIR,
   EXIT_ELECTION_PORT,
@@ -44,7 +45,7 @@ import { onHangUp } from './process/hang-up.ts'
 import { HotSettings } from './process/hot-settings.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import { memberSecurity } from './process/member-security.ts'
-import { collectRarely, memoryOfProcess, watchMemory } from './process/memory-watch.ts'
+import { memoryOfProcess, watchMemory } from './process/memory-watch.ts'
 import { type PresentLogins, watchSaslUsers } from './process/sasl-user-file.ts'
 import { systemInfo, userName } from './process/system-info.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'

@@ -10,7 +10,7 @@ import { checksumAt } from './ancestry.ts'
 import type { Core } from './core.ts'
 import type { Step } from './effects.ts'
 import {
-  areOthers,
+  areDifferentIds,
   isConfirmed,
   isForeign,
   isSameEnsemble,
@@ -130,7 +130,7 @@ export class Admission {
     const ownChecksum = checksum === 0 ? 0 : checksumAt(this.#core.history, common)
     const isSame = ownChecksum === 0 ? undefined : ownChecksum === checksum
     const isShared = leader && contains(leader.terms, own.terms, common)
-    const isOther = isConfirmed(own.ensembleId) && areOthers(ensembleId, own.ensembleId)
+    const isOther = isConfirmed(own.ensembleId) && areDifferentIds(ensembleId, own.ensembleId)
     const isUnproven = isOther && (common === UNUSED_ZXID || !(isSame ?? isShared))
     this.#needsSnapshot = isSame === false || isShared === false || (isUnproven && own.last > 0n)
     const acknowledged = acknowledgedOf(own, leader ?? own)

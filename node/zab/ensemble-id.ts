@@ -34,6 +34,6 @@ export function isForeign(a: bigint, b: bigint): boolean {
 }
 
 /** Whether both are identities, final or not, and differ. */
-export function areOthers(a: bigint, b: bigint): boolean {
+export function areDifferentIds(a: bigint, b: bigint): boolean {
   return a !== NO_ID && b !== NO_ID && proposedId(a) !== proposedId(b)
 }

@@ -18,7 +18,7 @@ import {
 import { Broadcast } from './broadcast.ts'
 import { type Core, epochZxid, packet } from './core.ts'
 import type { Step } from './effects.ts'
-import { areOthers, isConfirmed, NO_ID, proposedId } from './ensemble-id.ts'
+import { areDifferentIds, isConfirmed, NO_ID, proposedId } from './ensemble-id.ts'
 import { EPOCH_MAX, EpochProposal, isAhead, loneEpoch, type Summary } from './epochs.ts'
 import { handOver } from './hand-over.ts'
 import { AlarmName, type LinkId, type RoleInput } from './inputs.ts'
@@ -359,7 +359,7 @@ export class Leader {
     const { disk, me, options } = this.#core
     const followers = [...this.#promises].filter(id => id !== me).map(id => this.#handles.get(id))
     const known = [disk.ensembleId, ...followers.map(each => each?.ensembleId ?? NO_ID)]
-    const candidates = known.filter(id => id !== NO_ID && !areOthers(id, disk.ensembleId))
+    const candidates = known.filter(id => id !== NO_ID && !areDifferentIds(id, disk.ensembleId))
     const canKeep = followers.every(each => (each?.features ?? 0) & Feature.ancestry)
     const fresh = canKeep ? proposedId(options.freshId) : NO_ID
     return candidates.find(isConfirmed) ?? candidates[0] ?? fresh
