@@ -1,8 +1,6 @@
 /**
  * Disk on a real file system. Logs are opened with O_DSYNC, so one write call also syncs, and
- * needs only one trip to the thread pool. Measured on ext4 with batches of 250 bytes, a write
- * takes 149 us and 114 us of CPU, against 257 and 183 for write and fdatasync. Files filled with
- * zeros are no faster than sparse ones, so preallocation only sets the size, as Apache does.
+ * needs only one trip to the thread pool (docs/decisions/0004-o-dsync.md).
  */
 import fs from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
@@ -11,6 +9,7 @@ import type { ByteSink, Disk, LogFile } from '../../storage/disk.ts'
 import { snapshotReserve, type VolumeRoom } from '../../storage/room.ts'
 import { roomOf } from './disk-room.ts'
 import { makeDirs } from './make-dirs.ts'
+import { OpenLog } from './open-log.ts'
 import { syncDir } from './sync-dir.ts'
 
 /** Snapshots are synced in pieces, so that a log write never waits for a whole snapshot. */
@@ -153,70 +152,6 @@ export class FileDisk implements Disk {
 
   async openForWrite(file: string): Promise<ByteSink> {
     return new FileSink(await fs.promises.open(file, 'w', 0o644), file)
-  }
-}
-
-class OpenLog implements LogFile {
-  readonly #fd: number
-  readonly #syncAfterWrite: boolean
-  #running = 0
-  #whenIdle: (() => void) | null = null
-
-  constructor(fd: number, syncAfterWrite: boolean) {
-    this.#fd = fd
-    this.#syncAfterWrite = syncAfterWrite
-  }
-
-  write(bytes: Uint8Array, at: number, done: (error?: Error) => void): void {
-    this.#running += 1
-    this.#writeFrom(bytes, 0, at, done)
-  }
-
-  writeNow(bytes: Uint8Array, at: number): void {
-    for (let from = 0; from < bytes.length; ) {
-      const written = fs.writeSync(this.#fd, bytes, from, bytes.length - from, at + from)
-      if (written === 0) throw new Error('the disk accepted no bytes')
-      from += written
-    }
-    if (this.#syncAfterWrite) fs.fdatasyncSync(this.#fd)
-  }
-
-  extend(size: number, done: (error?: Error) => void): void {
-    this.#running += 1
-    fs.ftruncate(this.#fd, size, error => this.#end(error, done))
-  }
-
-  /**
-   * Waits for running writes: the system may reuse the descriptor, and they would
-   * hit another file.
-   */
-  async close(): Promise<void> {
-    if (this.#running > 0) {
-      await new Promise<void>(resolve => {
-        this.#whenIdle = resolve
-      })
-    }
-    await new Promise<void>((resolve, reject) => {
-      fs.close(this.#fd, error => (error ? reject(error) : resolve()))
-    })
-  }
-
-  #writeFrom(bytes: Uint8Array, from: number, at: number, done: (error?: Error) => void): void {
-    fs.write(this.#fd, bytes, from, bytes.length - from, at + from, (error, written) => {
-      if (error !== null) this.#end(error, done)
-      else if (written === 0) this.#end(new Error('the disk accepted no bytes'), done)
-      // A nearly full disk first writes a part. The next write reports the error.
-      else if (from + written < bytes.length) this.#writeFrom(bytes, from + written, at, done)
-      else if (this.#syncAfterWrite) fs.fdatasync(this.#fd, late => this.#end(late, done))
-      else this.#end(null, done)
-    })
-  }
-
-  #end(error: Error | null, done: (error?: Error) => void): void {
-    this.#running -= 1
-    if (this.#running === 0) this.#whenIdle?.()
-    if (error === null) done()
-    else done(error)
   }
 }
 

@@ -1,11 +1,13 @@
 /** A log with group commit, written as the member writes its own, but without checksums. */
-import { constants, ftruncateSync, openSync, write, writeSync } from 'node:fs'
+import { constants, ftruncateSync, openSync } from 'node:fs'
+import { OpenLog } from '../../../node/io/disk/open-log.ts'
 
 const FILE_BYTES: number = 64 << 20
 
 export class BareLog {
   readonly #fd: number
   readonly #onDurable: (batch: number) => void
+  #file: OpenLog | undefined = undefined
   #position = 0
   #parts: Buffer[] = []
   #entries = 0
@@ -14,7 +16,6 @@ export class BareLog {
 
   constructor(path: string, onDurable: (batch: number) => void) {
     this.#fd = openSync(path, constants.O_WRONLY | constants.O_CREAT | constants.O_DSYNC)
-    ftruncateSync(this.#fd, FILE_BYTES)
     this.#onDurable = onDurable
   }
 
@@ -26,26 +27,37 @@ export class BareLog {
   }
 
   #write(): void {
+    this.#isBusy = true
+    const file = this.#file
+    if (file === undefined || this.#position >= FILE_BYTES) {
+      this.#beginFile()
+      return
+    }
     const [bytes, batch, isLone] = [Buffer.concat(this.#parts), this.#batch, this.#entries === 1]
     this.#parts = []
     this.#entries = 0
-    this.#isBusy = true
-    // The member begins a new file, whose blocks are not allocated either.
-    if (this.#position + bytes.length > FILE_BYTES) {
-      for (const size of [0, FILE_BYTES]) ftruncateSync(this.#fd, size)
-      this.#position = 0
-    }
     const at = this.#position
     this.#position += bytes.length
-    const done = (error: Error | null): void => {
-      if (error !== null) throw error
+    const done = (error?: Error): void => {
+      if (error !== undefined) throw error
       this.#isBusy = false
       if (this.#parts.length > 0) this.#write()
       this.#onDurable(batch)
     }
     if (isLone) {
-      writeSync(this.#fd, bytes, 0, bytes.length, at)
-      done(null)
-    } else write(this.#fd, bytes, 0, bytes.length, at, done)
+      file.writeNow(bytes, at)
+      done()
+    } else file.write(bytes, at, done)
+  }
+
+  /** The new file of a member has no blocks either. */
+  #beginFile(): void {
+    ftruncateSync(this.#fd, 0)
+    this.#position = 0
+    this.#file = new OpenLog(this.#fd, false)
+    this.#file.extend(FILE_BYTES, error => {
+      if (error !== undefined) throw error
+      this.#write()
+    })
   }
 }
