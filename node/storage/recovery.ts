@@ -20,7 +20,7 @@ import {
   type SnapshotFile,
   type StorageFile,
 } from './file-names.ts'
-import { damage, readSnapshot, snapshotSource, startSnapshot } from './snapshot.ts'
+import { borrowedSnapshotSource, damage, readSnapshot, startSnapshot } from './snapshot.ts'
 import { type DigestPoint, maybeValid, type SnapshotTrailer } from './snapshot-format.ts'
 import { StorageError } from './storage-error.ts'
 import { type LogRecord, scanLogs } from './txn-log.ts'
@@ -158,7 +158,7 @@ export async function loadSnapshot(
     candidates += 1
     const database = options.newDatabase()
     try {
-      const trailer = await readSnapshot(snapshotSource(disk, compression, file), database)
+      const trailer = await readSnapshot(borrowedSnapshotSource(disk, compression, file), database)
       const touched = newestTrace(file, trailer)
       if (notAfter !== null && touched > notAfter) {
         candidates -= 1

@@ -14,6 +14,7 @@ import {
   type Compression,
   type Disk,
   fileSource,
+  READ_CHUNK_BYTES,
   type SnapshotMethod,
 } from './disk.ts'
 import { type SnapshotFile, snapshotName } from './file-names.ts'
@@ -195,6 +196,25 @@ export function snapshotSource(
   return unpacked(fileSource(disk, file.path), file.method, compression)
 }
 
+/** The same for a reader that is done with a chunk when it asks for the next one. */
+export function borrowedSnapshotSource(
+  disk: Disk,
+  compression: Compression,
+  file: SnapshotFile,
+): ByteSource {
+  if (file.method !== 'plain') return snapshotSource(disk, compression, file)
+  let room: Uint8Array | undefined
+  let at = 0
+  return {
+    async next(): Promise<Uint8Array | null> {
+      const bytes = await disk.read(file.path, at, READ_CHUNK_BYTES, room)
+      room ??= bytes
+      at += bytes.length
+      return bytes.length === 0 ? null : bytes
+    },
+  }
+}
+
 function unpacked(
   stored: ByteSource,
   method: SnapshotMethod,
@@ -258,7 +278,7 @@ export async function checkSnapshot(
   file: SnapshotFile,
 ): Promise<SnapshotTrailer> {
   try {
-    return await parse(snapshotSource(disk, compression, file), NOTHING)
+    return await parse(borrowedSnapshotSource(disk, compression, file), NOTHING)
   } catch (cause) {
     throw damage(file, cause)
   }

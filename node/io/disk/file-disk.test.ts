@@ -8,7 +8,12 @@ import { fileSource, writeAtomically } from '../../storage/disk.ts'
 import { dataDirs, listSnapshots } from '../../storage/file-names.ts'
 import { LogWriter } from '../../storage/log-writer.ts'
 import { recover } from '../../storage/recovery.ts'
-import { checkSnapshot, startSnapshot } from '../../storage/snapshot.ts'
+import {
+  borrowedSnapshotSource,
+  checkSnapshot,
+  readSnapshot,
+  startSnapshot,
+} from '../../storage/snapshot.ts'
 import type { StorageError } from '../../storage/storage-error.ts'
 import { createTxn, newDatabase, RecordingLog } from '../../storage/testing/world.ts'
 import { truncate } from '../../storage/truncate.ts'
@@ -266,6 +271,23 @@ for (const method of ['plain', 'gz', 'snappy'] as const) {
     await assert.rejects(checkSnapshot(disk, zlibCompression, file))
   })
 }
+
+test('a snapshot of many chunks loads whole, although its reader reuses memory', async () => {
+  const dir = `${root}/chunks`
+  await disk.makeDir(dir)
+  const database = newDatabase()
+  for (let i = 1; i <= 2_000; i++) {
+    const length = i % 700 === 0 ? 2_500_000 : i
+    database.apply(createTxn(i, `/n${i}`, new Uint8Array(length).fill(i)))
+  }
+  const compression = zlibCompression
+  const file = await startSnapshot({ disk, dir, database, method: 'plain', compression, timers })
+    .done
+  const loaded = newDatabase()
+  await readSnapshot(borrowedSnapshotSource(disk, compression, file), loaded)
+  assert.equal(loaded.znodeCount, 2_000)
+  assert.equal(loaded.tree.digest, database.tree.digest)
+})
 
 test('a cancelled compressed snapshot leaves nothing', async () => {
   const dir = `${root}/cancelled`
