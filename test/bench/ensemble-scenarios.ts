@@ -149,7 +149,7 @@ interface Counts {
 
 async function counts(ensemble: BenchEnsemble): Promise<Counts> {
   let syncs = 0
-  for (const member of ensemble.members) syncs += await member.syncs()
+  for (const member of ensemble.members) syncs += await member.count('fsynctime')
   const sleeps = ensemble.pids.map(sleepsOf)
   return {
     sleeps: sleeps.reduce((sum, { all }) => sum + all, 0),

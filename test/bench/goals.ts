@@ -87,6 +87,7 @@ export type ScenarioName =
   | 'watches'
   | 'ephemerals'
   | 'reconnect'
+  | 'large'
   | 'failover'
   | 'rolling'
   | 'wakeups'
@@ -115,6 +116,8 @@ const FIGURES: readonly (readonly [ScenarioName, string, FigureGoal])[] = [
   ['watches', 'longest ping', { most: 100 }],
   ['ephemerals', 'longest ping', { most: 100 }],
   ['reconnect', 'longest ping', { most: 100 }],
+  ['large', 'start CPU', { ratio: 0.25 }],
+  ['large', 'longest ping', { most: 100 }],
   ['failover', 'longest time without a write', { ratio: 0.5 }],
   ['rolling', 'lost requests', { most: 0 }],
   ['rolling', 'longest time without a write', { ratio: 0.2 }],

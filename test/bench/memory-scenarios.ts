@@ -1,12 +1,12 @@
 /** What clients can pile up in a standalone server: its memory, and how long it stalls. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { Client, noFaults } from './load/client.ts'
+import { IN_FLIGHT, sendMany } from './load/dataset.ts'
 import {
   CLOSE,
   createFrame,
   createNumberedFrame,
   deleteNumberedFrame,
-  type Frame,
   getFrame,
   NOTHING,
   setFrame,
@@ -19,7 +19,6 @@ import { processTimes } from './proc.ts'
 import type { Figures, Scenario } from './scenarios.ts'
 import { BenchServer, type LoadedKind } from './servers.ts'
 
-const IN_FLIGHT = 500
 const GROWING_VALUES = 500
 /** One of so many znodes survives the deletions. */
 const KEPT_EVERY = 1000
@@ -148,19 +147,6 @@ async function reconnect(server: BenchServer, { idleSessions }: BenchOptions): P
   const { pingMs } = await probe.stop()
   for (const client of after) client.destroy()
   return { [`${count} sessions return, s`]: tookMs / 1000, 'longest ping meanwhile, ms': pingMs }
-}
-
-async function sendMany(
-  client: Client,
-  frame: Frame,
-  count: number,
-  isWanted: (number: number) => boolean = () => true,
-): Promise<void> {
-  for (let i = 0; i < count; i++) {
-    if (isWanted(i)) client.add(frame, 0, i)
-    if (client.inFlight >= IN_FLIGHT) await client.drain()
-  }
-  await client.drain()
 }
 
 function residentMb({ pid }: BenchServer): number {

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { BenchEnsemble } from './ensemble.ts'
 import { ENSEMBLE_SCENARIOS } from './ensemble-scenarios.ts'
 import type { ScenarioName } from './goals.ts'
+import { LARGE_SCENARIO } from './large-scenario.ts'
 import type { LoadResult } from './load/measure.ts'
 import { applyLoad, runLoad } from './load/run-load.ts'
 import { ENSEMBLE_LOADS, WORKLOADS } from './load/workloads.ts'
@@ -18,6 +19,7 @@ import { SCENARIOS } from './scenarios.ts'
 import { build, KINDS, type LoadedKind } from './servers.ts'
 import { writeSummaries } from './summary.ts'
 
+const STANDALONE_SCENARIOS = [...SCENARIOS, ...MEMORY_SCENARIOS, LARGE_SCENARIO]
 const PRIME_WITH = ['get-d16', 'set-d16', 'mixed-50']
 
 async function main(args: readonly string[]): Promise<void> {
@@ -55,7 +57,9 @@ async function main(args: readonly string[]): Promise<void> {
   process.stdout.write(`\n${markdown}`)
   mkdirSync(options.out, { recursive: true })
   const size = members === 1 ? '' : `-${members}${observers === 0 ? '' : `+${observers}`}`
-  const name = join(options.out, `${startedAt.slice(0, 10)}-${hostname()}${size}`)
+  // With the time, a run of a few loads does not overwrite a whole run of the same day.
+  const when = startedAt.slice(0, 16).replace('T', '-').replace(':', '')
+  const name = join(options.out, `${when}-${hostname()}${size}`)
   writeFileSync(`${name}.md`, markdown)
   writeFileSync(`${name}.json`, `${JSON.stringify(results, undefined, 2)}\n`)
   note(`written to ${name}.md and .json`)
@@ -107,10 +111,10 @@ async function prime(server: BenchEnsemble, { primeMs }: BenchOptions): Promise<
 
 async function runScenarios(options: BenchOptions): Promise<Results['scenarios']> {
   const found: { name: ScenarioName; kind: LoadedKind; figures: Record<string, number> }[] = []
-  const scenarios = options.members === 1 ? [...SCENARIOS, ...MEMORY_SCENARIOS] : ENSEMBLE_SCENARIOS
+  const scenarios = options.members === 1 ? STANDALONE_SCENARIOS : ENSEMBLE_SCENARIOS
   for (const scenario of scenarios) {
     const { name } = scenario
-    if (!isWanted(name, true, options)) continue
+    if (!isWanted(name, true, options) || (scenario.isLong && options.only.length === 0)) continue
     const both = 'runBoth' in scenario ? await scenario.runBoth(options) : undefined
     for (const kind of KINDS) {
       const alone = 'run' in scenario ? await scenario.run(kind, options) : undefined

@@ -3,7 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ScenarioName } from './goals.ts'
 import { Client, noFaults } from './load/client.ts'
-import { CREATES_IN_FLIGHT, makeDataset } from './load/dataset.ts'
+import { IN_FLIGHT, makeDataset } from './load/dataset.ts'
 import { childrenFrame, createFrame, createNumberedFrame, NOTHING, PING } from './load/frames.ts'
 import type { LoadOptions } from './load/measure.ts'
 import { Probe } from './load/probe.ts'
@@ -19,6 +19,8 @@ export type Figures = Readonly<Record<string, number>>
 
 export type Scenario = {
   readonly name: ScenarioName
+  /** It takes so long that it runs only if `--only` names it. */
+  readonly isLong?: boolean
   /** The same with the bare server. */
   readonly runBare?: (options: BenchOptions) => Promise<Figures>
 } & (
@@ -113,7 +115,7 @@ async function readChildren(server: BenchServer): Promise<ChildrenTimes> {
   const create = createNumberedFrame('/kids', NOTHING)
   for (let i = 0; i < CHILDREN; i++) {
     client.add(create, 0, i)
-    if (client.inFlight >= CREATES_IN_FLIGHT) await client.drain()
+    if (client.inFlight >= IN_FLIGHT) await client.drain()
   }
   await client.drain()
   const probe = await Probe.start(server)
@@ -174,7 +176,7 @@ async function fsync(kind: Kind, options: BenchOptions): Promise<Figures> {
 }
 
 async function counters(server: BenchServer): Promise<{ syncs: number; zxid: number }> {
-  return { syncs: await server.syncs(), zxid: (await server.look())?.zxid ?? Number.NaN }
+  return { syncs: await server.count('fsynctime'), zxid: (await server.look())?.zxid ?? Number.NaN }
 }
 
 function alone({ port, pid }: BenchServer): Pick<LoadOptions, 'ports' | 'pids'> {

@@ -17,7 +17,8 @@ export const KINDS: readonly Kind[] = ['apache', 'ours']
 export type LoadedKind = Kind | 'bare'
 
 /** The JVM arguments of Apache's bin/zkServer.sh. */
-const JVM_ARGUMENTS = ['-Xmx1000m', '-Dzookeeper.4lw.commands.whitelist=*']
+const JVM_ARGUMENTS = ['-Dzookeeper.4lw.commands.whitelist=*']
+const JVM_HEAP_MB = 1000
 const MAIN_CLASS = 'org.apache.zookeeper.server.quorum.QuorumPeerMain'
 const START_LIMIT_MS = 300_000
 const STOP_LIMIT_MS = 20_000
@@ -48,6 +49,8 @@ export class BenchServer {
   readonly kind: LoadedKind
   readonly port: number
   readonly folder: string
+  /** For Apache's next start. */
+  heapMb: number = JVM_HEAP_MB
   #child: ChildProcess | undefined = undefined
   #exited: Promise<void> = Promise.resolve()
   #startedMs = 0
@@ -163,9 +166,10 @@ export class BenchServer {
     rmSync(this.folder, { recursive: true, force: true })
   }
 
-  /** The number of syncs of the log, according to the server itself. */
-  async syncs(): Promise<number> {
-    return Number(/^zk_cnt_fsynctime\s+(\d+)/m.exec(await this.#word('mntr'))?.[1] ?? Number.NaN)
+  /** The number of syncs of the log or of snapshots, according to the server itself. */
+  async count(metric: 'fsynctime' | 'snapshottime'): Promise<number> {
+    const found = new RegExp(`^zk_cnt_${metric}\\s+(\\d+)`, 'm').exec(await this.#word('mntr'))
+    return Number(found?.[1] ?? Number.NaN)
   }
 
   /** Returns the answer to a four-letter word, or '' without one. */
@@ -186,7 +190,8 @@ export class BenchServer {
     if (this.kind === 'ours') return ['env', [ALLOCATOR_SETTING, process.execPath, ENTRY, config]]
     if (this.kind === 'bare') return [process.execPath, [BARE, config]]
     const { classPath } = await apachePeer()
-    return ['java', [...JVM_ARGUMENTS, '-cp', classPath, MAIN_CLASS, config]]
+    const heap = `-Xmx${this.heapMb}m`
+    return ['java', [heap, ...JVM_ARGUMENTS, '-cp', classPath, MAIN_CLASS, config]]
   }
 }
 

@@ -1,10 +1,10 @@
 /** Creates many small znodes as fast as the server accepts them. */
 import { Client, noFaults } from './client.ts'
-import { createFrame, createNumberedFrame, NOTHING } from './frames.ts'
+import { createFrame, createNumberedFrame, type Frame, NOTHING } from './frames.ts'
 
-const NODE_BYTES = 100
-const PARENTS = 64
-export const CREATES_IN_FLIGHT = 500
+export const NODE_BYTES = 100
+export const PARENTS = 64
+export const IN_FLIGHT = 500
 
 /**
  * Creates `count` znodes of 100 bytes with paths of about 20 characters. Returns the milliseconds.
@@ -29,11 +29,25 @@ export async function makeDataset(port: number, count: number): Promise<number> 
   await client.drain()
   isReady = true
   const startedMs = performance.now()
-  for (let i = 0; i < CREATES_IN_FLIGHT; i++) next(client, startedMs)
+  for (let i = 0; i < IN_FLIGHT; i++) next(client, startedMs)
   client.flush()
   await promise
   const tookMs = performance.now() - startedMs
   await client.close()
   if (faults.errors > 0) throw new Error(`${faults.errors} znodes could not be made`)
   return tookMs
+}
+
+/** Sends a numbered frame with each number below `count` that is wanted. */
+export async function sendMany(
+  client: Client,
+  frame: Frame,
+  count: number,
+  isWanted: (number: number) => boolean = () => true,
+): Promise<void> {
+  for (let i = 0; i < count; i++) {
+    if (isWanted(i)) client.add(frame, 0, i)
+    if (client.inFlight >= IN_FLIGHT) await client.drain()
+  }
+  await client.drain()
 }
