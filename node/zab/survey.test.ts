@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { printMembership } from '../../lib/wire/config-string.ts'
 import { NO_VOTE, SenderState } from '../../lib/wire/notification.ts'
 import { AlarmName } from './inputs.ts'
 import { Members } from './members.ts'
@@ -69,6 +70,28 @@ test('voters that know of newer data on a voter that is away ask for its start, 
 
 test('newer data on a voter that has a leader is no question', () => {
   assert.equal(questionBehind('following'), undefined)
+})
+
+test('a report from before a new configuration raises no question until it is repeated', () => {
+  const options = { ...DEFAULT_ZAB_OPTIONS, me: 3, isEmptyTrusted: true, isReconfigEnabled: true }
+  const peer = new Peer(options, emptyState(0), THREE)
+  peer.step({ on: 'start' })
+  const say = (from: number, terms: string, config?: string): void => {
+    const disk = diskOf(terms)
+    const vote = { leader: BigInt(from), zxid: disk.last, round: 1n, peerEpoch: 1n }
+    const rest = { state: SenderState.looking, version: 2, ensembleId: disk.ensembleId, disk }
+    peer.step({ on: 'vote', from, notification: { ...vote, ...rest, config } })
+  }
+  const question = (): string | undefined => {
+    for (let i = 0; i < 10; i++) peer.step({ on: 'alarm', name: AlarmName.notify })
+    return peer.describe().question?.kind
+  }
+  for (const _ of [1, 2]) say(1, '1a:2')
+  say(2, '1a:9', printMembership({ ...membership(3, 1), version: 0x100000005n }))
+  peer.step({ on: 'peerDown', peer: 2 })
+  assert.equal(question(), undefined)
+  say(1, '1a:2')
+  assert.equal(question(), 'data is lost')
 })
 
 test('a conflict with a member that stays out is no question for the others', () => {
