@@ -87,7 +87,8 @@ export function lead(logPath: string, port: number | undefined): Quorum {
     }
   }
   const log = new BareLog(logPath, batch => {
-    durable = batch
+    // A lone write that follows a batch is reported before it.
+    durable = Math.max(durable, batch)
     advance()
   })
   const quorum = batching((entries, parts, done) => {
