@@ -39,9 +39,12 @@ export function readByApache(packet: QuorumPacket): QuorumPacket {
   const { data, type } = packet
   if (type === PacketType.leaderInfo) return { ...packet, data: encodeLeaderInfo(0) }
   if (!isInfo(type) || data === null) return packet
+  const stated = readLearnerInfo(data)
   const info = {
-    ...readLearnerInfo(data),
-    features: Feature.ancestry,
+    ...stated,
+    // A learner that wants a snapshot also states the zxid 0. Apache finds no such transaction in
+    // its log, and sends one.
+    features: Feature.ancestry | (stated.features & Feature.snapshotOnly),
     ensembleId: 0n,
     processId: 0n,
   }

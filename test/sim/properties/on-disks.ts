@@ -5,7 +5,7 @@
 
 import type { Membership } from '../../../lib/wire/config-string.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
-import { epochOf, hex, type Zxid, zxid } from '../../../lib/wire/ids.ts'
+import { hex, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import { isQuorum, quorumRule } from '../../../node/zab/quorum.ts'
 import type { Answer } from '../clients/history.ts'
@@ -27,7 +27,7 @@ export class OnDisks implements Property {
   looks = 0
   readonly #new: Claim[] = []
   /** The newest commit of each leader, and the configuration that was in force then. */
-  readonly #commits = new Map<Machine, { at: Zxid; config: Membership }>()
+  readonly #commits = new Map<Machine, { at: Zxid; epoch: number; config: Membership }>()
 
   onAnswer({ error, kind, path, zxid: at }: Answer): void {
     if (error !== ErrorCode.ok || kind === 'read' || kind === 'sync') return
@@ -40,12 +40,12 @@ export class OnDisks implements Property {
     const { peer } = machine
     // A leader sends others what was committed before, also while it is not established.
     if ((last !== undefined && at <= last.at) || peer?.role !== 'leading' || !peer.isServing) return
-    const { committedConfig, lastSeenConfig } = peer
+    const { committedConfig, epoch, lastSeenConfig } = peer
     // The commit of a reconfig puts the new configuration in force before the packet is sent.
-    const isSameEpoch = last !== undefined && epochOf(last.at) === epochOf(at)
-    const before = isSameEpoch ? last.config : committedConfig
+    // An earlier epoch says nothing: a recovery may have changed the voters since.
+    const before = last?.epoch === epoch ? last.config : committedConfig
     const configs = [before, committedConfig, lastSeenConfig]
-    this.#commits.set(machine, { at, config: committedConfig })
+    this.#commits.set(machine, { at, epoch, config: committedConfig })
     this.#new.push({ what: `commit by ${machine.id}`, at, configs })
   }
 
