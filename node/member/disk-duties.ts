@@ -295,9 +295,10 @@ export class DiskDuties {
     const log = this.#log
     for (const { zxid, bytes } of entries) {
       this.#options.snapshots.appended(log.appendEntry(zxid, bytes))
-      if (ackTo !== undefined) this.#acks.push({ zxid, link: ackTo, isRun })
-      this.#lastAppended = zxid
+      if (ackTo !== undefined && !isRun) this.#acks.push({ zxid, link: ackTo, isRun })
     }
+    this.#lastAppended = log.lastZxid
+    if (ackTo !== undefined && isRun) this.#acks.push({ zxid: log.lastZxid, link: ackTo, isRun })
     // An append within a duty belongs to no turn whose end would flush it.
     if (this.#isBusy) log.flush()
   }

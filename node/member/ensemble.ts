@@ -5,7 +5,6 @@
 import { unreachable } from '../../lib/base/invariant.ts'
 import type { Metrics } from '../../lib/base/metrics.ts'
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
-import { Ring } from '../../lib/base/ring.ts'
 import { type Membership, votersOf } from '../../lib/wire/config-string.ts'
 import { hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { encodeNotification, readNotification } from '../../lib/wire/notification.ts'
@@ -43,6 +42,7 @@ import { whyNoRecovery } from '../zab/recovery.ts'
 import type { Disks } from '../zab/verdict.ts'
 import { useConfig } from './config-in-force.ts'
 import type { Ack, DiskDuties, DutyEvents } from './disk-duties.ts'
+import { InputQueue, packetsFrom } from './input-queue.ts'
 import type { ConfigFiles, Network, NetworkEvents, ObserverLink } from './ports.ts'
 import { QuorumMetrics } from './quorum-metrics.ts'
 import { SharedResources } from './shared-resources.ts'
@@ -84,7 +84,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   readonly shared: SharedResources
   readonly #options: Omit<EnsembleOptions, 'state'>
   readonly #peer: Peer
-  readonly #inputs: Ring<Input> = new Ring()
+  readonly #inputs = new InputQueue()
   readonly #alarms = new Map<AlarmName, Alarm>()
   readonly #entries = new RecordWriter()
   #pipeline!: Pipeline
@@ -258,8 +258,9 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   propose(request: WriteRequest, config?: Membership): number {
     writeTxn(this.#entries.begin(), request.txn)
     request.bytes = this.#entries.end()
-    const entry = request
-    this.#input(config === undefined ? { on: 'propose', entry } : { on: 'propose', entry, config })
+    if (config === undefined) this.#inputs.propose(request)
+    else this.#input({ on: 'propose', entries: [request], config })
+    this.#takeWithTurn()
     return request.bytes.length
   }
 
@@ -269,6 +270,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
    * another member usually finds the write there.
    */
   flush(): void {
+    if (!this.#inputs.isEmpty) this.#takeInputs()
     this.#options.network.flush(this.#hasCommitted && this.#peer.canPropose)
     this.#hasCommitted = false
     this.#disk.flush()
@@ -279,7 +281,8 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   }
 
   forward(sent: QuorumPacket): void {
-    this.#input({ on: 'forward', packet: sent })
+    this.#inputs.forward(sent)
+    this.#takeWithTurn()
   }
 
   answer(link: LinkId, sent: QuorumPacket): void {
@@ -292,18 +295,10 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     const synced = learners.filter(learner => learner.isSynced).map(learner => learner.id)
     return {
       committed: committedConfig,
-      lastSeen: this.#waitingConfig() ?? lastSeenConfig,
+      // Effects can release requests. Consensus gets their proposals after the present step.
+      lastSeen: this.#inputs.config ?? lastSeenConfig,
       synced: new Set([id, ...synced]),
     }
-  }
-
-  /** Effects can release requests. Consensus gets their proposals only after the present step. */
-  #waitingConfig(): Membership | undefined {
-    for (let at = 0; at < this.#inputs.length; at++) {
-      const input = this.#inputs.at(at)
-      if (input?.on === 'propose' && input.config !== undefined) return input.config
-    }
-    return undefined
   }
 
   sync(token: number, link: LinkId | undefined): void {
@@ -342,10 +337,12 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
 
   onPackets(link: LinkId, packets: readonly QuorumPacket[]): void {
     this.#pipeline.turn(() => {
-      for (const received of packets) {
-        const { type, authinfo } = received
+      for (let at = 0; at < packets.length; ) {
+        const { type, authinfo } = packets[at]!
         if (type === PacketType.ping) this.shared.onPing(link, readPingNotes(authinfo))
-        this.#input({ on: 'packet', link, packet: received })
+        const input = packetsFrom(link, packets, at)
+        at += input.packets.length
+        this.#input(input)
       }
     })
   }
@@ -438,15 +435,21 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
    * Inputs that arrive while effects are carried out must wait: effects of one step stay together.
    */
   #input(input: Input): void {
-    if (this.#isStopped) return
     this.#inputs.push(input)
-    if (!this.#isStepping) this.#pipeline.turn(this.#takeInputs)
+    this.#pipeline.turn(this.#takeInputs)
+  }
+
+  /** The writes of a turn wait for its `flush`, so that consensus takes them in one step. */
+  #takeWithTurn(): void {
+    if (!this.#pipeline.time.isInTurn) this.#pipeline.turn(this.#takeInputs)
   }
 
   readonly #takeInputs = (): void => {
+    if (this.#isStepping) return
     this.#isStepping = true
     try {
       for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
+        if (this.#isStopped) continue
         for (const effect of this.#peer.step(next)) this.#execute(effect)
       }
     } finally {
@@ -466,7 +469,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
         network.connect(effect)
         return
       case 'send':
-        for (const link of effect.to) this.#send(link, this.#withNotes(link, effect.packet))
+        for (const link of effect.to) network.send(link, this.#withNotes(link, effect.packets))
         return
       case 'sendSnapshot':
         this.#sendSnapshot(effect)
@@ -577,12 +580,13 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   }
 
   #send(link: LinkId, sent: QuorumPacket): void {
-    if (this.#options.network.isOpen(link)) this.#options.network.send(link, sent)
+    this.#options.network.send(link, [sent])
   }
 
-  #withNotes(link: LinkId, sent: QuorumPacket): QuorumPacket {
-    if (sent.type !== PacketType.ping) return sent
-    return { ...sent, authinfo: encodePingNotes(this.shared.notesForLearner(link)) }
+  #withNotes(link: LinkId, packets: readonly QuorumPacket[]): readonly QuorumPacket[] {
+    if (!packets.some(isPing)) return packets
+    const authinfo = encodePingNotes(this.shared.notesForLearner(link))
+    return packets.map(sent => (isPing(sent) ? { ...sent, authinfo } : sent))
   }
 
   #sendSnapshot(effect: Extract<Effect, { do: 'sendSnapshot' }>): void {
@@ -684,6 +688,10 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
       log.error('the configuration cannot be written', { error: String(error) })
     })
   }
+}
+
+function isPing({ type }: QuorumPacket): boolean {
+  return type === PacketType.ping
 }
 
 function factsOf(database: Database): TreeFacts {

@@ -73,15 +73,14 @@ export interface Network {
   connect(call: Call): void
   /** Accepts learners on this port and on no other. */
   listen(port: LinkPort | undefined): void
-  /** Queues the packet after earlier ones; it leaves with `flush`. */
-  send(link: LinkId, packet: QuorumPacket): void
+  /** Queues the packets after earlier ones; they leave with `flush`. */
+  send(link: LinkId, packets: readonly QuorumPacket[]): void
   /** SNAP, the tree, the signature; later packets stay behind them. */
   sendSnapshot(link: LinkId, zxid: Zxid, tree: TreeWriter, isCompressed: boolean): void
   /** PROPOSAL and COMMIT of each entry, compressed on a slow link; later packets stay behind. */
   sendHistory(link: LinkId, entries: readonly Entry[]): void
   /** Closes a link after what was sent; no event of it follows. */
   close(link: LinkId): void
-  isOpen(link: LinkId): boolean
   traffic(link: LinkId): LinkTraffic | undefined
   resetTraffic(link: LinkId): void
   /**

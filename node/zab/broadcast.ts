@@ -17,9 +17,10 @@ export class Broadcast {
   readonly #core: Core
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #syncs: SyncRequests
-  readonly #configs = new Map<Zxid, Membership>()
   readonly #hasAcked: (id: PeerId) => boolean
   readonly #deferred: DeferredProposals
+  /** The reconfig that is proposed and not committed. */
+  #reconfig: { readonly zxid: Zxid; readonly config: Membership } | undefined = undefined
   #lastProposed: Zxid
   #ownDurable: Zxid
   #isDiskQuick = false
@@ -81,28 +82,41 @@ export class Broadcast {
     this.#observers = all.filter(handle => handle.isObserver).map(handle => handle.link)
   }
 
-  propose(entry: Entry, config: Membership | undefined): void {
-    const { zxid } = entry
-    if (zxid !== this.#lastProposed + 1n) {
-      // The leader must not build on a gap or a repeated zxid, so it ends its role.
-      this.#core.leave(`proposal ${hex(zxid)} does not follow ${hex(this.#lastProposed)}`)
-      return
-    }
-    if (counterOf(zxid) >= this.#core.options.lastCounter) {
-      this.#core.leave('the counter of this epoch is used up')
-      return
-    }
+  propose(entries: readonly Entry[], config: Membership | undefined): void {
+    const last = this.#lastOf(entries)
+    if (last === undefined) return
     if (config !== undefined && this.#core.members.see(config)) {
       // Quorums count in two configurations only, so a second one would replace the first.
-      invariant(this.#configs.size === 0, 'one reconfig is open at a time')
-      this.#configs.set(zxid, config)
+      invariant(this.#reconfig === undefined, 'one reconfig is open at a time')
+      invariant(entries.length === 1, 'a reconfig is proposed alone')
+      this.#reconfig = { zxid: last, config }
       this.#deferred.askAll()
       this.#core.persist([{ step: 'nextConfig', membership: config }], [])
     }
-    this.#lastProposed = zxid
-    this.#core.history.append(entry)
-    this.#core.emit({ do: 'append', entries: [entry], ackTo: undefined, isRun: false })
-    this.#deferred.propose(entry)
+    this.#lastProposed = last
+    this.#core.emit({ do: 'append', entries, ackTo: undefined, isRun: false })
+    for (const entry of entries) {
+      this.#core.history.append(entry)
+      this.#deferred.propose(entry)
+    }
+  }
+
+  /** The zxid of the last entry. Undefined: they cannot be proposed, and the role ends. */
+  #lastOf(entries: readonly Entry[]): Zxid | undefined {
+    let last = this.#lastProposed
+    for (const { zxid } of entries) {
+      if (zxid !== last + 1n) {
+        // The leader must not build on a gap or a repeated zxid.
+        this.#core.leave(`proposal ${hex(zxid)} does not follow ${hex(last)}`)
+        return undefined
+      }
+      if (counterOf(zxid) >= this.#core.options.lastCounter) {
+        this.#core.leave('the counter of this epoch is used up')
+        return undefined
+      }
+      last = zxid
+    }
+    return last
   }
 
   onTick(): void {
@@ -148,41 +162,53 @@ export class Broadcast {
    * quorum becomes enough.
    */
   commit(): void {
-    const { history, members } = this.#core
-    let entries: Entry[] = []
-    for (let next = history.nextToDeliver; next !== undefined; next = history.nextToDeliver) {
-      this.#asked = next.zxid
-      if (!isQuorumOfAll(members.rules, this.#hasAcked)) break
-      const config = this.#configs.size === 0 ? undefined : this.#configs.get(next.zxid)
-      history.deliverNext()
-      this.#deferred.beforeCommit(next)
-      if (config === undefined) {
-        entries.push(next)
-        this.#core.send(this.#eachCommit, packet(PacketType.commit, next.zxid))
-        this.#core.send(this.#observers, packet(PacketType.inform, next.zxid, next.bytes))
-        this.#syncs.committed(next.zxid)
-        continue
-      }
-      this.#endRun(entries)
-      entries = []
-      this.#core.emit({ do: 'deliver', entries: [next] })
-      this.#activate(next, config)
+    const { history } = this.#core
+    let upTo = this.#heldByQuorum()
+    if (this.#reconfig !== undefined && this.#reconfig.zxid <= upTo) {
+      const { zxid, config } = this.#reconfig
+      this.#commitRun((zxid - 1n) as Zxid)
+      const entry = history.deliverNext()
+      this.#deferred.beforeCommit(entry)
+      this.#core.emit({ do: 'deliver', entries: [entry] })
+      this.#activate(entry, config)
       if (this.#core.isLeaving) return
+      upTo = this.#heldByQuorum()
     }
-    this.#endRun(entries)
+    this.#commitRun(upTo)
   }
 
-  /** Ends a run of transactions that are committed together; none of them is a reconfig. */
-  #endRun(entries: readonly Entry[]): void {
+  /** An ack covers all earlier proposals, so the newest proposal with a quorum is one of the acks. */
+  #heldByQuorum(): Zxid {
+    let held = this.#newerWithQuorum(this.#core.history.delivered, this.#ownDurable)
+    for (const { acked } of this.#handles.values()) held = this.#newerWithQuorum(held, acked)
+    return held
+  }
+
+  #newerWithQuorum(held: Zxid, acked: Zxid): Zxid {
+    if (acked <= held) return held
+    this.#asked = acked
+    return isQuorumOfAll(this.#core.members.rules, this.#hasAcked) ? acked : held
+  }
+
+  /** Commits transactions together; none of them is a reconfig. */
+  #commitRun(upTo: Zxid): void {
+    const core = this.#core
+    const entries = core.history.deliverTo(upTo)
     const last = entries.at(-1)
     if (last === undefined) return
-    this.#core.send(this.#lastCommit, packet(PacketType.commit, last.zxid))
-    this.#core.emit({ do: 'deliver', entries })
+    for (const entry of entries) {
+      this.#deferred.beforeCommit(entry)
+      core.send(this.#eachCommit, packet(PacketType.commit, entry.zxid))
+      core.send(this.#observers, packet(PacketType.inform, entry.zxid, entry.bytes))
+      this.#syncs.committed(entry.zxid)
+    }
+    core.send(this.#lastCommit, packet(PacketType.commit, last.zxid))
+    core.emit({ do: 'deliver', entries })
     this.#deferred.afterCommits(this.#isDiskQuick && this.#ownDurable >= last.zxid)
   }
 
   #activate(entry: Entry, config: Membership): void {
-    this.#configs.delete(entry.zxid)
+    this.#reconfig = undefined
     const leader = this.designate(config, entry.zxid)
     const { zxid, bytes } = entry
     const commit = packet(

@@ -74,7 +74,7 @@ function replay(name: string, me: number, leader: number, reconfig: boolean): Re
     for (const effect of peer.step(input)) {
       effects.push(effect.do)
       if (effect.do === 'connect') run({ on: 'connected', attempt: effect.attempt, link: LINK })
-      else if (effect.do === 'send') sent.push(effect.packet)
+      else if (effect.do === 'send') sent.push(...effect.packets)
       else if (effect.do === 'answerPing') {
         sent.push(packet(PacketType.ping, effect.zxid, new Uint8Array(0)))
       } else if (effect.do === 'append') {
@@ -104,7 +104,7 @@ function replay(name: string, me: number, leader: number, reconfig: boolean): Re
   for (const each of heard) {
     if (each.type === PacketType.snap)
       run({ on: 'snapshot', link: LINK, zxid: each.zxid, continues: 'yes' })
-    else run({ on: 'packet', link: LINK, packet: each })
+    else run({ on: 'packets', link: LINK, packets: [each] })
   }
   return { sent, effects, peer }
 }
@@ -209,7 +209,7 @@ function lead(name: string, given: Lead): QuorumPacket[] {
   const sent: QuorumPacket[] = []
   const run = (input: Input): void => {
     for (const effect of peer.step(input)) {
-      if (effect.do === 'send' && effect.to.includes(LINK)) sent.push(effect.packet)
+      if (effect.do === 'send' && effect.to.includes(LINK)) sent.push(...effect.packets)
       else if (effect.do === 'sendSnapshot') sent.push(packet(PacketType.snap, effect.zxid))
       else if (effect.do === 'append')
         run({ on: 'durable', upTo: effect.entries.at(-1)!.zxid, isQuick: true })
@@ -228,7 +228,8 @@ function lead(name: string, given: Lead): QuorumPacket[] {
     }
     if (id !== me) run({ on: 'vote', from: id, notification })
   }
-  const help = (received: QuorumPacket): void => run({ on: 'packet', link: 1, packet: received })
+  const help = (received: QuorumPacket): void =>
+    run({ on: 'packets', link: 1, packets: [received] })
   run({ on: 'accepted', link: 1 })
   const info = {
     serverId: BigInt(helper),
@@ -242,12 +243,12 @@ function lead(name: string, given: Lead): QuorumPacket[] {
   help(ackPacket(epochZxid(epoch)))
   assert.ok(peer.canPropose, 'the leader is established')
   for (const entry of proposals) {
-    run({ on: 'propose', entry })
+    run({ on: 'propose', entries: [entry] })
     help(ackPacket(entry.zxid))
   }
   run({ on: 'accepted', link: LINK })
   for (const received of packetsOf(`${name}.c2s.bin`)) {
-    run({ on: 'packet', link: LINK, packet: received })
+    run({ on: 'packets', link: LINK, packets: [received] })
   }
   return sent
 }

@@ -21,7 +21,7 @@ import { questionText } from './disk-text.ts'
 import type { Effect, Envelope, Facts, Step } from './effects.ts'
 import { isForeign } from './ensemble-id.ts'
 import { History } from './history.ts'
-import type { AlarmName, DurableState, LinkId, TreeFacts } from './inputs.ts'
+import type { AlarmName, DurableState, Entry, LinkId, TreeFacts } from './inputs.ts'
 import { MasterChoice } from './master-choice.ts'
 import { configOfTxn, Members } from './members.ts'
 import type { ZabOptions } from './options.ts'
@@ -58,6 +58,9 @@ export class Core {
   #configText: string
   #configOf: Membership
   #out: Effect[] = []
+  /** The lists of the last `send` and `append` in `#out`. */
+  #sent: QuorumPacket[] = []
+  #appended: Entry[] = []
 
   /** Without `readTree` every transaction counts as the creation of a znode. */
   constructor(
@@ -115,8 +118,27 @@ export class Core {
     this.#out.push({ do: 'note', event, facts, isWarning: true })
   }
 
+  /** Consecutive packets for the same list of links become one effect. */
   send(to: readonly LinkId[], packet: QuorumPacket): void {
-    if (to.length > 0) this.#out.push({ do: 'send', to, packet })
+    if (to.length === 0) return
+    const last = this.#out.at(-1)
+    if (last?.do === 'send' && last.packets === this.#sent && last.to === to) {
+      this.#sent.push(packet)
+      return
+    }
+    this.#sent = [packet]
+    this.#out.push({ do: 'send', to, packets: this.#sent })
+  }
+
+  /** Logs a proposal and then acknowledges it. Consecutive ones become one effect. */
+  appendAndAck(entry: Entry, ackTo: LinkId, isRun: boolean): void {
+    const last = this.#out.at(-1)
+    if (last?.do === 'append' && last.entries === this.#appended && last.ackTo === ackTo) {
+      this.#appended.push(entry)
+      return
+    }
+    this.#appended = [entry]
+    this.#out.push({ do: 'append', entries: this.#appended, ackTo, isRun })
   }
 
   clearAlarms(...names: readonly AlarmName[]): void {

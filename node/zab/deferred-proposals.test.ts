@@ -41,7 +41,7 @@ class Stage {
 
   propose(): void {
     const entry = { zxid: makeZxid(1, ++this.#proposed), bytes: new Uint8Array(1) }
-    this.broadcast.propose(entry, undefined)
+    this.broadcast.propose([entry], undefined)
   }
 
   /** The leader and then the members `ids` report that the whole log is durable. */
@@ -198,7 +198,7 @@ test('no proposal is deferred with a slow disk, with many writes in flight, or d
   const config = { ...membership(3, 1), version: makeZxid(1, 33) }
   const entry = { zxid: makeZxid(1, 33), bytes: reconfigTxn(config) }
   assert.deepEqual(
-    changing.sent(3, () => changing.broadcast.propose(entry, config)),
+    changing.sent(3, () => changing.broadcast.propose([entry], config)),
     ['PROPOSAL 33'],
   )
 })

@@ -74,7 +74,7 @@ class Stage {
   }
 
   packet(sent: QuorumPacket): void {
-    this.input({ on: 'packet', link: LINK, packet: sent })
+    this.input({ on: 'packets', link: LINK, packets: [sent] })
   }
 
   proceed(): void {

@@ -47,7 +47,7 @@ class LeaderStub {
       if (effect.do === 'sendSnapshot') return ['SNAP']
       if (effect.do === 'close') return ['closed']
       if (effect.do === 'note' && effect.isWarning) this.warnings.push(effect.event)
-      return effect.do === 'send' ? [packetName(effect.packet.type)] : []
+      return effect.do === 'send' ? effect.packets.map(({ type }) => packetName(type)) : []
     })
     return [sent.slice(0, 2).join(', '), handle]
   }

@@ -66,7 +66,11 @@ export type Effect =
    * Open a connection to the quorum port of the elected leader, or to an observer master's port.
    */
   | ({ readonly do: 'connect' } & Call)
-  | { readonly do: 'send'; readonly to: readonly LinkId[]; readonly packet: QuorumPacket }
+  | {
+      readonly do: 'send'
+      readonly to: readonly LinkId[]
+      readonly packets: readonly QuorumPacket[]
+    }
   /**
    * PROPOSAL and COMMIT of each entry for a zkcluster learner that accepts compression. The link
    * compresses them if that saves time. Later sends stay behind them.

@@ -51,7 +51,7 @@ export class Follower {
     const entry = { zxid, bytes: data }
     history.append(entry)
     // The ack is part of the append: it cannot leave before the bytes are on disk.
-    this.#core.emit({ do: 'append', entries: [entry], ackTo: link, isRun: this.takesRuns })
+    this.#core.appendAndAck(entry, link, this.takesRuns)
   }
 
   #onRun({ zxid }: QuorumPacket): void {
@@ -63,7 +63,7 @@ export class Follower {
     }
     const entries = history.deliverTo(zxid)
     this.#core.emit({ do: 'deliver', entries })
-    for (const entry of entries) this.relay?.inform(entry, undefined)
+    if (this.relay !== undefined) for (const entry of entries) this.relay.inform(entry, undefined)
   }
 
   #onCommit({ zxid }: QuorumPacket, designated: PeerId | undefined): void {

@@ -16,7 +16,7 @@ import { endingAt, type Terms, withPast, withTerm } from './terms.ts'
 
 /** Whether `next` may follow `last` in a history without gaps. */
 export function isSuccessor(last: Zxid, next: Zxid): boolean {
-  if (epochOf(next) === epochOf(last)) return next === last + 1n
+  if (next === last + 1n) return counterOf(next) !== 0
   return epochOf(next) > epochOf(last) && counterOf(next) === 1
 }
 
@@ -115,9 +115,10 @@ export class History {
   deliverTo(upTo: Zxid): Entry[] {
     const entries: Entry[] = []
     for (let next = this.nextToDeliver; next !== undefined && next.zxid <= upTo; ) {
-      entries.push(this.deliverNext())
+      entries.push(this.#deliverOne())
       next = this.nextToDeliver
     }
+    this.#trim()
     return entries
   }
 
@@ -135,7 +136,7 @@ export class History {
 
   /** Whether a history that ends with `zxid` is a prefix of this one, as far as is remembered. */
   has(zxid: Zxid): boolean {
-    if (zxid === this.#base) return true
+    if (zxid === this.#base || zxid === this.#last) return true
     const index = this.indexAfter(zxid)
     return index > 0 && this.zxidAt(index - 1) === zxid
   }

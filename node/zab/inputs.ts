@@ -114,7 +114,8 @@ export type Input =
   | { readonly on: 'connected'; readonly attempt: number; readonly link: LinkId }
   | { readonly on: 'connectFailed'; readonly attempt: number }
   | { readonly on: 'linkDown'; readonly link: LinkId }
-  | { readonly on: 'packet'; readonly link: LinkId; readonly packet: QuorumPacket }
+  /** One packet, or consecutive PROPOSALs, or consecutive REQUESTs. */
+  | { readonly on: 'packets'; readonly link: LinkId; readonly packets: readonly QuorumPacket[] }
   /** SNAP and all of its stream have been received and are held ready, not yet in use. */
   | {
       readonly on: 'snapshot'
@@ -148,10 +149,10 @@ export type Input =
   | { readonly on: 'alarm'; readonly name: AlarmName }
   /** Answer to `askOracle`: the oracle's verdict at this moment. */
   | { readonly on: 'oracle'; readonly token: number; readonly mayLeadAlone: boolean }
-  /** Leader: the next transaction. `config` is the configuration that a reconfig proposes. */
-  | { readonly on: 'propose'; readonly entry: Entry; readonly config?: Membership }
-  /** Learner: REQUEST or REVALIDATE for the leader. Dropped when there is no leader. */
-  | { readonly on: 'forward'; readonly packet: QuorumPacket }
+  /** Leader: the next transactions. A reconfig comes alone, with the `config` that it proposes. */
+  | { readonly on: 'propose'; readonly entries: readonly Entry[]; readonly config?: Membership }
+  /** Learner: REQUESTs or REVALIDATEs for the leader. Dropped when there is no leader. */
+  | { readonly on: 'forward'; readonly packets: readonly QuorumPacket[] }
   /** Leader: an answer of the pipeline to a learner (REVALIDATE). */
   | { readonly on: 'answer'; readonly link: LinkId; readonly packet: QuorumPacket }
   /**

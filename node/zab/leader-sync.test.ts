@@ -74,7 +74,7 @@ class Source {
   /** Names of the packets that `act` sends. */
   sent(act: () => void): string[] {
     return this.effects(act).flatMap(effect =>
-      effect.do === 'send' ? [packetName(effect.packet.type)] : [],
+      effect.do === 'send' ? effect.packets.map(({ type }) => packetName(type)) : [],
     )
   }
 }
@@ -159,7 +159,9 @@ test('a learner that missed more than the leader keeps in memory gets the log on
       source.sync.onLogRead(request.token, { base: makeZxid(1, from), entries })
     })
   const names = (effects: Effect[]): string[] =>
-    effects.flatMap(each => (each.do === 'send' ? [packetName(each.packet.type)] : [each.do]))
+    effects.flatMap(each =>
+      each.do === 'send' ? each.packets.map(({ type }) => packetName(type)) : [each.do],
+    )
   const first = names(read(60, 70))
   assert.deepEqual(first.slice(0, 3), ['DIFF', 'note', 'PROPOSAL'])
   assert.equal(first.at(-1), 'readLog')
@@ -181,8 +183,9 @@ test('a DIFF from the log on disk begins with the checksum of the common transac
   assert.ok(request?.do === 'readLog')
   const slice = { base, checksum: 1234, entries: [entry(61)] }
   const [first] = source.effects(() => source.sync.onLogRead(request.token, slice))
-  assert.ok(first?.do === 'send' && first.packet.data !== null)
-  assert.deepEqual([first.packet.zxid, readAncestry(first.packet.data).checksum], [base, 1234])
+  assert.ok(first?.do === 'send')
+  const { zxid, data } = first.packets[0]!
+  assert.deepEqual([zxid, readAncestry(data!).checksum], [base, 1234])
 })
 
 test('if the log cannot be read, the learner gets a SNAP, or must reconnect if the DIFF has begun', () => {

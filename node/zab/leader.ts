@@ -136,11 +136,9 @@ export class Leader {
         this.#links.get(input.link)?.silence.reset()
         this.#onHistoryMoves()
         return
-      case 'packet': {
-        const handle = this.#links.get(input.link)
-        if (handle !== undefined) this.#onPacket(handle, input.packet)
+      case 'packets':
+        for (const received of input.packets) this.#onPacket(input.link, received)
         return
-      }
       case 'logRead':
         this.#learnerSync.onLogRead(input.token, input.slice)
         this.#onHistoryMoves()
@@ -161,7 +159,7 @@ export class Leader {
         if (input.name === AlarmName.quorum) this.#leadership.onAlarm()
         return
       case 'propose':
-        if (this.#phase === 'established') this.#broadcast.propose(input.entry, input.config)
+        if (this.#phase === 'established') this.#broadcast.propose(input.entries, input.config)
         return
       case 'answer':
         if (this.#links.has(input.link)) this.#core.send([input.link], input.packet)
@@ -193,7 +191,9 @@ export class Leader {
     this.#leadership.onLookingVoter(id)
   }
 
-  #onPacket(handle: LearnerHandle, received: QuorumPacket): void {
+  #onPacket(link: LinkId, received: QuorumPacket): void {
+    const handle = this.#links.get(link)
+    if (handle === undefined || this.#core.isLeaving) return
     handle.silence.reset()
     try {
       this.#dispatch(handle, received)

@@ -146,9 +146,8 @@ export class Learner {
         if (input.link === this.#link) this.#contact.reset()
         else this.#master?.onProgress(input.link)
         return
-      case 'packet':
-        if (input.link === this.#link) this.#onPacket(input.packet)
-        else this.#master?.onPacket(input.link, input.packet)
+      case 'packets':
+        this.#onPackets(input.link, input.packets)
         return
       case 'snapshot':
         if (input.link === this.#link) this.#onSnapshot(input)
@@ -175,7 +174,7 @@ export class Learner {
         this.#onAlarm(input.name)
         return
       case 'forward':
-        if (this.#phase === 'serving') this.#forward(input.packet)
+        if (this.#phase === 'serving') this.#forward(input.packets)
         return
       case 'accepted':
         if (this.#master !== undefined) this.#master.onAccepted(input.link)
@@ -209,9 +208,9 @@ export class Learner {
     return members.rules[0]!.voters.filter(id => id !== this.leader)
   }
 
-  #forward(request: QuorumPacket): void {
-    if (this.#master === undefined) this.#core.send([this.#link], request)
-    else this.#master.forward(request, undefined)
+  #forward(packets: readonly QuorumPacket[]): void {
+    if (this.#master === undefined) this.#core.emit({ do: 'send', to: [this.#link], packets })
+    else for (const request of packets) this.#master.forward(request, undefined)
   }
 
   #onConnectFailed(): void {
@@ -288,6 +287,14 @@ export class Learner {
     if (trouble === undefined) return false
     this.#core.leave(`leader ${this.leader} ${trouble} (${this.#phase})`)
     return true
+  }
+
+  #onPackets(link: LinkId, packets: readonly QuorumPacket[]): void {
+    for (const received of packets) {
+      if (link === this.#link) this.#onPacket(received)
+      else this.#master?.onPacket(link, received)
+      if (this.#core.isLeaving) return
+    }
   }
 
   #onPacket(received: QuorumPacket): void {

@@ -79,7 +79,7 @@ class Member {
     this.step({ on: 'accepted', link: 2 })
     const data = encodeLearnerInfo(info)
     const packet = { type: PacketType.followerInfo, zxid: makeZxid(1, 0), data, authinfo: null }
-    this.step({ on: 'packet', link: 2, packet })
+    this.step({ on: 'packets', link: 2, packets: [packet] })
   }
 
   get role(): string {

@@ -123,7 +123,7 @@ class Shell {
     const [link = 0] = this.links
     if (outside.kind === 'packet') {
       const { packet } = outside
-      if (packet.type !== PacketType.snap) this.#step({ on: 'packet', link, packet })
+      if (packet.type !== PacketType.snap) this.#step({ on: 'packets', link, packets: [packet] })
     } else if (outside.kind === 'vote') {
       this.#step({ on: 'vote', from: outside.from, notification: outside.notification })
     } else {

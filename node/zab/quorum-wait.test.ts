@@ -37,7 +37,7 @@ function introduce(peer: Peer, id: PeerId, how: Partial<Introduction> = {}): voi
   take(peer, { on: 'accepted', link })
   const data = encodeLearnerInfo(info)
   const sent = { type: PacketType.followerInfo, zxid: makeZxid(accepted, 0), data, authinfo: null }
-  take(peer, { on: 'packet', link, packet: sent })
+  take(peer, { on: 'packets', link, packets: [sent] })
 }
 
 /** Member 4 of five, elected by 2 and 3. The members in `comes` connect to its quorum port. */
@@ -151,14 +151,14 @@ function step(peer: Peer, input: Input): void {
       step(peer, { on: 'settled', generation: effect.generation, state })
     }
     if (effect.do === 'persist') step(peer, { on: 'persisted', token: effect.token })
-    if (effect.do !== 'send' || effect.packet.type !== PacketType.leaderInfo) continue
+    if (effect.do !== 'send' || effect.packets[0]?.type !== PacketType.leaderInfo) continue
     for (const link of effect.to) acknowledge(peer, link, PacketType.ackEpoch, BASE)
   }
 }
 
 function acknowledge(peer: Peer, link: number, type: PacketType, last: Zxid): void {
   const data = type === PacketType.ackEpoch ? encodeAckEpoch(0) : null
-  step(peer, { on: 'packet', link, packet: { type, zxid: last, data, authinfo: null } })
+  step(peer, { on: 'packets', link, packets: [{ type, zxid: last, data, authinfo: null }] })
 }
 
 const MOVES: Readonly<Record<string, Input>> = {

@@ -49,7 +49,7 @@ class Stage {
   propose(count: number): void {
     for (let i = 0; i < count; i++) {
       const entry = { zxid: makeZxid(1, ++this.#proposed), bytes: new Uint8Array(1) }
-      this.broadcast.propose(entry, undefined)
+      this.broadcast.propose([entry], undefined)
     }
   }
 

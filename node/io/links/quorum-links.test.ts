@@ -117,7 +117,9 @@ test('a leader whose server line changes accepts learners there, and keeps exist
   await reachLeader(learner, ofLearner)
   await until('another link', () => ofLeader.accepted.length === 2)
   for (const [at, link] of ofLeader.accepted.entries()) {
-    leader.send(link, { type: PacketType.ping, zxid: zxid(BigInt(at)), data: null, authinfo: null })
+    leader.send(link, [
+      { type: PacketType.ping, zxid: zxid(BigInt(at)), data: null, authinfo: null },
+    ])
   }
   leader.flush(false)
   await until('packets on both', () => ofLearner.zxids.length === 2)
@@ -136,7 +138,7 @@ test('packets leave at the end of the turn, or at once if urgent', async () => {
   await reachLeader(learner, ofLearner)
   await until('a link', () => ofLeader.accepted.length === 1)
   const link = ofLeader.accepted[0]!
-  leader.send(link, { type: PacketType.ping, zxid: zxid(1n), data: null, authinfo: null })
+  leader.send(link, [{ type: PacketType.ping, zxid: zxid(1n), data: null, authinfo: null }])
   leader.flush(false)
   notEqual(leader.traffic(link)?.queuedBytes, 0)
   leader.flush(true)
@@ -162,7 +164,7 @@ test('a long history arrives in pieces, and other work runs in between', async (
   const data = new Uint8Array(900)
   for (let i = 0; i < PACKETS; i++) {
     const sent = { type: PacketType.proposal, zxid: zxid(BigInt(i)), data, authinfo: null }
-    leader.send(ofLeader.accepted[0]!, sent)
+    leader.send(ofLeader.accepted[0]!, [sent])
   }
   leader.flush(false)
   const isAll = (): boolean => bytes === PACKETS * data.length
@@ -181,7 +183,7 @@ test('a leader refuses trees and histories from learners', async () => {
     const [leader, ofLeader, learner, ofLearner] = pair(port)
     leader.listen('quorum')
     await reachLeader(learner, ofLearner)
-    learner.send(1, { type, zxid: zxid(1n), data: null, authinfo: null })
+    learner.send(1, [{ type, zxid: zxid(1n), data: null, authinfo: null }])
     learner.flush(false)
     await until('the link is closed', () => ofLeader.zxids.includes(zxid(-1n)))
     learner.closeAll()
@@ -199,12 +201,14 @@ test('a learner that no configuration lists is logged with its address', async (
     const head = { protocolVersion: 0x10000, configVersion: 0n, features: 0, ensembleId: 0n }
     const info = { serverId, ...head }
     const data = encodeLearnerInfo(info)
-    learner.send(ofLearner.connected.at(-1)!, {
-      type: PacketType.followerInfo,
-      zxid: zxid(0n),
-      data,
-      authinfo: null,
-    })
+    learner.send(ofLearner.connected.at(-1)!, [
+      {
+        type: PacketType.followerInfo,
+        zxid: zxid(0n),
+        data,
+        authinfo: null,
+      },
+    ])
     learner.flush(false)
     await until('the packet', () => ofLeader.zxids.length > packets)
   }

@@ -94,10 +94,6 @@ export class QuorumLinks {
     this.#follow()
   }
 
-  isOpen(link: LinkId): boolean {
-    return this.#links.has(link)
-  }
-
   traffic(id: LinkId): LinkTraffic | undefined {
     const link = this.#links.get(id)
     if (link === undefined) return undefined
@@ -154,13 +150,13 @@ export class QuorumLinks {
     )
   }
 
-  send(id: LinkId, packet: QuorumPacket): void {
+  send(id: LinkId, packets: readonly QuorumPacket[]): void {
     const link = this.#links.get(id)
     if (link === undefined) return
-    link.packetsSent++
-    if (packet.zxid > 0n) link.lastZxid = packet.zxid
-    link.output.send(packet)
+    link.packetsSent += packets.length
+    link.lastZxid = packets.findLast(({ zxid }) => zxid > 0n)?.zxid ?? link.lastZxid
     this.#dirty.add(link)
+    for (const packet of packets) link.output.send(packet)
   }
 
   /**

@@ -225,7 +225,7 @@ export class ScriptedEnsemble {
         return
       case 'packet':
         if (!to.links.has(message.link)) return
-        this.#input(to, { on: 'packet', link: message.link, packet: message.packet })
+        this.#input(to, { on: 'packets', link: message.link, packets: [message.packet] })
         return
       case 'snapshot':
         if (to.links.has(message.link)) {
@@ -348,7 +348,7 @@ export class ScriptedEnsemble {
       return
     }
     const entry = { zxid: peer.nextZxid, bytes: utf8Bytes(text) }
-    this.#input(member, { on: 'propose', entry })
+    this.#input(member, { on: 'propose', entries: [entry] })
   }
 
   /** `1,2,4o`: voters and observers of the proposed configuration. */
@@ -365,7 +365,7 @@ export class ScriptedEnsemble {
     })
     const config = { ...membership(1, 0), members, version: peer.nextZxid }
     const entry = { zxid: peer.nextZxid, bytes: reconfigTxn(config) }
-    this.#input(member, { on: 'propose', entry, config })
+    this.#input(member, { on: 'propose', entries: [entry], config })
   }
 
   #break(pair: string): void {
@@ -432,7 +432,9 @@ export class ScriptedEnsemble {
         this.#connect(member, effect)
         return
       case 'send':
-        for (const link of effect.to) this.#send(member, link, effect.packet)
+        for (const sent of effect.packets) {
+          for (const link of effect.to) this.#send(member, link, sent)
+        }
         return
       case 'sendSnapshot': {
         const other = member.links.get(effect.to)

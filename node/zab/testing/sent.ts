@@ -9,7 +9,6 @@ export function sentDuring(core: Core, link: LinkId, act: () => void): string[] 
   act()
   return effects.flatMap(effect => {
     if (effect.do !== 'send' || !effect.to.includes(link)) return []
-    const { type, zxid } = effect.packet
-    return [`${packetName(type)} ${counterOf(zxid)}`]
+    return effect.packets.map(({ type, zxid }) => `${packetName(type)} ${counterOf(zxid)}`)
   })
 }

@@ -125,7 +125,11 @@ export class SimulatedNetwork implements Network, Endpoint {
     this.#listening = port
   }
 
-  send(id: LinkId, packet: QuorumPacket): void {
+  send(id: LinkId, packets: readonly QuorumPacket[]): void {
+    for (const packet of packets) this.#send(id, packet)
+  }
+
+  #send(id: LinkId, packet: QuorumPacket): void {
     const link = this.#links.get(id)
     const sent = this.#isApache ? sentByApache(packet) : packet
     if (link === undefined || sent === undefined) return
@@ -136,8 +140,8 @@ export class SimulatedNetwork implements Network, Endpoint {
 
   sendHistory(link: LinkId, entries: readonly Entry[]): void {
     for (const { zxid, bytes } of entries) {
-      this.send(link, { type: PacketType.proposal, zxid, data: bytes, authinfo: null })
-      this.send(link, { type: PacketType.commit, zxid, data: null, authinfo: null })
+      this.#send(link, { type: PacketType.proposal, zxid, data: bytes, authinfo: null })
+      this.#send(link, { type: PacketType.commit, zxid, data: null, authinfo: null })
     }
   }
 
@@ -172,10 +176,6 @@ export class SimulatedNetwork implements Network, Endpoint {
     this.#pass(id, link)
     this.#forget(id)
     this.#net.close(this, id)
-  }
-
-  isOpen(link: LinkId): boolean {
-    return this.#links.has(link)
   }
 
   traffic(link: LinkId): LinkTraffic | undefined {

@@ -64,8 +64,8 @@ export const CONSENSUS: readonly Mutant[] = [
   {
     name: 'a proposal is committed without a quorum',
     file: 'node/zab/broadcast.ts',
-    find: 'if (!isQuorumOfAll(members.rules, this.#hasAcked)) break',
-    replace: 'if (next.zxid > this.#ownDurable) break',
+    find: 'isQuorumOfAll(this.#core.members.rules, this.#hasAcked) ? acked : held',
+    replace: 'this.#ownDurable >= acked ? acked : held',
   },
   {
     name: 'half of the voters are a quorum',
@@ -130,7 +130,7 @@ export const CONSENSUS: readonly Mutant[] = [
   {
     name: 'two reconfigs are open at the same time',
     file: 'node/member/ensemble.ts',
-    find: 'this.#waitingConfig() ?? lastSeenConfig',
+    find: 'this.#inputs.config ?? lastSeenConfig',
     replace: 'lastSeenConfig',
     scene: 'two reconfigs wait for a new leader',
   },
