@@ -1,6 +1,6 @@
 import { copyOf } from './byte-pool.ts'
-import { fromWords } from './ids.ts'
 import { decodeUtf8 } from './utf8.ts'
+import { isSameRange, NO_VIEW, viewOf } from './views.ts'
 
 /** The bytes do not match the record. Callers handle it for the connection or file of the bytes. */
 export class JuteError extends Error {
@@ -17,10 +17,7 @@ export const ANY_FIELD: number = 2 ** 31 - 1
 
 const EMPTY: Uint8Array = new Uint8Array(0)
 
-/**
- * The signed 32-bit word at `at`, most significant byte first. A DataView reads faster, but
- * creating it takes longer than reading all words of a transaction.
- */
+/** The signed 32-bit word at `at`, most significant byte first, for an array without a view. */
 export function intAt(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
 }
@@ -36,7 +33,9 @@ export function longAsNumberAt(bytes: Uint8Array, at: number): number {
  * run out.
  */
 export class Reader {
-  bytes: Uint8Array
+  bytes: Uint8Array = EMPTY
+  /** Of `bytes`. */
+  view: DataView = NO_VIEW
   position: number
   end: number
   maxField: number
@@ -44,6 +43,9 @@ export class Reader {
   readonly bytesStay: boolean
   /** Set by `range()`: where the bytes of the last string or buffer start. */
   rangeStart: number
+  /** Where `bytes` lie: asking the array takes longer than reading a field. */
+  #buffer: ArrayBufferLike = EMPTY.buffer
+  #isWhole = false
 
   constructor(
     bytes: Uint8Array = EMPTY,
@@ -51,7 +53,7 @@ export class Reader {
     bytesStay: boolean = false,
   ) {
     this.bytesStay = bytesStay
-    this.bytes = bytes
+    if (bytes !== EMPTY) this.#use(bytes)
     this.position = 0
     this.end = bytes.length
     this.maxField = maxField
@@ -60,9 +62,23 @@ export class Reader {
 
   /** Continues with other bytes. */
   reset(bytes: Uint8Array, position: number, end: number): void {
-    this.bytes = bytes
+    if (bytes !== this.bytes) this.#use(bytes)
     this.position = position
     this.end = end
+  }
+
+  /**
+   * Continues with a record that probably shares its buffer with the one before. `bytes` becomes
+   * that whole buffer, so that its records need one view.
+   */
+  resetToPart(part: Uint8Array): void {
+    const { buffer, byteOffset } = part
+    if (buffer !== this.#buffer || !this.#isWhole) {
+      this.#use(new Uint8Array(buffer))
+      this.#isWhole = true
+    }
+    this.position = byteOffset
+    this.end = byteOffset + part.length
   }
 
   get remaining(): number {
@@ -78,17 +94,17 @@ export class Reader {
   }
 
   int(): number {
-    return intAt(this.bytes, this.#take(4))
+    return this.view.getInt32(this.#take(4))
   }
 
   long(): bigint {
-    const at = this.#take(8)
-    return fromWords(intAt(this.bytes, at), intAt(this.bytes, at + 4))
+    return this.view.getBigInt64(this.#take(8))
   }
 
   /** A long known to fit 53 bits (times), read without creating a bigint. */
   longAsNumber(): number {
-    return longAsNumberAt(this.bytes, this.#take(8))
+    const at = this.#take(8)
+    return this.view.getInt32(at) * 0x100000000 + this.view.getUint32(at + 4)
   }
 
   /**
@@ -124,7 +140,7 @@ export class Reader {
     const start = this.rangeStart
     if (!this.bytesStay) return copyOf(this.bytes, start, start + length)
     // `subarray` of a Node.js Buffer would be another Buffer.
-    return new Uint8Array(this.bytes.buffer, this.bytes.byteOffset + start, length)
+    return new Uint8Array(this.#buffer, this.bytes.byteOffset + start, length)
   }
 
   /** Null for count -1. The count is not trusted: reading ends when the bytes run out. */
@@ -141,15 +157,19 @@ export class Reader {
     return this.vector(reader => reader.text())
   }
 
-  /** Skips these bytes if they come next; returns whether they did. */
-  skipIf(expected: Uint8Array): boolean {
+  /** Skips the bytes of this range if they come next; returns whether they did. */
+  skipIf(expected: DataView, start: number, length: number): boolean {
     const at = this.position
-    if (at + expected.length > this.end) return false
-    for (let i = expected.length - 1; i >= 0; i--) {
-      if (this.bytes[at + i] !== expected[i]) return false
-    }
-    this.position = at + expected.length
+    if (at + length > this.end || !isSameRange(this.view, at, expected, start, length)) return false
+    this.position = at + length
     return true
+  }
+
+  #use(bytes: Uint8Array): void {
+    this.bytes = bytes
+    this.view = viewOf(bytes)
+    this.#buffer = bytes.buffer
+    this.#isWhole = false
   }
 
   #take(bytes: number): number {

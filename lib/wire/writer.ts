@@ -1,10 +1,10 @@
 import { encodeUtf8, utf8MaxLength } from './utf8.ts'
+import { copyRange } from './views.ts'
 
-/**
- * Small records share buffers of this size. When the second limit is reached, a new one is used.
- */
-const SHARED_BYTES: number = 32 << 10
-const SHARED_FULL_BYTES: number = 30 << 10
+/** Small records share buffers of this size. */
+const SHARED_BYTES: number = 64 << 10
+/** By this much a record may be longer than expected, and still fit. */
+const SPARE_BYTES: number = 2 << 10
 
 /**
  * Writes Jute primitives into one growing buffer. Used for replies (begin a frame, fill it, patch
@@ -88,23 +88,29 @@ export class Writer {
 
   buffer(data: Uint8Array | null): this {
     if (data === null) return this.int(-1)
-    return this.range(data, 0, data.length)
+    return this.int(data.length).raw(data)
   }
 
-  /** A string or buffer whose bytes are source[start, start + length). */
-  range(source: Uint8Array, start: number, length: number): this {
-    this.int(length)
-    return this.raw(source, start, length)
+  /** A string or buffer whose bytes are a range of `source`. */
+  range(source: DataView, start: number, length: number): this {
+    return this.int(length).rawRange(source, start, length)
+  }
+
+  /** A range of `source`, without a length prefix. */
+  rawRange(source: DataView, start: number, length: number): this {
+    const at = this.reserve(length)
+    copyRange(this.bytes, this.view, at, source, start, length)
+    this.length = at + length
+    return this
   }
 
   /** Bytes without a length prefix. */
   raw(source: Uint8Array, start: number = 0, length: number = source.length - start): this {
     const at = this.reserve(length)
     const out = this.bytes
-    // For the sizes of names and most values a loop is faster than `set(subarray)`: creating a view
-    // takes longer than copying an entry.
-    if (length <= 48) for (let i = 0; i < length; i++) out[at + i] = source[start + i]!
-    else if (length === source.length) out.set(source, at)
+    if (length === source.length) out.set(source, at)
+    // Creating the subarray takes longer than this loop.
+    else if (length <= 48) for (let i = 0; i < length; i++) out[at + i] = source[start + i]!
     else out.set(source.subarray(start, start + length), at)
     this.length = at + length
     return this
@@ -155,18 +161,26 @@ export class Writer {
  * returned as a view without a copy. The buffer lives as long as any of its records.
  */
 export class RecordWriter {
-  #writer = new Writer(SHARED_BYTES)
+  #writer = new Writer(0)
   #start = 0
 
-  /** The writer for the next record, which `end` returns. */
-  begin(): Writer {
-    if (this.#writer.length > SHARED_FULL_BYTES) this.#writer = new Writer(SHARED_BYTES)
+  /** Where the last record begins in its writer. */
+  get start(): number {
+    return this.#start
+  }
+
+  /** The writer for the next record, which `end` returns. Without a size, it is like the last. */
+  begin(sizeBytes: number = Math.min(this.#writer.length - this.#start, SHARED_BYTES / 2)): Writer {
+    const neededBytes = sizeBytes + SPARE_BYTES
+    const { bytes, length } = this.#writer
+    if (length + neededBytes > Math.min(bytes.length, SHARED_BYTES)) {
+      this.#writer = new Writer(Math.max(SHARED_BYTES, neededBytes))
+    }
     this.#start = this.#writer.length
     return this.#writer
   }
 
   end(): Uint8Array {
-    const { bytes, length } = this.#writer
-    return new Uint8Array(bytes.buffer, this.#start, length - this.#start)
+    return this.#writer.bytes.subarray(this.#start, this.#writer.length)
   }
 }

@@ -7,8 +7,9 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { ANY_FIELD, Reader } from '../../lib/wire/reader.ts'
-import { readTxn, type SingleTxn, type Txn } from '../../lib/wire/records/txn.ts'
+import { readTxn, type SingleTxn, type Txn, type TxnBody } from '../../lib/wire/records/txn.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
+import type { Applied } from '../tree/database.ts'
 import type { Entry } from '../zab/inputs.ts'
 import { attach } from './attach.ts'
 import { auditCommit } from './audit.ts'
@@ -48,7 +49,7 @@ export function deliverEntry(pipeline: Pipeline, entry: Entry, isCommitted: bool
   if (entry instanceof WriteRequest && !entry.isAbandoned) {
     commitOwn(pipeline, entry)
   } else {
-    entryReader.reset(entry.bytes, 0, entry.bytes.length)
+    entryReader.resetToPart(entry.bytes)
     commitOfOthers(pipeline, readTxn(entryReader), isCommitted)
   }
 }
@@ -107,36 +108,31 @@ function answerSyncsBefore(pipeline: Pipeline, connection: Connection, request: 
 }
 
 function apply(pipeline: Pipeline, txn: Txn, answers: boolean, isOwn: boolean): void {
-  const { database, scratch } = pipeline
+  const { database, scratch, traffic } = pipeline
+  const { body, zxid } = txn
+  const isFailed = failureOf(body) !== undefined
   scratch.clear()
-  const isMulti = txn.body.type === OpCode.multi
-  const failedMulti = isMulti && failureOf(txn.body) !== undefined
   // Results are written during the apply: each Stat shows the znode right after its part.
-  database.apply(txn, (body, node, err) => {
-    if (failedMulti) {
-      if (answers) writeErrorResult(scratch, err)
-      return
-    }
-    if (err !== ErrorCode.ok && body.type !== OpCode.error) {
-      // A fuzzy snapshot may already contain a transaction of another member, which then fails.
-      // This member's own checks leave no such case.
-      if (isOwn) {
-        failInvariant('what was checked before its proposal can be applied', {
-          zxid: txn.zxid,
-          type: body.type,
-          err,
-        })
-      }
-      return
-    }
-    pipeline.traffic.wrote(body)
-    if (answers) writeResult(pipeline, scratch, body, node, isMulti)
-  })
+  const err = database.apply(txn, answers ? resultWriter(pipeline, body, isFailed) : undefined)
+  // A fuzzy snapshot may already contain a transaction of another member, which is then skipped.
+  // This member's own checks leave no such case.
+  if (isOwn && err !== ErrorCode.ok) {
+    failInvariant('what was checked before its proposal can be applied', { zxid, err })
+  }
+  if (!isFailed && err === ErrorCode.ok) traffic.wrote(body)
   // While a member is being synchronised, its tree may be ahead of the delivered transactions.
-  if (isOwn || pipeline.isServing) pipeline.digests.after(txn.zxid, () => database.tree.digest)
+  if (isOwn || pipeline.isServing) pipeline.digests.after(zxid, database.tree)
   if (isOwn) pipeline.metrics.commit_count.value++
   // The leader's clock set `timeMs`, so on other members this includes the difference of clocks.
   pipeline.metrics.propagation_latency.observe(pipeline.time.wallMs() - txn.timeMs)
+}
+
+function resultWriter(pipeline: Pipeline, { type }: TxnBody, isFailed: boolean): Applied {
+  const isMulti = type === OpCode.multi
+  return (body, node, err) => {
+    if (isMulti && isFailed) writeErrorResult(pipeline.scratch, err)
+    else if (err === ErrorCode.ok) writeResult(pipeline, pipeline.scratch, body, node, isMulti)
+  }
 }
 
 /** The result of one operation, alone or inside a multi (client.md "Operations and records"). */
@@ -192,7 +188,7 @@ function answer(
   } else {
     const out = connection.out()
     const mark = beginReply(out, xid, txn.zxid)
-    out.raw(pipeline.scratch.bytes, 0, pipeline.scratch.length)
+    out.rawRange(pipeline.scratch.view, 0, pipeline.scratch.length)
     if (txn.body.type === OpCode.multi) writeMultiEnd(out)
     endReply(out, mark, ErrorCode.ok)
     countReply(pipeline, connection, out.length - mark - 4)

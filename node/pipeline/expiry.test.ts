@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import type { Timers } from '../../lib/base/ports.ts'
 import { type SessionId, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
+import { createRecord } from '../../lib/wire/records/create.ts'
 import { encodeTouches } from '../../lib/wire/records/quorum.ts'
 import { firstSessionId } from '../sessions/ids.ts'
 import { newDatabase, txnOf } from '../storage/testing/world.ts'
@@ -17,7 +18,7 @@ test('ephemerals without a session are deleted by the first transaction (3471, 5
   const database = newDatabase()
   const create = (zxid: bigint, owner: bigint, path: string): void => {
     const common = { data: null, acl: [], parentCVersion: 0, ttlMs: 0 }
-    const body = { ...common, type: OpCode.create, path, ephemeral: owner !== 0n } as const
+    const body = createRecord({ ...common, type: OpCode.create, path, ephemeral: owner !== 0n })
     database.apply({ ...txnOf(zxid as never, body), clientId: owner as SessionId })
   }
   const exists = (path: string): boolean => database.tree.find(path) > 0
@@ -42,8 +43,20 @@ test('ephemerals without a session are deleted by the first transaction (3471, 5
 test('TTL znodes are not deleted where extendedTypesEnabled is missing', () => {
   const database = new Database({ ...TREE_OPTIONS, extendedTypes: false })
   const common = { data: null, acl: [], parentCVersion: 0 }
-  const ttl = { ...common, type: OpCode.createTtl, path: '/t', ephemeral: false, ttlMs: 60_000 }
-  const ephemeral = { ...common, type: OpCode.create, path: '/e', ephemeral: true, ttlMs: 0 }
+  const ttl = createRecord({
+    ...common,
+    type: OpCode.createTtl,
+    path: '/t',
+    ephemeral: false,
+    ttlMs: 60_000,
+  })
+  const ephemeral = createRecord({
+    ...common,
+    type: OpCode.create,
+    path: '/e',
+    ephemeral: true,
+    ttlMs: 0,
+  })
   database.apply(txnOf(zxid(1n), ttl))
   // The session ids of this server begin with the same byte.
   const clientId = firstSessionId(1_795_348_607_645, 255)
@@ -60,7 +73,7 @@ test('closing a session examines only its own ephemerals, however many other ses
   for (const id of ids) {
     database.sessions.set(id, 10_000)
     const common = { data: null, acl: [], parentCVersion: Number(id), ttlMs: 0 }
-    const body = { ...common, type: OpCode.create, path: `/${id}`, ephemeral: true } as const
+    const body = createRecord({ ...common, type: OpCode.create, path: `/${id}`, ephemeral: true })
     database.apply({ ...txnOf(id as never, body), clientId: id })
   }
   const member = new TestMember({ database })

@@ -49,8 +49,7 @@ export function onForwarded(pipeline: Pipeline, link: number, packet: QuorumPack
 
 function onRequest(pipeline: Pipeline, link: number, packet: QuorumPacket): void {
   const { reader } = pipeline.checks
-  const data = packet.data ?? NOTHING
-  reader.reset(data, 0, data.length)
+  reader.resetToPart(packet.data ?? NOTHING)
   const { session, cxid, opcode } = readForwardedRequest(reader)
   const requester = {
     sessionId: session,

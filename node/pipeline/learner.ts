@@ -4,7 +4,7 @@
  */
 import type { SessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import { intAt, JuteError } from '../../lib/wire/reader.ts'
+import { intAt, JuteError, Reader } from '../../lib/wire/reader.ts'
 import type { Id } from '../../lib/wire/records/data.ts'
 import {
   encodeForwardedRequest,
@@ -21,10 +21,7 @@ import { type Connection, Phase } from './connection.ts'
 import type { WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
 import { queue, REQUEST_HEADER_BYTES } from './replies.ts'
-import type { OpenSync } from './request.ts'
-
-/** Bytes of the session id, which precedes the client's frame in a REQUEST packet. */
-const SESSION_BYTES = 8
+import { ForwardedWrite, type OpenSync } from './request.ts'
 
 /** The leader has answered a SYNC or REVALIDATE. */
 export function onAnswer(pipeline: Pipeline, packet: QuorumPacket): void {
@@ -73,19 +70,19 @@ export function answerSync(pipeline: Pipeline, connection: Connection, sync: Ope
   if (connection.isOpen) serveWaiting(pipeline, connection)
 }
 
-/** Sends a REQUEST to the leader. Returns a copy of the client's frame. */
+/** Sends a REQUEST to the leader. Returns its data. */
 function send(
   pipeline: Pipeline,
   session: SessionId,
   cxid: number,
   opcode: number,
-  body: Uint8Array,
+  body: Reader,
   ids: readonly Id[],
 ): Uint8Array {
   const data = encodeForwardedRequest({ session, cxid, opcode }, body)
   const packet = { type: PacketType.request, zxid: UNUSED_ZXID, data, authinfo: ids }
   pipeline.ports.ensemble?.forward(packet)
-  return data.subarray(SESSION_BYTES)
+  return data
 }
 
 /** Forwards a write to the leader; the connection waits for the commit. */
@@ -95,11 +92,10 @@ function sendWrite(
   session: SessionId,
   xid: number,
   type: number,
-  body: Uint8Array,
+  body: Reader,
 ): void {
-  const bytes = send(pipeline, session, xid, type, body, connection.ids)
-  const receivedAtMs = pipeline.time.nowMs
-  queue(pipeline, connection, { waits: 'forwarded', xid, type, bytes, receivedAtMs })
+  const data = send(pipeline, session, xid, type, body, connection.ids)
+  queue(pipeline, connection, new ForwardedWrite(xid, type, data, pipeline.time.nowMs))
 }
 
 export function forwardWrite(
@@ -110,10 +106,8 @@ export function forwardWrite(
   type: number,
 ): void {
   const { session } = connection
-  const { reader } = pipeline
   if (session?.isLocal === true) session.writesForwarded++
-  const body = reader.bytes.subarray(reader.position, reader.end)
-  sendWrite(pipeline, connection, connection.sessionId, xid, type, body)
+  sendWrite(pipeline, connection, connection.sessionId, xid, type, pipeline.reader)
 }
 
 export function forwardSession(
@@ -122,14 +116,14 @@ export function forwardSession(
   timeoutMs: number,
 ): void {
   const id = pipeline.sessions.takeId()
-  const body = new Writer(4).int(timeoutMs).copy()
+  const body = new Reader(new Writer(4).int(timeoutMs).bytes)
   pipeline.sentToLeader.creating(id, connection)
   sendWrite(pipeline, connection, id, 0, OpCode.createSession, body)
 }
 
 /** Makes a local session global. The write that needs it follows on the same link. */
 export function forwardUpgrade(pipeline: Pipeline, session: Session): void {
-  const body = new Writer(4).int(session.timeoutMs).copy()
+  const body = new Reader(new Writer(4).int(session.timeoutMs).bytes)
   send(pipeline, session.id, 0, OpCode.createSession, body, [])
 }
 
@@ -164,6 +158,6 @@ export function claimSession(
 export function forwardSync(pipeline: Pipeline, connection: Connection, request: Uint8Array): void {
   const sync = beginSync(pipeline, connection, request)
   pipeline.sentToLeader.syncing(connection, sync)
-  const body = request.subarray(REQUEST_HEADER_BYTES)
+  const body = new Reader(request.subarray(REQUEST_HEADER_BYTES))
   send(pipeline, connection.sessionId, intAt(request, 0), OpCode.sync, body, connection.ids)
 }

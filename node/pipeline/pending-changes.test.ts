@@ -8,6 +8,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { requestOf } from '../../lib/wire/records/operations.ts'
+import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
 import { Field } from '../tree/columns.ts'
 import { DataTree, ROOT } from '../tree/data-tree.ts'
@@ -119,7 +120,7 @@ test('a znode that a multi changes repeatedly is digested once', () => {
   let looks = 0
   const crc32 = (): number => ++looks
   const tree = new DataTree({ ...TREE_OPTIONS, crc32 })
-  tree.create(ROOT, '/a', new Uint8Array(1000), OPEN_ACL, 0, 0)
+  tree.create(ROOT, pathAndData('/a', new Uint8Array(1000)), OPEN_ACL, 0, 0)
   const changes = new PendingChanges(tree)
   const before = looks
   changes.begin(zxid(1n), 0)

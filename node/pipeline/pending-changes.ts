@@ -1,6 +1,5 @@
 import { failInvariant, invariant } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
-import { copyOf } from '../../lib/wire/byte-pool.ts'
 import {
   fromWords,
   highWord,
@@ -9,7 +8,9 @@ import {
   type SessionId,
   type Zxid,
 } from '../../lib/wire/ids.ts'
+import type { CreateTxn } from '../../lib/wire/records/create.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
+import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
 import type { SetDataRecord } from '../../lib/wire/records/set-data.ts'
 import { Field } from '../tree/columns.ts'
 import { type DataTree, NOT_FOUND } from '../tree/data-tree.ts'
@@ -143,32 +144,18 @@ export class PendingChanges {
    * object.
    */
   look(path: string): PendingNode | undefined {
-    const hash = this.#tree.hash(path === '/' ? '' : path)
-    const { encoded, encodedLength } = this.#tree
-    const node = this.#find(hash, encoded, 0, encodedLength)
-    if (typeof node !== 'number') return node
-    return this.#fromTree(hash, copyOf(encoded, 0, encodedLength), 0, encodedLength, node)
+    const { view, pathStart, pathLength } = pathAndData(path, null)
+    return this.lookBytes(view, pathStart, pathLength)
   }
 
-  /** As `look`, for the path bytes[start, start + pathLength), which must not change any more. */
-  lookBytes(bytes: Uint8Array, start: number, pathLength: number): PendingNode | undefined {
-    const length = pathLength === 1 && bytes[start] === SLASH ? 0 : pathLength
-    const hash = this.#tree.hashOf(bytes, start, length)
-    const node = this.#find(hash, bytes, start, length)
-    return typeof node === 'number' ? this.#fromTree(hash, bytes, start, length, node) : node
-  }
-
-  /** The pending node, or the id of the znode in the tree. */
-  #find(
-    hash: number,
-    bytes: Uint8Array,
-    start: number,
-    length: number,
-  ): PendingNode | number | undefined {
-    const pending = this.#nodes.get(hash, bytes, start, length)
+  /** As `look`, for a path in bytes that must not change any more. */
+  lookBytes(view: DataView, start: number, pathLength: number): PendingNode | undefined {
+    const length = pathLength === 1 && view.getUint8(start) === SLASH ? 0 : pathLength
+    const hash = this.#tree.hashOf(view, start, length)
+    const pending = this.#nodes.get(hash, view, start, length)
     if (pending !== undefined) return pending.exists ? pending : undefined
-    const id = this.#tree.findHashed(hash, bytes, start, length)
-    return id === NOT_FOUND ? undefined : id
+    const id = this.#tree.findHashed(hash, view, start, length)
+    return id === NOT_FOUND ? undefined : this.#fromTree(hash, view, start, length, id)
   }
 
   /**
@@ -196,22 +183,15 @@ export class PendingChanges {
     this.#redigest(node)
   }
 
-  create(
-    path: string,
-    data: Uint8Array | null,
-    acl: readonly Acl[],
-    ownerHigh: number,
-    ownerLow: number,
-  ): void {
-    const hash = this.#tree.hash(path)
-    const length = this.#tree.encodedLength
-    const bytes = copyOf(this.#tree.encoded, 0, length)
-    const node = this.#makeNode(hash, bytes, 0, length, this.#zxid, NO_STAT, 0)
-    const before = this.#nodes.get(hash, bytes, 0, length)
+  create(txn: CreateTxn, ownerHigh: number, ownerLow: number): void {
+    const { view, pathStart: start, pathLength: length } = txn.znode
+    const hash = this.#tree.hashOf(view, start, length)
+    const node = this.#makeNode(hash, view, start, length, this.#zxid, NO_STAT, 0)
+    const before = this.#nodes.get(hash, view, start, length)
     // The same transaction may have deleted the path before: take over the digest of that node.
     node.digest = before?.digest ?? 0
-    if (data !== null) node.setValue(data, 0, data.length)
-    node.acl = acl
+    node.setValue(txn.znode)
+    node.acl = txn.acl
     this.#stamp(node, CZXID)
     this.#stamp(node, MZXID)
     this.#stamp(node, PZXID)
@@ -231,7 +211,7 @@ export class PendingChanges {
   /** Sets the value and the version of the transaction `set`. */
   setData(node: PendingNode, set: SetDataRecord): void {
     const changed = this.#change(node)
-    changed.setValue(set.bytes, set.dataStart, set.dataLength)
+    changed.setValue(set.znode)
     changed.version = set.version
     this.#stamp(changed, MZXID)
     this.#setLong(changed, MTIME, this.#timeHigh, this.#timeLow)
@@ -262,9 +242,9 @@ export class PendingChanges {
       if (!isNew) failInvariant('a znode is changed before another look at it')
       return node
     }
-    const { hash, bytes, start, length } = node
+    const { hash, view, start, length } = node
     const { zxid } = this
-    const copy = this.#makeNode(hash, bytes, start, length, zxid, node.words, node.base)
+    const copy = this.#makeNode(hash, view, start, length, zxid, node.words, node.base)
     copy.exists = node.exists
     copy.childCount = node.childCount
     copy.acl = node.acl
@@ -309,16 +289,10 @@ export class PendingChanges {
     this.#touchedCount = 0
   }
 
-  #fromTree(
-    hash: number,
-    bytes: Uint8Array,
-    start: number,
-    length: number,
-    id: number,
-  ): PendingNode {
+  #fromTree(hash: number, view: DataView, start: number, length: number, id: number): PendingNode {
     const page = this.#tree.columns.page(id)
     const base = this.#tree.columns.base(id)
-    const node = this.#makeNode(hash, bytes, start, length, NO_ZXID, page, base + Field.czxid)
+    const node = this.#makeNode(hash, view, start, length, NO_ZXID, page, base + Field.czxid)
     node.childCount = page[base + Field.childCount]!
     node.acl = this.#tree.acl(id)
     node.valueOf = id
@@ -329,7 +303,7 @@ export class PendingChanges {
   /** Copies the Stat that begins at `from[fromBase]`. */
   #makeNode(
     hash: number,
-    bytes: Uint8Array,
+    view: DataView,
     start: number,
     length: number,
     zxid: Zxid,
@@ -344,7 +318,7 @@ export class PendingChanges {
     const base = this.#nextBase
     this.#nextBase += WORDS
     for (let i = 0; i < WORDS; i++) words[base + i] = from[fromBase + i]!
-    return new PendingNode(hash, bytes, start, length, zxid, words, base)
+    return new PendingNode(hash, view, start, length, zxid, words, base)
   }
 
   #stamp(node: PendingNode, at: number): void {

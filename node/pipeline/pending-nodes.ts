@@ -1,6 +1,8 @@
 import type { Zxid } from '../../lib/wire/ids.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
+import type { PathAndData } from '../../lib/wire/records/path-and-data.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
+import { bytesIn, isSameRange, NO_VIEW } from '../../lib/wire/views.ts'
 import { Field } from '../tree/columns.ts'
 import { NOT_FOUND } from '../tree/znodes.ts'
 
@@ -16,21 +18,21 @@ const AVERSION: number = Field.aversion - Field.czxid
 export const OWNER: number = Field.owner - Field.czxid
 export const WORDS: number = OWNER + 2
 
-const NO_DATA: Uint8Array = new Uint8Array(0)
+const NO_ACL: readonly Acl[] = []
 
 /** A znode as it will be after all transactions in flight. */
 export class PendingNode {
   /** The tree's hash of the path. */
   readonly hash: number
-  /** The path is bytes[start, start + length), which must not change; '' is the root. */
-  readonly bytes: Uint8Array
+  /** The range of the path, which must not change; '' is the root. */
+  readonly view: DataView
   readonly start: number
   readonly length: number
   /** The transaction that last changed it; 0 while it is as in the tree. */
   zxid: Zxid
   exists = true
   childCount = 0
-  acl: readonly Acl[] = []
+  acl: readonly Acl[] = NO_ACL
   /** Its Stat is words[base, base + WORDS); other nodes use the rest of the array. */
   readonly words: Int32Array
   readonly base: number
@@ -39,7 +41,7 @@ export class PendingNode {
    * dataStart + dataLength); a length of -1 is null.
    */
   valueOf: number = NOT_FOUND
-  data: Uint8Array = NO_DATA
+  data: DataView = NO_VIEW
   dataStart = 0
   dataLength = -1
   digest = 0
@@ -48,7 +50,7 @@ export class PendingNode {
 
   constructor(
     hash: number,
-    bytes: Uint8Array,
+    view: DataView,
     start: number,
     length: number,
     zxid: Zxid,
@@ -56,7 +58,7 @@ export class PendingNode {
     base: number,
   ) {
     this.hash = hash
-    this.bytes = bytes
+    this.view = view
     this.start = start
     this.length = length
     this.zxid = zxid
@@ -65,25 +67,18 @@ export class PendingNode {
   }
 
   get path(): string {
-    return decodeUtf8(this.bytes, this.start, this.start + this.length)
+    return decodeUtf8(bytesIn(this.view, this.start, this.length), 0, this.length)
   }
 
-  isAt(bytes: Uint8Array, start: number, length: number): boolean {
-    if (this.length !== length) return false
-    const own = this.bytes
-    const offset = this.start - start
-    for (let at = start + length - 1; at >= start; at--) {
-      if (own[offset + at] !== bytes[at]) return false
-    }
-    return true
+  isAt(view: DataView, start: number, length: number): boolean {
+    return this.length === length && isSameRange(this.view, this.start, view, start, length)
   }
 
-  /** The value is data[start, start + length); a length of -1 is null. */
-  setValue(data: Uint8Array, start: number, length: number): void {
+  setValue({ view, dataStart, dataLength }: PathAndData): void {
     this.valueOf = NOT_FOUND
-    this.data = data
-    this.dataStart = start
-    this.dataLength = length
+    this.data = view
+    this.dataStart = dataStart
+    this.dataLength = dataLength
   }
 
   get version(): number {
@@ -138,13 +133,13 @@ export class PendingTable {
     return this.#size
   }
 
-  /** The node of the path bytes[start, start + length). */
-  get(hash: number, bytes: Uint8Array, start: number, length: number): PendingNode | undefined {
+  /** The node of a path. */
+  get(hash: number, view: DataView, start: number, length: number): PendingNode | undefined {
     const slots = this.#slots
     const mask = slots.length - 1
     for (let at = hash & mask; ; at = (at + 1) & mask) {
       const node = slots[at]
-      if (node === undefined || (node.hash === hash && node.isAt(bytes, start, length))) return node
+      if (node === undefined || (node.hash === hash && node.isAt(view, start, length))) return node
     }
   }
 
@@ -164,7 +159,7 @@ export class PendingTable {
     const mask = slots.length - 1
     let at = node.hash & mask
     for (let other = slots[at]; other !== undefined; other = slots[at]) {
-      if (other.hash === node.hash && other.isAt(node.bytes, node.start, node.length)) {
+      if (other.hash === node.hash && other.isAt(node.view, node.start, node.length)) {
         slots[at] = node
         return other
       }

@@ -10,6 +10,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import { type CreateSessionTxn, DIGEST_VERSION, type TxnBody } from '../../lib/wire/records/txn.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
+import { RecordWriter } from '../../lib/wire/writer.ts'
 import { ENDING_TIMEOUT_MS, LOCAL_OWNER, type Session } from '../sessions/tracker.ts'
 import type { Connection } from './connection.ts'
 import { closeSession, deleteEphemerals } from './ops/close-session.ts'
@@ -17,7 +18,7 @@ import { deleteContainer } from './ops/delete.ts'
 import { failureOf, NoTransaction } from './ops/multi.ts'
 import type { Preparation, WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
-import { answerInTurn, frameOf, REQUEST_HEADER_BYTES } from './replies.ts'
+import { answerInTurn, frameOf } from './replies.ts'
 import { WriteRequest } from './request.ts'
 import type { Requester } from './write-checks.ts'
 
@@ -28,6 +29,9 @@ const createSession: Preparation<number, CreateSessionTxn> = {
   prepare: (_checks, _requester, timeoutMs) => ({ type: OpCode.createSession, timeoutMs }),
 }
 
+/** A transaction refers to the bytes of its request until it is applied. */
+const records = new RecordWriter()
+
 export function prepareWrite(
   pipeline: Pipeline,
   connection: Connection,
@@ -35,9 +39,11 @@ export function prepareWrite(
   xid: number,
   type: number,
 ): void {
-  const frame = frameOf(pipeline.reader)
+  const { view, position, remaining } = pipeline.reader
+  const frame = pipeline.audit.isEnabled ? frameOf(pipeline.reader) : undefined
+  const kept = records.begin(remaining).rawRange(view, position, remaining)
   const keptReader = pipeline.checks.reader
-  keptReader.reset(frame, REQUEST_HEADER_BYTES, frame.length)
+  keptReader.reset(kept.bytes, records.start, kept.length)
   let preparation: Preparation = operation
   let record: unknown
   try {
@@ -64,7 +70,7 @@ export function prepareWrite(
     return
   }
   const request = propose(pipeline, connection, requester, xid, type, preparation, record)
-  if (pipeline.audit.isEnabled) request.frame = frame
+  request.frame = frame
   connection.waiting.push(request)
 }
 
@@ -113,7 +119,7 @@ function proposeClose(
     const open = connection?.isOpen === true ? connection : undefined
     const type = OpCode.closeSession
     const request = propose(pipeline, open, requester, xid, type, closeSession, undefined)
-    if (pipeline.audit.isEnabled && frame !== undefined) request.frame = frame
+    request.frame = frame
     open?.waiting.push(request)
   }
   if (pipeline.closer === undefined) close()

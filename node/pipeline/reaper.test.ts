@@ -4,10 +4,10 @@ import { test } from 'node:test'
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import { sessionId, zxid } from '../../lib/wire/ids.ts'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
+import { type CreateTxn, createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
-import type { CreateTxn } from '../../lib/wire/records/txn.ts'
 import { Database } from '../tree/database.ts'
 import { TREE_OPTIONS } from '../tree/testing/twin.ts'
 import { Reaper, reapable } from './reaper.ts'
@@ -168,13 +168,21 @@ function createTxn(
   cversion: number,
 ): CreateTxn {
   const parentCVersion = cversion
-  return { type, path, data: null, acl: OPEN_ACL, ephemeral: false, parentCVersion, ttlMs }
+  return createRecord({
+    type,
+    path,
+    data: null,
+    acl: OPEN_ACL,
+    ephemeral: false,
+    parentCVersion,
+    ttlMs,
+  })
 }
 
 test('containers and TTL znodes are due at the specified time', () => {
   const database = new Database(TREE_OPTIONS)
   let next = 1n
-  const apply = (timeMs: number, body: Parameters<Database['apply']>[0]['body']): void =>
+  const apply = (timeMs: number, body: Parameters<Database['apply']>[0]['body']) =>
     database.apply({ clientId: SESSION, cxid: 1, zxid: zxid(next++), timeMs, body, digest: null })
   const due = (nowMs: number, neverUsedMs: number = 0): string[] =>
     reapable(database.tree, { nowMs, neverUsedMs }).sort()

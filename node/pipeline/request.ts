@@ -4,6 +4,7 @@ import type { Txn } from '../../lib/wire/records/txn.ts'
 import type { Connection } from './connection.ts'
 
 const NO_BYTES: Uint8Array = new Uint8Array(0)
+const SESSION_BYTES = 8
 
 /**
  * A write that this member prepared, from its proposal to its commit. In an ensemble it is also
@@ -39,13 +40,29 @@ export class WriteRequest {
 }
 
 /** A learner's write, in flight to the leader and back. */
-export interface ForwardedWrite {
-  readonly waits: 'forwarded'
+export class ForwardedWrite {
+  readonly waits = 'forwarded'
   readonly xid: number
   readonly type: number
-  /** Its whole frame, in case it has to be sent to another leader. */
-  readonly bytes: Uint8Array
   readonly receivedAtMs: number
+  /** Of the REQUEST: the session id, then the client's frame. */
+  readonly #data: Uint8Array
+
+  constructor(xid: number, type: number, data: Uint8Array, receivedAtMs: number) {
+    this.xid = xid
+    this.type = type
+    this.#data = data
+    this.receivedAtMs = receivedAtMs
+  }
+
+  /** Its whole frame, in case it has to be sent to another leader. */
+  get bytes(): Uint8Array {
+    return this.#data.subarray(SESSION_BYTES)
+  }
+
+  get sizeBytes(): number {
+    return this.#data.length - SESSION_BYTES
+  }
 }
 
 /** A sync that the ensemble has to answer first. */

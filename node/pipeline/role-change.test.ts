@@ -5,6 +5,7 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import { type SessionId, sessionId, zxid } from '../../lib/wire/ids.ts'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
+import { createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { PacketType, readForwardedRequest } from '../../lib/wire/records/quorum.ts'
 import { DIGEST_VERSION, type TxnBody, writeTxn } from '../../lib/wire/records/txn.ts'
@@ -199,15 +200,16 @@ function deliver(
   pipeline.turn(() => deliverEntry(pipeline, entry, isCommitted))
 }
 
-const created = (path: string): TxnBody => ({
-  type: OpCode.create,
-  path,
-  data: null,
-  acl: OPEN_ACL,
-  ephemeral: false,
-  parentCVersion: 1,
-  ttlMs: 0,
-})
+const created = (path: string): TxnBody =>
+  createRecord({
+    type: OpCode.create,
+    path,
+    data: null,
+    acl: OPEN_ACL,
+    ephemeral: false,
+    parentCVersion: 1,
+    ttlMs: 0,
+  })
 
 test("requests that the next leader's history lacks are sent to it again, in order", () => {
   const { member, forwarded } = learner()

@@ -116,7 +116,8 @@ export class SentToLeader {
     if (isNew) this.#creating.delete(txn.clientId)
     else localCommitted(local, txn.clientId)
     if (connection === undefined || (!isNew && this.#isSkipped(connection))) return undefined
-    if (txn.zxid <= (this.#since.get(connection) ?? NO_ZXID)) return undefined
+    if (this.#since.size > 0 && txn.zxid <= (this.#since.get(connection) ?? NO_ZXID))
+      return undefined
     const request = oldestForwarded(connection)
     if (request?.xid !== txn.cxid) {
       // An upgrade to a global session is no move: it was requested, but no client waits for it.
@@ -132,7 +133,7 @@ export class SentToLeader {
   }
 
   #isSkipped(connection: Connection): boolean {
-    const left = this.#toSkip.get(connection)
+    const left = this.#toSkip.size === 0 ? undefined : this.#toSkip.get(connection)
     if (left === undefined) return false
     if (left > 1) this.#toSkip.set(connection, left - 1)
     else this.#toSkip.delete(connection)

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode, Xid } from '../../lib/wire/opcodes.ts'
-import { intAt, JuteError, type Reader } from '../../lib/wire/reader.ts'
+import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import { STAT_BYTES } from '../../lib/wire/records/data.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import type { Database } from '../tree/database.ts'
@@ -47,9 +47,9 @@ export function serveRead(
     replyBytes = out.length - mark - 4
     countReply(pipeline, connection, replyBytes)
     if (err === ErrorCode.ok && isOfNamespace(type)) {
-      const { bytes } = reader
+      const { view } = reader
       const size = contentBytes(out, mark + 4 + REPLY_HEADER_BYTES, type)
-      pipeline.traffic.read(bytes, pathAt + 4, intAt(bytes, pathAt), size)
+      pipeline.traffic.read(view, pathAt + 4, view.getInt32(pathAt), size)
     }
   }
   // The turn's clock stands still, but a read waits for those that arrived with it.

@@ -3,15 +3,19 @@ import { KEY_LENGTH_MAX, type Metrics, OVERFLOW_KEY, type Summary } from '../../
 import type { Clock, Log } from '../../lib/base/ports.ts'
 import type { ServerStats } from '../../lib/base/server-stats.ts'
 import { EventType, OpCode } from '../../lib/wire/opcodes.ts'
+import { javaLength } from '../../lib/wire/path-bytes.ts'
 import { topNamespace } from '../../lib/wire/paths.ts'
-import type { SingleTxn } from '../../lib/wire/records/txn.ts'
+import type { TxnBody } from '../../lib/wire/records/txn.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
+import { bytesIn, isSameRange, viewOf } from '../../lib/wire/views.ts'
 import type { Database } from '../tree/database.ts'
+import { hashBytes } from '../tree/path-index.ts'
 import type { QuotaExcess } from '../tree/quota.ts'
 
 interface Namespace {
   readonly key: string
-  readonly name: Uint8Array
+  readonly name: DataView
+  readonly nameLength: number
   read: Summary | undefined
   written: Summary | undefined
 }
@@ -29,6 +33,7 @@ export class Traffic {
   readonly #namespaces = new Map<number, Namespace>()
   /** Shared by all namespaces whose name is too long to be cached. */
   readonly #longNamed = makeNamespace(OVERFLOW_KEY, new Uint8Array(0))
+  #last: Namespace = this.#longNamed
   #quotaLoggedMs = Number.NEGATIVE_INFINITY
   #quotaUnlogged = 0
 
@@ -51,36 +56,37 @@ export class Traffic {
     })
   }
 
-  /** A read of the path bytes[start, start + length): no string is made for it. */
-  read(bytes: Uint8Array, start: number, length: number, sizeBytes: number): void {
-    const namespace = this.#namespaceOf(bytes, start, length)
+  /** A read of a path: no string is made for it. */
+  read(view: DataView, start: number, length: number, sizeBytes: number): void {
+    const namespace = this.#namespaceOf(view, start, length)
     if (namespace === undefined) return
     namespace.read ??= this.#metrics.read_per_namespace.of(namespace.key)
     namespace.read.observe(length + sizeBytes)
   }
 
-  wrote(body: SingleTxn): void {
+  wrote(body: TxnBody): void {
     switch (body.type) {
       case OpCode.create:
       case OpCode.create2:
       case OpCode.createContainer:
       case OpCode.createTtl:
-        this.#wrote(body.path, body.data?.length ?? 0)
-        return
       case OpCode.setData: {
-        const { bytes, pathStart, pathLength, dataLength } = body
-        const namespace = this.#namespaceOf(bytes, pathStart, pathLength)
+        const { view, pathStart, pathLength, dataLength } = body.znode
+        const namespace = this.#namespaceOf(view, pathStart, pathLength)
         if (namespace === undefined) return
         namespace.written ??= this.#metrics.write_per_namespace.of(namespace.key)
-        namespace.written.observe(pathLength + Math.max(0, dataLength))
+        namespace.written.observe(javaLength(view, pathStart, pathLength) + Math.max(0, dataLength))
         return
       }
       case OpCode.delete:
       case OpCode.deleteContainer:
-        this.#wrote(body.path, 0)
+        this.#deleted(body.path)
         return
       case OpCode.closeSession:
-        for (const path of body.paths ?? []) this.#wrote(path, 0)
+        for (const path of body.paths ?? []) this.#deleted(path)
+        return
+      case OpCode.multi:
+        for (const part of body.txns) this.wrote(part)
         return
       default:
     }
@@ -101,23 +107,27 @@ export class Traffic {
     this.#quotaUnlogged = 0
   }
 
-  #wrote(path: string, sizeBytes: number): void {
+  #deleted(path: string): void {
     const namespace = topNamespace(path)
     if (namespace === '') return
-    this.#metrics.write_per_namespace.of(namespace).observe(path.length + sizeBytes)
+    this.#metrics.write_per_namespace.of(namespace).observe(path.length)
   }
 
   /** Undefined for the root. */
-  #namespaceOf(bytes: Uint8Array, start: number, length: number): Namespace | undefined {
+  #namespaceOf(view: DataView, start: number, length: number): Namespace | undefined {
     const nameAt = start + 1
     const end = start + length
+    if (isIn(this.#last, view, nameAt, end)) return this.#last
     let at = nameAt
-    let hash = 0
-    for (; at < end && bytes[at] !== SLASH; at++) hash = (Math.imul(hash, 31) + bytes[at]!) | 0
+    while (at < end && view.getUint8(at) !== SLASH) at++
     if (at <= nameAt) return undefined
+    const hash = hashBytes(view, nameAt, at - nameAt, 0)
     const known = this.#namespaces.get(hash)
-    if (known !== undefined && isSame(known.name, bytes, nameAt, at)) return known
-    return this.#remember(hash, bytes.slice(nameAt, at))
+    this.#last =
+      known !== undefined && isIn(known, view, nameAt, end)
+        ? known
+        : this.#remember(hash, bytesIn(view, nameAt, at - nameAt).slice())
+    return this.#last
   }
 
   #remember(hash: number, name: Uint8Array): Namespace {
@@ -144,11 +154,18 @@ export class Traffic {
 }
 
 function makeNamespace(key: string, name: Uint8Array): Namespace {
-  return { key, name, read: undefined, written: undefined }
+  return { key, name: viewOf(name), nameLength: name.length, read: undefined, written: undefined }
 }
 
-function isSame(name: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {
-  if (name.length !== end - start) return false
-  for (let i = 0; i < name.length; i++) if (name[i] !== bytes[start + i]) return false
-  return true
+/** Whether the path whose first name begins at `nameAt` lies in the namespace. */
+function isIn(
+  { name, nameLength }: Namespace,
+  view: DataView,
+  nameAt: number,
+  end: number,
+): boolean {
+  const nameEnd = nameAt + nameLength
+  if (nameLength === 0 || nameEnd > end) return false
+  if (nameEnd < end && view.getUint8(nameEnd) !== SLASH) return false
+  return isSameRange(name, 0, view, nameAt, nameLength)
 }

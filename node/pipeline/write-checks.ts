@@ -1,7 +1,6 @@
 import type { Membership } from '../../lib/wire/config-string.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import type { PeerId, SessionId } from '../../lib/wire/ids.ts'
-import { Perms } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import type { Acl, Id } from '../../lib/wire/records/data.ts'
 import { mayAccess } from '../auth/acl.ts'
@@ -16,7 +15,6 @@ import {
 import type { DataTree } from '../tree/data-tree.ts'
 import type { MemoryLimits } from './limits/memory.ts'
 import { PendingChanges } from './pending-changes.ts'
-import type { PendingNode } from './pending-nodes.ts'
 import type { Traffic } from './traffic.ts'
 
 /** What a leader knows of its ensemble. */
@@ -109,20 +107,6 @@ export class WriteChecks {
 
   may(requester: Requester, acl: readonly Acl[], perm: number): boolean {
     return mayAccess(this.schemes, acl, perm, requester.ids)
-  }
-
-  /**
-   * The parent of a path to create or delete, if the requester has `perm` on it. Both operations
-   * make these checks in this order.
-   */
-  parentFor(
-    requester: Requester,
-    parentPath: string,
-    perm: typeof Perms.create | typeof Perms.delete,
-  ): PendingNode | ErrorCode {
-    const parent = this.changes.look(parentPath)
-    if (parent === undefined) return ErrorCode.noNode
-    return this.may(requester, parent.acl, perm) ? parent : ErrorCode.noAuth
   }
 
   /** For a write that makes the tree larger. The code is that of a full disk. */

@@ -6,6 +6,7 @@ import * as fc from 'fast-check'
 import { hex, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { JuteError, Reader } from '../../lib/wire/reader.ts'
+import { createRecord } from '../../lib/wire/records/create.ts'
 import { readAcl } from '../../lib/wire/records/data.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { Txn, TxnBody } from '../../lib/wire/records/txn.ts'
@@ -346,7 +347,7 @@ function randomBody(choice: number, where: number, size: number, counter: number
     case 0:
     case 1:
     case 2:
-      return {
+      return createRecord({
         type: choice % 3 === 0 ? OpCode.create : OpCode.create2,
         path,
         data: new Uint8Array(size).fill(counter),
@@ -354,7 +355,7 @@ function randomBody(choice: number, where: number, size: number, counter: number
         ephemeral: choice === 1,
         parentCVersion: -1,
         ttlMs: 0,
-      }
+      })
     case 3:
       return { type: OpCode.delete, path }
     case 4:
@@ -481,7 +482,12 @@ function prepared(database: Database, body: TxnBody): TxnBody {
   if (!('parentCVersion' in body)) return body
   const { tree } = database
   const stat = tree.stat(tree.find(body.path.slice(0, body.path.lastIndexOf('/'))))
-  return { ...body, parentCVersion: (stat.cversion + stat.numChildren) / 2 + 1 }
+  return createRecord({
+    ...body,
+    path: body.path,
+    data: body.data,
+    parentCVersion: (stat.cversion + stat.numChildren) / 2 + 1,
+  })
 }
 
 /** Applies the change and gives it the digest that a leader would have put into it. */

@@ -4,6 +4,7 @@ import * as fc from 'fast-check'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { sessionId, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
+import { createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { TxnBody } from '../../lib/wire/records/txn.ts'
@@ -21,7 +22,7 @@ function apply(database: Database, body: TxnBody): void {
 
 function create(database: Database, path: string, data: Uint8Array | null = null): void {
   const rest = { acl: OPEN_ACL, ephemeral: false, parentCVersion: -1, ttlMs: 0 }
-  apply(database, { type: OpCode.create, path, data, ...rest })
+  apply(database, createRecord({ type: OpCode.create, path, data, ...rest }))
 }
 
 function compact(database: Database): void {

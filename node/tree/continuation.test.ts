@@ -4,6 +4,7 @@ import * as fc from 'fast-check'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { makeZxid, sessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
+import { createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import { Field } from './columns.ts'
@@ -42,7 +43,7 @@ function changes(epoch: number, ...paths: readonly string[]): readonly Txn[] {
     timeMs: 1000 * epoch,
     body: path.startsWith('-')
       ? { type: OpCode.delete, path: path.slice(1) }
-      : { ...create, path, parentCVersion: -1, ttlMs: 0 },
+      : createRecord({ ...create, path, parentCVersion: -1, ttlMs: 0 }),
     digest: null,
   }))
 }

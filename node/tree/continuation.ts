@@ -130,7 +130,7 @@ function topLevel(tree: DataTree): readonly number[] {
 
 /** Path and creation of a znode in 64 bits. `hasher` makes the marks of two trees comparable. */
 function markOf(tree: DataTree, id: number, hasher: DataTree): bigint {
-  return tree.long(id, Field.czxid) ^ (BigInt(hasher.hash(tree.path(id))) << 32n)
+  return tree.long(id, Field.czxid) ^ (BigInt(hasher.pathHash(id, tree)) << 32n)
 }
 
 function includes(sorted: BigInt64Array, value: bigint): boolean {

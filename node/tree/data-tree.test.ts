@@ -7,6 +7,7 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import { type SessionId, sessionId, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
+import { createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL, type Stat } from '../../lib/wire/records/data.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { SingleTxn, Txn } from '../../lib/wire/records/txn.ts'
@@ -214,13 +215,21 @@ function txn(id: bigint, body: SingleTxn, clientId: SessionId = SESSION): Txn {
 
 function create(path: string, parentCVersion: number, ephemeral: boolean = false): SingleTxn {
   const data = utf8Bytes(path)
-  return { type: OpCode.create, path, data, acl: OPEN_ACL, ephemeral, parentCVersion, ttlMs: 0 }
+  return createRecord({
+    type: OpCode.create,
+    path,
+    data,
+    acl: OPEN_ACL,
+    ephemeral,
+    parentCVersion,
+    ttlMs: 0,
+  })
 }
 
 test('replay over a newer state reports skipped changes', () => {
   const database = new Database(TREE_OPTIONS)
   const told: number[] = []
-  const apply = (id: bigint, body: SingleTxn): void =>
+  const apply = (id: bigint, body: SingleTxn) =>
     database.apply(txn(id, body), (_body, _node, err) => told.push(err))
   apply(1n, create('/a', 1))
   apply(2n, create('/a/b', 1))

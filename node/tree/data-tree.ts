@@ -4,6 +4,8 @@ import { highWord, lowWord } from '../../lib/wire/ids.ts'
 import { CONFIG_PATH, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import type { Reader } from '../../lib/wire/reader.ts'
 import { type Acl, OPEN_ACL, READ_ONLY_ACL, type Stat } from '../../lib/wire/records/data.ts'
+import { type PathAndData, pathAndData } from '../../lib/wire/records/path-and-data.ts'
+import { NO_VIEW, viewOf } from '../../lib/wire/views.ts'
 import { AclTable, OPEN_ACL_ID } from './acl-table.ts'
 import { Field, NO_PARENT } from './columns.ts'
 import { TreeDigest } from './digest.ts'
@@ -56,11 +58,11 @@ export class DataTree extends Znodes {
     this.digests = new TreeDigest(this, options)
     this.quotas = new Quotas(this, (id, data) => this.replaceData(id, data))
     this.begin(0n, 0)
-    this.#insert('', NO_PARENT, EMPTY, OPEN_ACL)
-    this.#insert(SYSTEM_PATH, ROOT, EMPTY, OPEN_ACL)
+    this.#insert(pathAndData('', EMPTY), NO_PARENT, OPEN_ACL)
+    this.#insert(pathAndData(SYSTEM_PATH, EMPTY), ROOT, OPEN_ACL)
     const system = this.find(SYSTEM_PATH)
-    this.#insert(QUOTA_PATH, system, EMPTY, OPEN_ACL)
-    const config = this.#insert(CONFIG_PATH, system, EMPTY, READ_ONLY_ACL)
+    this.#insert(pathAndData(QUOTA_PATH, EMPTY), system, OPEN_ACL)
+    const config = this.#insert(pathAndData(CONFIG_PATH, EMPTY), system, READ_ONLY_ACL)
     this.columns.set(config, Field.aversion, -1)
   }
 
@@ -127,13 +129,12 @@ export class DataTree extends Znodes {
    */
   create(
     parent: number,
-    path: string,
-    data: Uint8Array | null,
+    znode: PathAndData,
     acl: readonly Acl[],
     ownerHigh: number,
     ownerLow: number,
   ): number {
-    const id = this.#insert(path, parent, data, acl)
+    const id = this.#insert(znode, parent, acl)
     this.columns.set(id, Field.owner, ownerHigh)
     this.columns.set(id, Field.owner + 1, ownerLow)
     if ((ownerHigh | ownerLow) !== 0) {
@@ -154,14 +155,14 @@ export class DataTree extends Znodes {
   }
 
   setData(id: number, data: Uint8Array | null, version: number): void {
-    if (data === null) this.setRange(id, EMPTY, 0, -1, version)
-    else this.setRange(id, data, 0, data.length, version)
+    if (data === null) this.setRange(id, NO_VIEW, 0, -1, version)
+    else this.setRange(id, viewOf(data), 0, data.length, version)
   }
 
-  /** As `setData`, with the value bytes[start, start + length); a length of -1 is null. */
-  setRange(id: number, bytes: Uint8Array, start: number, length: number, version: number): void {
+  /** As `setData`, with a range of bytes as the value; a length of -1 is null. */
+  setRange(id: number, view: DataView, start: number, length: number, version: number): void {
     this.#witness?.before(id)
-    this.storeRange(id, bytes, start, length)
+    this.storeRange(id, view, start, length)
     const { columns } = this
     columns.set(id, Field.version, version)
     this.#stampLong(id, Field.mzxid, this.#zxidHigh, this.#zxidLow)
@@ -315,7 +316,7 @@ export class DataTree extends Znodes {
    * `Field.czxid` to `Field.owner + 1`. An existing znode with that path is overwritten.
    */
   load(
-    bytes: Uint8Array,
+    view: DataView,
     pathStart: number,
     pathLength: number,
     parent: number,
@@ -326,16 +327,16 @@ export class DataTree extends Znodes {
   ): void {
     // Before the old list is released: if both are the same list, it must not be dropped.
     this.acls.addUser(aclId)
-    const hash = this.hashOf(bytes, pathStart, pathLength)
-    let id = this.findHashed(hash, bytes, pathStart, pathLength)
+    const hash = this.hashOf(view, pathStart, pathLength)
+    let id = this.findHashed(hash, view, pathStart, pathLength)
     if (id === NOT_FOUND) {
-      id = this.link(hash, bytes, pathStart, pathLength, parent)
+      id = this.link(hash, view, pathStart, pathLength, parent)
     } else {
       this.#unindexOwner(id)
       this.acls.release(this.columns.get(id, Field.aclId))
     }
     this.columns.set(id, Field.aclId, aclId)
-    this.storeRange(id, bytes, dataStart, dataLength)
+    this.storeRange(id, view, dataStart, dataLength)
     const page = this.columns.page(id)
     const base = this.columns.base(id) + Field.czxid
     for (let i = 0; i < words.length; i++) page[base + i] = words[i]!
@@ -345,11 +346,13 @@ export class DataTree extends Znodes {
 
   // --------------------------------------------------------------------------------- private
 
-  #insert(path: string, parent: number, data: Uint8Array | null, acl: readonly Acl[]): number {
-    const id = this.linkPath(path, parent)
+  #insert(znode: PathAndData, parent: number, acl: readonly Acl[]): number {
+    const { view, pathStart, pathLength } = znode
+    const hash = this.hashOf(view, pathStart, pathLength)
+    const id = this.link(hash, view, pathStart, pathLength, parent)
     this.#witness?.created(id)
     this.columns.set(id, Field.aclId, this.acls.acquire(acl))
-    this.#storeData(id, data)
+    this.storeRange(id, view, znode.dataStart, znode.dataLength)
     this.#stampLong(id, Field.czxid, this.#zxidHigh, this.#zxidLow)
     this.#stampLong(id, Field.mzxid, this.#zxidHigh, this.#zxidLow)
     this.#stampLong(id, Field.pzxid, this.#zxidHigh, this.#zxidLow)
@@ -360,8 +363,8 @@ export class DataTree extends Znodes {
   }
 
   #storeData(id: number, data: Uint8Array | null): void {
-    if (data === null) this.storeRange(id, EMPTY, 0, -1)
-    else this.storeRange(id, data, 0, data.length)
+    if (data === null) this.storeRange(id, NO_VIEW, 0, -1)
+    else this.storeRange(id, viewOf(data), 0, data.length)
   }
 
   #stampLong(id: number, field: number, high: number, low: number): void {

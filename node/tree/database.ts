@@ -6,11 +6,12 @@ import { failInvariant, unreachable } from '../../lib/base/invariant.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { type SessionId, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
+import { parentLength } from '../../lib/wire/path-bytes.ts'
 import { parentOf } from '../../lib/wire/paths.ts'
+import type { CreateTxn } from '../../lib/wire/records/create.ts'
 import type { SetDataRecord } from '../../lib/wire/records/set-data.ts'
 import type {
   CloseSessionTxn,
-  CreateTxn,
   MultiTxn,
   SetAclTxn,
   SingleTxn,
@@ -18,6 +19,7 @@ import type {
 } from '../../lib/wire/records/txn.ts'
 import { Field } from './columns.ts'
 import { DataTree, NOT_FOUND, ROOT, type TreeOptions } from './data-tree.ts'
+import { isSystem } from './digest.ts'
 import { isWrite, newestTrace, SYSTEM_ZNODES } from './last-write.ts'
 import { ownerWords } from './owner.ts'
 import { Watches } from './watches.ts'
@@ -27,7 +29,7 @@ import type { OnMoved } from './znodes.ts'
  * Called after each single operation, with the znode that it created or changed (NOT_FOUND if
  * there is none) and its result: `ErrorCode.ok`, or why it was refused or skipped by replay.
  */
-type Applied = (body: SingleTxn, node: number, err: ErrorCode) => void
+export type Applied = (body: SingleTxn, node: number, err: ErrorCode) => void
 
 /** What a snapshot and a log restore: the tree, the sessions and the last zxid of both. */
 export class Database {
@@ -97,16 +99,24 @@ export class Database {
     yield* this.watches.child.compact()
   }
 
-  /** Applies a transaction, which is the only way to change anything. */
-  apply(txn: Txn, applied?: Applied): void {
+  /**
+   * Applies a transaction, which is the only way to change anything. Returns why the tree did not
+   * fit an operation, as in a replay over a fuzzy snapshot, or `ok`.
+   */
+  apply(txn: Txn, applied?: Applied): ErrorCode {
     if (this.#standsFor !== undefined) failInvariant('a stand-in is never changed')
     this.tree.begin(txn.zxid, txn.timeMs)
-    if (txn.body.type === OpCode.multi) this.#applyMulti(txn, txn.body, applied)
-    else this.#applySingle(txn, txn.body, applied)
+    const { body } = txn
+    const err =
+      body.type === OpCode.multi
+        ? this.#applyMulti(txn, body, applied)
+        : this.#applySingle(txn, body, applied)
     if (txn.zxid > this.lastZxid) this.lastZxid = txn.zxid
-    if (!isWrite(txn.body)) return
-    this.#writeZxid = txn.zxid
-    this.#writeMs = txn.timeMs
+    if (isWrite(body)) {
+      this.#writeZxid = txn.zxid
+      this.#writeMs = txn.timeMs
+    }
+    return err
   }
 
   /** Zxid and time of the newest change that a client made; both 0 if there is none. */
@@ -117,84 +127,85 @@ export class Database {
     return { zxid: this.#writeZxid, timeMs: this.#writeMs }
   }
 
-  #applyMulti(txn: Txn, body: MultiTxn, applied?: Applied): void {
+  #applyMulti(txn: Txn, body: MultiTxn, applied?: Applied): ErrorCode {
     // All or nothing: if one part is an error, no part is applied.
     const failed = body.txns.some(part => part.type === OpCode.error)
+    let first: ErrorCode = ErrorCode.ok
     for (const part of body.txns) {
-      if (!failed) this.#applySingle(txn, part, applied)
-      else if (part.type === OpCode.error) applied?.(part, NOT_FOUND, part.err as ErrorCode)
-      else applied?.(part, NOT_FOUND, ErrorCode.ok)
+      if (failed && part.type !== OpCode.error) {
+        applied?.(part, NOT_FOUND, ErrorCode.ok)
+        continue
+      }
+      const err = this.#applySingle(txn, part, applied)
+      if (first === ErrorCode.ok) first = err
     }
+    return first
   }
 
-  #applySingle(txn: Txn, body: SingleTxn, applied?: Applied): void {
+  #applySingle(txn: Txn, body: SingleTxn, applied?: Applied): ErrorCode {
     switch (body.type) {
+      case OpCode.setData:
+      case OpCode.reconfig:
+        return this.#applySetData(txn, body, applied)
       case OpCode.create:
       case OpCode.create2:
       case OpCode.createContainer:
       case OpCode.createTtl:
-        this.#applyCreate(txn, body, applied)
-        return
+        return this.#applyCreate(txn, body, applied)
       case OpCode.delete:
-      case OpCode.deleteContainer: {
-        const err = this.#deleteNode(txn, body.path)
-        applied?.(body, NOT_FOUND, err)
-        return
-      }
-      case OpCode.setData:
-      case OpCode.reconfig:
-        this.#applySetData(txn, body, applied)
-        return
+      case OpCode.deleteContainer:
+        return report(applied, body, NOT_FOUND, this.#deleteNode(txn, body.path))
       case OpCode.setAcl:
-        this.#applySetAcl(body, applied)
-        return
+        return this.#applySetAcl(body, applied)
       case OpCode.check:
-        applied?.(body, NOT_FOUND, ErrorCode.ok)
-        return
+        return report(applied, body, NOT_FOUND, ErrorCode.ok)
       case OpCode.createSession:
         this.sessions.set(txn.clientId, body.timeoutMs)
-        applied?.(body, NOT_FOUND, ErrorCode.ok)
-        return
+        return report(applied, body, NOT_FOUND, ErrorCode.ok)
       case OpCode.closeSession:
         this.#applyCloseSession(txn, body)
-        applied?.(body, NOT_FOUND, ErrorCode.ok)
-        return
+        return report(applied, body, NOT_FOUND, ErrorCode.ok)
       case OpCode.error:
         applied?.(body, NOT_FOUND, body.err as ErrorCode)
-        return
+        return ErrorCode.ok
       default:
-        unreachable(body)
+        return unreachable(body)
     }
   }
 
-  #applyCreate(txn: Txn, body: CreateTxn, applied?: Applied): void {
-    const { tree } = this
-    const parentPath = parentOf(body.path)
-    const parent = tree.find(parentPath)
+  #applyCreate(txn: Txn, body: CreateTxn, applied?: Applied): ErrorCode {
+    const { tree, watches } = this
+    const { view, pathStart, pathLength, dataLength } = body.znode
+    const slash = parentLength(view, pathStart, pathLength)
+    const parent = slash < 0 ? NOT_FOUND : tree.findBytes(view, pathStart, slash)
     if (parent === NOT_FOUND) {
       // Replay: the parent is deleted later in the log.
-      applied?.(body, NOT_FOUND, ErrorCode.noNode)
-      return
+      return report(applied, body, NOT_FOUND, ErrorCode.noNode)
     }
     const cversion =
       body.parentCVersion === -1
         ? tree.columns.get(parent, Field.cversion) + 1
         : body.parentCVersion
-    const existing = tree.find(body.path)
+    const existing = tree.findBytes(view, pathStart, pathLength)
     if (existing !== NOT_FOUND) {
       // Replay over a fuzzy snapshot: the snapshot has the znode in a later state (ZOOKEEPER-1269),
       // but perhaps not its parent.
       tree.replaceAcl(existing, body.acl)
       tree.raiseCversion(parent, cversion)
-      applied?.(body, existing, ErrorCode.nodeExists)
-      return
+      return report(applied, body, existing, ErrorCode.nodeExists)
     }
     const [ownerHigh, ownerLow] = ownerWords(body, txn.clientId)
-    const node = tree.create(parent, body.path, body.data, body.acl, ownerHigh, ownerLow)
+    const node = tree.create(parent, body.znode, body.acl, ownerHigh, ownerLow)
     tree.raiseCversion(parent, cversion)
-    tree.quotas.created(body.path, body.data?.length ?? 0)
-    this.watches.created(body.path, body.acl, clientPath(parentPath), tree.acl(parent), txn.zxid)
-    applied?.(body, node, ErrorCode.ok)
+    // The path is decoded only if quotas or watches need it.
+    if (!tree.quotas.isEmpty || isSystem(view, pathStart, pathLength)) {
+      tree.quotas.created(body.path, Math.max(0, dataLength))
+    }
+    if (watches.size > 0) {
+      const { path } = body
+      watches.created(path, body.acl, clientPath(parentOf(path)), tree.acl(parent), txn.zxid)
+    }
+    return report(applied, body, node, ErrorCode.ok)
   }
 
   #deleteNode(txn: Txn, path: string): ErrorCode {
@@ -220,32 +231,29 @@ export class Database {
     return ErrorCode.ok
   }
 
-  #applySetData(txn: Txn, body: SetDataRecord, applied?: Applied): void {
+  #applySetData(txn: Txn, body: SetDataRecord, applied?: Applied): ErrorCode {
     const { tree, watches } = this
-    const { bytes, pathStart, pathLength, dataStart, dataLength, version } = body
-    const node = tree.findBytes(bytes, pathStart, pathLength)
+    const { view, pathStart, pathLength, dataStart, dataLength } = body.znode
+    const node = tree.findBytes(view, pathStart, pathLength)
     if (node === NOT_FOUND) {
-      applied?.(body, NOT_FOUND, ErrorCode.noNode)
-      return
+      return report(applied, body, NOT_FOUND, ErrorCode.noNode)
     }
     const before = Math.max(0, tree.columns.get(node, Field.dataLength))
-    tree.setRange(node, bytes, dataStart, dataLength, version)
-    // The path is decoded only if quotas or watches need it.
+    tree.setRange(node, view, dataStart, dataLength, body.version)
     if (!tree.quotas.isEmpty) {
       tree.quotas.dataChanged(body.path, Math.max(0, dataLength) - before)
     }
     if (watches.size > 0) watches.dataChanged(clientPath(body.path), tree.acl(node), txn.zxid)
-    applied?.(body, node, ErrorCode.ok)
+    return report(applied, body, node, ErrorCode.ok)
   }
 
-  #applySetAcl(body: SetAclTxn, applied?: Applied): void {
+  #applySetAcl(body: SetAclTxn, applied?: Applied): ErrorCode {
     const node = this.tree.find(body.path)
     if (node === NOT_FOUND) {
-      applied?.(body, NOT_FOUND, ErrorCode.noNode)
-      return
+      return report(applied, body, NOT_FOUND, ErrorCode.noNode)
     }
     this.tree.setAcl(node, body.acl, body.version)
-    applied?.(body, node, ErrorCode.ok)
+    return report(applied, body, node, ErrorCode.ok)
   }
 
   #applyCloseSession(txn: Txn, body: CloseSessionTxn): void {
@@ -256,6 +264,16 @@ export class Database {
     const rest = [...tree.ephemerals.of(txn.clientId)].map(node => tree.path(node))
     for (const path of rest) this.#deleteNode(txn, path)
   }
+}
+
+function report(
+  applied: Applied | undefined,
+  body: SingleTxn,
+  node: number,
+  err: ErrorCode,
+): ErrorCode {
+  applied?.(body, node, err)
+  return err
 }
 
 /** The root is '' in transactions and '/' to clients. */

@@ -120,16 +120,16 @@ interface RecordedDigest {
 
 /** The digest of the tree at every 128th zxid. The command `hash` shows it, to compare members. */
 export class DigestLog {
-  #recorded: RecordedDigest[] = []
+  readonly #recorded: RecordedDigest[] = []
 
   get recorded(): readonly RecordedDigest[] {
-    return this.#recorded
+    return [...this.#recorded]
   }
 
-  /** Called after each transaction; `digest` is called only when an entry is due. */
-  after(zxid: Zxid, digest: () => bigint): void {
+  /** Called after each transaction; the digest is read only when an entry is due. */
+  after(zxid: Zxid, tree: { readonly digest: bigint }): void {
     if (lowWord(zxid) % EVERY !== 0) return
-    if (this.#recorded.length >= KEEP_MAX) this.#recorded = this.#recorded.slice(1)
-    this.#recorded.push({ zxid, digest: digest() })
+    if (this.#recorded.length >= KEEP_MAX) this.#recorded.shift()
+    this.#recorded.push({ zxid, digest: tree.digest })
   }
 }

@@ -2,6 +2,7 @@
 import type { Crc32 } from '../../lib/base/ports.ts'
 import { fromWords } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
+import { bytesIn, isSameRange, viewOf } from '../../lib/wire/views.ts'
 import { Field, Marks } from './columns.ts'
 import type { Znodes } from './znodes.ts'
 
@@ -27,22 +28,28 @@ function crcTables(): Int32Array {
 /** Start of a CRC; feed it to `crcUpdate` and finish with `crcValue`. */
 export const CRC_START = -1
 
-export function crcUpdate(crc: number, bytes: Uint8Array, start: number, end: number): number {
+export function crcUpdate(crc: number, view: DataView, start: number, end: number): number {
   const tables = TABLES
   let at = start
   for (; at + 8 <= end; at += 8) {
-    crc ^= bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
+    const first = crc ^ view.getInt32(at, true)
+    const second = view.getInt32(at + 4, true)
+    // What does not depend on the last step comes first, so that the steps overlap.
     crc =
-      tables[1792 + (crc & 0xff)]! ^
-      tables[1536 + ((crc >>> 8) & 0xff)]! ^
-      tables[1280 + ((crc >>> 16) & 0xff)]! ^
-      tables[1024 + (crc >>> 24)]! ^
-      tables[768 + bytes[at + 4]!]! ^
-      tables[512 + bytes[at + 5]!]! ^
-      tables[256 + bytes[at + 6]!]! ^
-      tables[bytes[at + 7]!]!
+      tables[768 + (second & 0xff)]! ^
+      tables[512 + ((second >>> 8) & 0xff)]! ^
+      tables[256 + ((second >>> 16) & 0xff)]! ^
+      tables[second >>> 24]! ^
+      tables[1792 + (first & 0xff)]! ^
+      tables[1536 + ((first >>> 8) & 0xff)]! ^
+      tables[1280 + ((first >>> 16) & 0xff)]! ^
+      tables[1024 + (first >>> 24)]!
   }
-  for (; at < end; at++) crc = (crc >>> 8) ^ tables[(crc ^ bytes[at]!) & 0xff]!
+  if (at + 4 <= end) {
+    crc = crcUpdateWord(crc, view.getInt32(at))
+    at += 4
+  }
+  for (; at < end; at++) crc = (crc >>> 8) ^ tables[(crc ^ view.getUint8(at)) & 0xff]!
   return crc
 }
 
@@ -62,14 +69,14 @@ export function crcUpdateWord(crc: number, word: number): number {
 export function crcUpdateWords(crc: number, first: number, second: number): number {
   const tables = TABLES
   return (
-    tables[1792 + ((crc ^ (first >>> 24)) & 0xff)]! ^
-    tables[1536 + (((crc >>> 8) ^ (first >>> 16)) & 0xff)]! ^
-    tables[1280 + (((crc >>> 16) ^ (first >>> 8)) & 0xff)]! ^
-    tables[1024 + (((crc >>> 24) ^ first) & 0xff)]! ^
     tables[768 + (second >>> 24)]! ^
     tables[512 + ((second >>> 16) & 0xff)]! ^
     tables[256 + ((second >>> 8) & 0xff)]! ^
-    tables[second & 0xff]!
+    tables[second & 0xff]! ^
+    tables[1792 + ((crc ^ (first >>> 24)) & 0xff)]! ^
+    tables[1536 + (((crc >>> 8) ^ (first >>> 16)) & 0xff)]! ^
+    tables[1280 + (((crc >>> 16) ^ (first >>> 8)) & 0xff)]! ^
+    tables[1024 + (((crc >>> 24) ^ first) & 0xff)]!
   )
 }
 
@@ -117,7 +124,8 @@ export class DigestSum {
 /** The digest covers these fields of the Stat, which are neighbours in the columns. */
 const FIRST = Field.czxid
 const WORDS = Field.owner + 2 - Field.czxid
-const SYSTEM = utf8Bytes('/zookeeper/')
+const SYSTEM = viewOf(utf8Bytes('/zookeeper/'))
+const SYSTEM_BYTES = SYSTEM.byteLength
 
 /**
  * CRC-32 of path, value and Stat of a znode. It is 0 below /zookeeper, where members may differ
@@ -140,28 +148,28 @@ export function digestWithWords(
   let crc = CRC_START
   if (pathLength > 0) {
     const ref = columns.get(id, Field.pathRef)
-    const bytes = slabs.bytes(ref)
+    const view = slabs.view(ref)
     const offset = slabs.offset(ref)
-    if (isSystem(bytes, offset, pathLength)) return 0
-    crc = crcUpdate(crc, bytes, offset, offset + pathLength)
+    if (isSystem(view, offset, pathLength)) return 0
+    crc = crcUpdate(crc, view, offset, offset + pathLength)
   }
   const dataLength = columns.get(id, Field.dataLength)
   if (dataLength > 0) {
     const ref = columns.get(id, Field.dataRef)
     const offset = slabs.offset(ref)
-    crc = crcOfValue(crc, slabs.bytes(ref), offset, offset + dataLength, crc32)
+    crc = crcOfValue(crc, slabs.view(ref), offset, offset + dataLength, crc32)
   }
   return digestWords(crc, words, base)
 }
 
 /** A znode that is not in the tree yet, or has another value there. */
 interface Undigested {
-  /** The path is bytes[start, start + length). */
-  readonly bytes: Uint8Array
+  /** The range of the path. */
+  readonly view: DataView
   readonly start: number
   readonly length: number
-  /** The value is data[dataStart, dataStart + dataLength). */
-  readonly data: Uint8Array
+  /** The range of the value. */
+  readonly data: DataView
   readonly dataStart: number
   /** -1 for null. */
   readonly dataLength: number
@@ -171,9 +179,9 @@ interface Undigested {
 }
 
 export function pendingDigest(node: Undigested, crc32?: Crc32): number {
-  const { bytes, start, length, dataStart, dataLength } = node
-  if (isSystem(bytes, start, length)) return 0
-  let crc = crcUpdate(CRC_START, bytes, start, start + length)
+  const { view, start, length, dataStart, dataLength } = node
+  if (isSystem(view, start, length)) return 0
+  let crc = crcUpdate(CRC_START, view, start, start + length)
   if (dataLength > 0) crc = crcOfValue(crc, node.data, dataStart, dataStart + dataLength, crc32)
   return digestWords(crc, node.words, node.base)
 }
@@ -183,16 +191,16 @@ const NATIVE_FROM_BYTES = 512
 
 function crcOfValue(
   crc: number,
-  bytes: Uint8Array,
+  view: DataView,
   start: number,
   end: number,
   crc32: Crc32 | undefined,
 ): number {
   if (crc32 === undefined || end - start < NATIVE_FROM_BYTES) {
-    return crcUpdate(crc, bytes, start, end)
+    return crcUpdate(crc, view, start, end)
   }
   // The running value is the complement of the finished CRC.
-  return ~crc32(bytes.subarray(start, end), ~crc >>> 0)
+  return ~crc32(bytesIn(view, start, end - start), ~crc >>> 0)
 }
 
 function digestWords(crc: number, words: Int32Array, base: number): number {
@@ -205,10 +213,9 @@ function digestWords(crc: number, words: Int32Array, base: number): number {
   return crcValue(crcUpdateWord(updated, words[last]!))
 }
 
-function isSystem(bytes: Uint8Array, offset: number, length: number): boolean {
-  if (length <= SYSTEM.length) return false
-  for (let i = SYSTEM.length - 1; i >= 0; i--) if (bytes[offset + i] !== SYSTEM[i]) return false
-  return true
+/** Whether a path lies below /zookeeper. */
+export function isSystem(view: DataView, start: number, length: number): boolean {
+  return length > SYSTEM_BYTES && isSameRange(view, start, SYSTEM, 0, SYSTEM_BYTES)
 }
 
 /** At most this many changed znodes wait, so a tree is digested while it is loaded. */

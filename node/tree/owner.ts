@@ -2,7 +2,7 @@
 import { SteadyMap } from '../../lib/base/steady-map.ts'
 import { highWord, lowWord, type SessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import type { CreateTxn } from '../../lib/wire/records/txn.ts'
+import type { CreateTxn } from '../../lib/wire/records/create.ts'
 import { IdList, type Places } from './id-lists.ts'
 
 export const OwnerKind = { persistent: 0, ephemeral: 1, container: 2, ttl: 3 } as const

@@ -34,7 +34,11 @@ test('the digest is kept at every 128th zxid, the newest thousand of them', () =
   const digests = new DigestLog()
   let asked = 0
   for (let counter = 1; counter <= 128 * 1100; counter++) {
-    digests.after(((5n << 32n) | BigInt(counter)) as Zxid, () => BigInt(++asked))
+    digests.after(((5n << 32n) | BigInt(counter)) as Zxid, {
+      get digest() {
+        return BigInt(++asked)
+      },
+    })
   }
   assert.equal(asked, 1100)
   assert.equal(digests.recorded.length, 1024)

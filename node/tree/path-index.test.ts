@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
+import { viewOf } from '../../lib/wire/views.ts'
 import { firstSlot, hashBytes, nextSlot, PathIndex } from './path-index.ts'
 
 function found(index: PathIndex, hash: number, id: number): boolean {
@@ -49,7 +50,7 @@ test('names that differ in one digit are spread over segments and slots', () => 
   const hashes = new Set<number>()
   for (let i = 0; i < 5000; i++) {
     const bytes = utf8Bytes(`/queue/item-${String(i).padStart(10, '0')}`)
-    const hash = hashBytes(bytes, 0, bytes.length, 12_345)
+    const hash = hashBytes(viewOf(bytes), 0, bytes.length, 12_345)
     segments.add(hash >>> 24)
     hashes.add(hash)
   }
@@ -58,8 +59,8 @@ test('names that differ in one digit are spread over segments and slots', () => 
 })
 
 test('the hash depends on the seed and on every byte, not on their offset', () => {
-  const bytes = utf8Bytes('xx/a/b')
-  assert.equal(hashBytes(bytes, 2, 6, 5), hashBytes(utf8Bytes('/a/b'), 0, 4, 5))
-  assert.notEqual(hashBytes(bytes, 2, 6, 5), hashBytes(bytes, 2, 6, 6))
-  assert.notEqual(hashBytes(bytes, 2, 6, 5), hashBytes(bytes, 2, 5, 5))
+  const bytes = viewOf(utf8Bytes('xx/a/b'))
+  assert.equal(hashBytes(bytes, 2, 4, 5), hashBytes(viewOf(utf8Bytes('/a/b')), 0, 4, 5))
+  assert.notEqual(hashBytes(bytes, 2, 4, 5), hashBytes(bytes, 2, 4, 6))
+  assert.notEqual(hashBytes(bytes, 2, 4, 5), hashBytes(bytes, 2, 3, 5))
 })

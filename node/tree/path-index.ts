@@ -110,16 +110,18 @@ function place(slots: Int32Array, hash: number, entry: number): void {
 }
 
 /**
- * Hash of bytes[start, end). `seed` is drawn per process, so that clients cannot choose names
- * that collide.
+ * Hash of a range of bytes. `seed` is drawn per process, so that clients cannot choose names that
+ * collide. Each word is mixed in full: after one multiplication the next word could undo a change
+ * of the highest bit, whatever the seed.
  */
-export function hashBytes(bytes: Uint8Array, start: number, end: number, seed: number): number {
+export function hashBytes(view: DataView, start: number, length: number, seed: number): number {
+  const end = start + length
   let hash = seed
-  for (let i = start; i < end; i++) {
-    hash = Math.imul(hash ^ bytes[i]!, 0x01000193)
-    hash = (hash << 13) | (hash >>> 19)
-  }
-  return mixed(hash)
+  let at = start
+  for (; at + 4 <= end; at += 4) hash = mixed(hash ^ view.getInt32(at, true))
+  let last = 1
+  for (; at < end; at++) last = (last << 8) | view.getUint8(at)
+  return mixed(hash ^ last)
 }
 
 /** Spreads each bit of a word over all bits. */

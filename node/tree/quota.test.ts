@@ -5,6 +5,7 @@ import { TestRandom } from '../../lib/base/testing/random.ts'
 import { sessionId, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { parseQuota, printQuota, type QuotaNumbers } from '../../lib/wire/quota-text.ts'
+import { createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { SingleTxn } from '../../lib/wire/records/txn.ts'
@@ -56,15 +57,17 @@ function world(): {
     database.apply({ ...txn, zxid: zxid(next++) })
   }
   const create = (path: string, text: string = ''): void =>
-    apply({
-      type: OpCode.create,
-      path,
-      data: utf8Bytes(text),
-      acl: OPEN_ACL,
-      ephemeral: false,
-      parentCVersion: Number(next) + 100,
-      ttlMs: 0,
-    })
+    apply(
+      createRecord({
+        type: OpCode.create,
+        path,
+        data: utf8Bytes(text),
+        acl: OPEN_ACL,
+        ephemeral: false,
+        parentCVersion: Number(next) + 100,
+        ttlMs: 0,
+      }),
+    )
   const remove = (path: string): void => apply({ type: OpCode.delete, path })
   const write = (path: string, text: string): void =>
     apply(setDataRecord(OpCode.setData, path, utf8Bytes(text), 1))

@@ -44,7 +44,7 @@ export function writeNodeData(tree: DataTree, out: Writer, id: number): void {
     return
   }
   const ref = tree.columns.get(id, Field.dataRef)
-  out.range(tree.slabs.bytes(ref), tree.slabs.offset(ref), length)
+  out.range(tree.slabs.view(ref), tree.slabs.offset(ref), length)
 }
 
 /** The names of the children as a vector of strings. */
@@ -57,7 +57,7 @@ export function writeChildNames(tree: DataTree, out: Writer, id: number): void {
     const base = columns.base(child)
     const ref = page[base + Field.pathRef]!
     const length = page[base + Field.pathLength]! - nameAt
-    out.range(slabs.bytes(ref), slabs.offset(ref) + nameAt, length)
+    out.range(slabs.view(ref), slabs.offset(ref) + nameAt, length)
   }
 }
 

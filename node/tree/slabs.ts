@@ -1,4 +1,5 @@
 import { invariant } from '../../lib/base/invariant.ts'
+import { copyRange, isSameRange } from '../../lib/wire/views.ts'
 import { giveBack } from './give-back.ts'
 
 /** Blocks are counted in units of 4 bytes, so that 32 bits address 16 GiB. */
@@ -26,8 +27,6 @@ const WORDS = 3
 
 /** Free blocks up to this size are not worth any work. It exceeds the current slab. */
 const SPARE_BYTES: number = 6 << 20
-/** Up to this length a loop is faster than `set`. */
-const LOOP_MAX_BYTES = 48
 
 /** The reference of an empty block. */
 export const NO_BLOCK = 0
@@ -98,29 +97,21 @@ export class Slabs {
     return ref
   }
 
-  /** A block with a copy of bytes[start, start + length). */
-  store(bytes: Uint8Array, start: number, length: number): number {
+  /** A block with a copy of the range. */
+  store(from: DataView, start: number, length: number): number {
     const ref = this.allocate(length)
-    this.write(ref, bytes, start, length)
+    this.write(ref, from, start, length)
     return ref
   }
 
-  write(ref: number, bytes: Uint8Array, start: number, length: number): void {
-    if (length === 0) return
-    const slab = this.bytes(ref)
-    const offset = this.offset(ref)
-    if (length <= LOOP_MAX_BYTES)
-      for (let i = 0; i < length; i++) slab[offset + i] = bytes[start + i]!
-    else if (length === bytes.length) slab.set(bytes, offset)
-    else slab.set(bytes.subarray(start, start + length), offset)
+  write(ref: number, from: DataView, start: number, length: number): void {
+    if (length > 0)
+      copyRange(this.bytes(ref), this.view(ref), this.offset(ref), from, start, length)
   }
 
-  /** Whether the block begins with bytes[start, start + length). */
-  holds(ref: number, bytes: Uint8Array, start: number, length: number): boolean {
-    const slab = this.bytes(ref)
-    const offset = this.offset(ref)
-    for (let i = 0; i < length; i++) if (slab[offset + i] !== bytes[start + i]) return false
-    return true
+  /** Whether the block begins with the bytes of the range. */
+  holds(ref: number, view: DataView, start: number, length: number): boolean {
+    return isSameRange(this.view(ref), this.offset(ref), view, start, length)
   }
 
   /** Whether blocks for `length` and for `other` bytes have the same size. */
@@ -170,7 +161,7 @@ export class Slabs {
 
   /** Copies a block of a retired slab, frees it, and returns the copy. */
   move(ref: number, length: number): number {
-    const copy = this.store(this.bytes(ref), this.offset(ref), length)
+    const copy = this.store(this.view(ref), this.offset(ref), length)
     this.free(ref, length)
     return copy
   }
@@ -185,6 +176,11 @@ export class Slabs {
    */
   bytes(ref: number): Uint8Array {
     return this.#slabs[ref >>> SLAB_UNIT_BITS]!
+  }
+
+  /** Of `bytes(ref)`. */
+  view(ref: number): DataView {
+    return this.#views[ref >>> SLAB_UNIT_BITS]!
   }
 
   offset(ref: number): number {

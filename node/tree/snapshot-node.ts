@@ -2,16 +2,14 @@
  * One znode in a snapshot: `ustring path, buffer data, long aclId, StatPersisted` (disk.md "Snapshot layout").
  */
 import { fromWords } from '../../lib/wire/ids.ts'
+import { parentLength } from '../../lib/wire/path-bytes.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'
+import { copyRange } from '../../lib/wire/views.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import { Field, NO_PARENT } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
 import type { Slabs } from './slabs.ts'
-import { NOT_FOUND, ROOT, type Znodes } from './znodes.ts'
-
-const SLASH = 0x2f
-/** Up to this length a loop is faster than `set`. */
-const LOOP_MAX_BYTES = 48
+import { NOT_FOUND, type Znodes } from './znodes.ts'
 
 /** Words of a record from czxid to the owner, in the order of StatPersisted. */
 const PERSISTED = [
@@ -63,11 +61,7 @@ export function writeSnapshotNode(znodes: Znodes, writer: Writer, id: number): v
 /** Copies a block to `at`; returns the position behind it. */
 function copyBlock(slabs: Slabs, writer: Writer, at: number, ref: number, length: number): number {
   if (length <= 0) return at
-  const source = slabs.bytes(ref)
-  const start = slabs.offset(ref)
-  const out = writer.bytes
-  if (length > LOOP_MAX_BYTES) out.set(source.subarray(start, start + length), at)
-  else for (let i = 0; i < length; i++) out[at + i] = source[start + i]!
+  copyRange(writer.bytes, writer.view, at, slabs.view(ref), slabs.offset(ref), length)
   return at + length
 }
 
@@ -87,16 +81,15 @@ export function readSnapshotNode(tree: DataTree, reader: Reader): void {
     throw new JuteError(`unreasonable ACL id ${fromWords(aclHigh, aclId)}`)
   }
   for (let i = 0; i < PERSISTED.length; i++) words[PERSISTED[i]! - Field.czxid] = reader.int()
-  const parent = parentOf(tree, reader.bytes, pathStart, pathLength)
-  tree.load(reader.bytes, pathStart, pathLength, parent, dataStart, dataLength, aclId, words)
+  const parent = parentOf(tree, reader.view, pathStart, pathLength)
+  tree.load(reader.view, pathStart, pathLength, parent, dataStart, dataLength, aclId, words)
 }
 
-function parentOf(tree: DataTree, bytes: Uint8Array, start: number, length: number): number {
+function parentOf(tree: DataTree, view: DataView, start: number, length: number): number {
   if (length === 0) return NO_PARENT
-  let slash = start + length - 1
-  while (slash > start && bytes[slash] !== SLASH) slash--
-  if (bytes[slash] !== SLASH) throw new JuteError('a path without a slash')
-  const parent = slash === start ? ROOT : tree.findBytes(bytes, start, slash - start)
+  const slash = parentLength(view, start, length)
+  if (slash < 0) throw new JuteError('a path without a slash')
+  const parent = tree.findBytes(view, start, slash)
   if (parent === NOT_FOUND) throw new JuteError('a znode before its parent')
   return parent
 }

@@ -1,6 +1,7 @@
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
+import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { DataTree, ROOT } from './data-tree.ts'
 import { writeSnapshotNode } from './snapshot-node.ts'
@@ -19,7 +20,7 @@ const CHANGES: Readonly<Record<string, (tree: DataTree, id: number) => void>> = 
 for (const [name, change] of Object.entries(CHANGES)) {
   test(`a consistent scan has a znode as it was before ${name}`, () => {
     const tree = new DataTree(TREE_OPTIONS)
-    const id = tree.create(ROOT, '/a', new Uint8Array(9), OPEN_ACL, 0, 0)
+    const id = tree.create(ROOT, pathAndData('/a', new Uint8Array(9)), OPEN_ACL, 0, 0)
     const before = new Writer()
     for (const each of [ROOT, id]) writeSnapshotNode(tree, before, each)
     const still = new StillScan(tree)

@@ -2,10 +2,13 @@
  * One of the two tables of client.md "Watch tables": path -> connection -> modes. Like znodes,
  * watches are records in typed arrays: clients can set millions of them.
  */
+
+import { parentLength } from '../../lib/wire/path-bytes.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
-import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../lib/wire/utf8.ts'
+import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Columns } from './columns.ts'
 import { compactSlabs } from './compaction.ts'
+import { EncodedPath } from './encoded-path.ts'
 import { firstSlot, hashBytes, mixed, nextSlot, PathIndex } from './path-index.ts'
 import { Slabs } from './slabs.ts'
 
@@ -39,7 +42,6 @@ const Watch = {
 } as const
 
 const NONE = -1
-const SLASH = 0x2f
 const REMOVED_PER_STEP = 64
 
 /** A connection that has had a watch. It stays until the connection ends. */
@@ -65,7 +67,7 @@ export class WatchTable {
   readonly #holders: (Holder | undefined)[] = []
   readonly #freeSlots: number[] = []
   readonly #hashSeed: number
-  #encoded: Uint8Array = new Uint8Array(256)
+  readonly #encoded = new EncodedPath()
   #watcherCount = 0
   #recursive = 0
 
@@ -98,7 +100,7 @@ export class WatchTable {
   }
 
   add(path: string, watcher: Watcher, mode: number): void {
-    const length = this.#encode(path)
+    const length = this.#encoded.set(path)
     const hash = this.#hash(length)
     const found = this.#findPath(hash, length)
     const pathId = found === NONE ? this.#addPath(hash, length) : found
@@ -142,7 +144,7 @@ export class WatchTable {
   collect(path: string, out: Set<Watcher>, exactOnly: boolean): void {
     if (this.size === 0) return
     const watches = this.#watches
-    let length = this.#encode(path)
+    let length = this.#encoded.set(path)
     for (let id = this.#firstWatch(length); id !== NONE; ) {
       const modes = watches.get(id, Watch.modes)
       const next = watches.get(id, Watch.nextOfPath)
@@ -152,7 +154,7 @@ export class WatchTable {
     }
     if (this.#recursive === 0 || exactOnly) return
     while (length > 1) {
-      length = Math.max(1, this.#encoded.lastIndexOf(SLASH, length - 1))
+      length = Math.max(1, parentLength(this.#encoded.view, 0, length))
       for (let id = this.#firstWatch(length); id !== NONE; id = watches.get(id, Watch.nextOfPath)) {
         const isRecursive = (watches.get(id, Watch.modes) & WatchMode.recursive) !== 0
         if (isRecursive) out.add(this.#holder(id).watcher)
@@ -183,21 +185,14 @@ export class WatchTable {
 
   // ----------------------------------------------------------------------------------- finding
 
-  /** Puts the path into `#encoded`, and returns its length there. */
-  #encode(path: string): number {
-    const most = utf8MaxLength(path)
-    if (most > this.#encoded.length) this.#encoded = new Uint8Array(most)
-    return encodeUtf8(path, this.#encoded, 0)
-  }
-
   #hash(length: number): number {
-    return hashBytes(this.#encoded, 0, length, this.#hashSeed)
+    return hashBytes(this.#encoded.view, 0, length, this.#hashSeed)
   }
 
   #find(path: string, watcher: Watcher): number {
     const holder = this.#holderOf.get(watcher)
     if (holder === undefined || holder.count === 0) return NONE
-    const length = this.#encode(path)
+    const length = this.#encoded.set(path)
     const pathId = this.#findPath(this.#hash(length), length)
     return pathId === NONE ? NONE : this.#findWatch(pathId, holder.slot)
   }
@@ -212,7 +207,7 @@ export class WatchTable {
     for (let at = firstSlot(slots, hash); slots[at + 1] !== 0; at = nextSlot(slots, at)) {
       const id = slots[at + 1]! - 1
       if (slots[at] !== hash || this.#paths.get(id, Path.length) !== length) continue
-      if (this.#slabs.holds(this.#paths.get(id, Path.ref), this.#encoded, 0, length)) return id
+      if (this.#slabs.holds(this.#paths.get(id, Path.ref), this.#encoded.view, 0, length)) return id
     }
     return NONE
   }
@@ -251,7 +246,7 @@ export class WatchTable {
   #addPath(hash: number, length: number): number {
     const paths = this.#paths
     const id = paths.allocate()
-    paths.set(id, Path.ref, this.#slabs.store(this.#encoded, 0, length))
+    paths.set(id, Path.ref, this.#slabs.store(this.#encoded.view, 0, length))
     paths.set(id, Path.length, length)
     paths.set(id, Path.hash, hash)
     paths.set(id, Path.first, NONE)

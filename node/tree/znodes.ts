@@ -1,8 +1,10 @@
 import { failInvariant } from '../../lib/base/invariant.ts'
 import { fromWords } from '../../lib/wire/ids.ts'
-import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../lib/wire/utf8.ts'
+import { javaLength } from '../../lib/wire/path-bytes.ts'
+import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Columns, Field, NO_PARENT, ZNODE_WORDS } from './columns.ts'
 import { compactSlabs } from './compaction.ts'
+import { EncodedPath } from './encoded-path.ts'
 import { firstSlot, hashBytes, nextSlot, PathIndex } from './path-index.ts'
 import { Slabs } from './slabs.ts'
 
@@ -27,11 +29,7 @@ export class Znodes {
   readonly slabs: Slabs = new Slabs()
   readonly #index = new PathIndex()
   readonly #hashSeed: number
-  /** The last path given to `hash`, and its hash: one operation asks several times. */
-  #path = ''
-  #pathHash: number
-  encoded: Uint8Array = new Uint8Array(256)
-  encodedLength = 0
+  readonly #encoded = new EncodedPath()
   #count = 0
   #approximateBytes = 0
   /** How many more bytes all paths take in UTF-8 than they have characters in Java. */
@@ -39,7 +37,6 @@ export class Znodes {
 
   constructor(hashSeed: number) {
     this.#hashSeed = hashSeed
-    this.#pathHash = hashBytes(this.encoded, 0, 0, hashSeed)
   }
 
   /** Znodes, the root counted once. */
@@ -87,44 +84,36 @@ export class Znodes {
 
   /** NOT_FOUND when there is none. '' and '/' are the root. */
   find(path: string): number {
-    if (path === '' || path === '/') return ROOT
-    return this.findHashed(this.hash(path), this.encoded, 0, this.encodedLength)
+    const length = this.#encoded.set(path)
+    return this.findBytes(this.#encoded.view, 0, length)
   }
 
-  findBytes(bytes: Uint8Array, start: number, length: number): number {
-    if (length === 0 || (length === 1 && bytes[start] === SLASH)) return ROOT
-    return this.findHashed(this.hashOf(bytes, start, length), bytes, start, length)
+  findBytes(view: DataView, start: number, length: number): number {
+    if (length === 0 || (length === 1 && view.getUint8(start) === SLASH)) return ROOT
+    return this.findHashed(this.hashOf(view, start, length), view, start, length)
   }
 
-  /**
-   * The hash of a path, as in the index. The bytes of the path are then in encoded[0,
-   * encodedLength).
-   */
-  hash(path: string): number {
-    if (path !== this.#path) this.#encode(path)
-    return this.#pathHash
-  }
-
-  hashOf(bytes: Uint8Array, start: number, length: number): number {
-    return hashBytes(bytes, start, start + length, this.#hashSeed)
+  /** The hash of a path, as in the index. */
+  hashOf(view: DataView, start: number, length: number): number {
+    return hashBytes(view, start, length, this.#hashSeed)
   }
 
   /** The znode of a path whose hash is known; NOT_FOUND when there is none. */
-  findHashed(hash: number, bytes: Uint8Array, start: number, length: number): number {
+  findHashed(hash: number, view: DataView, start: number, length: number): number {
     if (length === 0) return ROOT
     const slots = this.#index.segment(hash)
     for (let at = firstSlot(slots, hash); slots[at + 1] !== 0; at = nextSlot(slots, at)) {
       const id = slots[at + 1]! - 1
-      if (slots[at] === hash && this.#hasPath(id, bytes, start, length)) return id
+      if (slots[at] === hash && this.#hasPath(id, view, start, length)) return id
     }
     return NOT_FOUND
   }
 
-  #hasPath(id: number, bytes: Uint8Array, start: number, length: number): boolean {
+  #hasPath(id: number, view: DataView, start: number, length: number): boolean {
     const page = this.columns.page(id)
     const base = this.columns.base(id)
     if (page[base + Field.pathLength] !== length) return false
-    return this.slabs.holds(page[base + Field.pathRef]!, bytes, start, length)
+    return this.slabs.holds(page[base + Field.pathRef]!, view, start, length)
   }
 
   /** The path of a znode, '' for the root. */
@@ -205,23 +194,17 @@ export class Znodes {
   }
 
   /** Creates a record for a new path under `parent`. */
-  linkPath(path: string, parent: number): number {
-    const hash = this.hash(path)
-    return this.link(hash, this.encoded, 0, this.encodedLength, parent)
-  }
-
-  /** As `linkPath`, with the path as bytes[start, start + length) and its hash. */
-  link(hash: number, bytes: Uint8Array, start: number, length: number, parent: number): number {
+  link(hash: number, view: DataView, start: number, length: number, parent: number): number {
     const { columns } = this
     const id = columns.allocate()
     if (parent === NO_PARENT && id !== ROOT) failInvariant('only the root has no parent', { id })
-    columns.set(id, Field.pathRef, this.slabs.store(bytes, start, length))
+    columns.set(id, Field.pathRef, this.slabs.store(view, start, length))
     columns.set(id, Field.pathLength, length)
     columns.set(id, Field.parent, parent)
     this.#index.insert(hash, id)
     this.#count++
     this.#approximateBytes += length
-    this.#encodingBytes += encodingBytes(bytes, start, length)
+    this.#encodingBytes += length - javaLength(view, start, length)
     if (parent === NO_PARENT) return id
     // Newest first. Links hold id + 1, so that 0 is "none".
     const first = columns.get(parent, Field.firstChild)
@@ -235,7 +218,7 @@ export class Znodes {
   /** Unlinks a znode without children, and frees its record and blocks. */
   unlink(id: number): void {
     const { columns } = this
-    this.#index.remove(this.#hashOf(id), id)
+    this.#index.remove(this.pathHash(id), id)
     const parent = columns.get(id, Field.parent)
     const next = columns.get(id, Field.next)
     const previous = columns.get(id, Field.previous)
@@ -249,7 +232,8 @@ export class Znodes {
     const pathLength = columns.get(id, Field.pathLength)
     const dataLength = Math.max(0, columns.get(id, Field.dataLength))
     const ref = columns.get(id, Field.pathRef)
-    this.#encodingBytes -= encodingBytes(this.slabs.bytes(ref), this.slabs.offset(ref), pathLength)
+    const characters = javaLength(this.slabs.view(ref), this.slabs.offset(ref), pathLength)
+    this.#encodingBytes -= pathLength - characters
     this.slabs.free(ref, pathLength)
     this.slabs.free(columns.get(id, Field.dataRef), dataLength)
     this.#approximateBytes -= pathLength + dataLength
@@ -257,8 +241,8 @@ export class Znodes {
     columns.free(id)
   }
 
-  /** Sets the value to bytes[start, start + length); length -1 is null. */
-  storeRange(id: number, bytes: Uint8Array, start: number, length: number): void {
+  /** Sets the value to a range of bytes; length -1 is null. */
+  storeRange(id: number, view: DataView, start: number, length: number): void {
     const { columns, slabs } = this
     const before = Math.max(0, columns.get(id, Field.dataLength))
     const size = Math.max(0, length)
@@ -267,7 +251,7 @@ export class Znodes {
       slabs.free(ref, before)
       ref = slabs.allocate(size)
     }
-    slabs.write(ref, bytes, start, size)
+    slabs.write(ref, view, start, size)
     columns.set(id, Field.dataRef, ref)
     columns.set(id, Field.dataLength, length)
     this.#approximateBytes += size - before
@@ -276,7 +260,7 @@ export class Znodes {
   /** Gives a znode other than the root a lower id, and returns that. */
   protected relocate(id: number, onMoved: OnMoved): number {
     const { columns } = this
-    const hash = this.#hashOf(id)
+    const hash = this.pathHash(id)
     const newId = columns.move(id)
     this.#index.replace(hash, id, newId)
     const next = columns.get(newId, Field.next)
@@ -291,30 +275,11 @@ export class Znodes {
     return newId
   }
 
-  #hashOf(id: number): number {
-    const ref = this.columns.get(id, Field.pathRef)
-    const offset = this.slabs.offset(ref)
-    const end = offset + this.columns.get(id, Field.pathLength)
-    return hashBytes(this.slabs.bytes(ref), offset, end, this.#hashSeed)
-  }
-
-  #encode(path: string): void {
-    const most = utf8MaxLength(path)
-    if (most > this.encoded.length) this.encoded = new Uint8Array(most * 2)
-    this.#path = path
-    this.encodedLength = encodeUtf8(path, this.encoded, 0)
-    this.#pathHash = this.hashOf(this.encoded, 0, this.encodedLength)
+  /** The hash of a znode's path. It may be a znode of another tree. */
+  pathHash(id: number, { columns, slabs }: Znodes = this): number {
+    const ref = columns.get(id, Field.pathRef)
+    return this.hashOf(slabs.view(ref), slabs.offset(ref), columns.get(id, Field.pathLength))
   }
 }
 
 const EMPTY: Uint8Array = new Uint8Array(0)
-
-/** Java counts a character of two or three bytes as one, and a character of four bytes as two. */
-function encodingBytes(bytes: Uint8Array, start: number, length: number): number {
-  let more = 0
-  for (let at = start; at < start + length; at++) {
-    const byte = bytes[at]!
-    if (byte >= 0xc0) more += byte >= 0xe0 ? 2 : 1
-  }
-  return more
-}

@@ -4,11 +4,11 @@ import { test } from 'node:test'
 import { type Membership, parseMembership, votersOf } from '../../lib/wire/config-string.ts'
 import { epochOf, hex, zxid } from '../../lib/wire/ids.ts'
 import { SenderState } from '../../lib/wire/notification.ts'
+import { PacketStream } from '../../lib/wire/packet-stream.ts'
 import {
   encodeAckEpoch,
   encodeLearnerInfo,
   encodeQuorumPacket,
-  PacketStream,
   PacketType,
   packetName,
   type QuorumPacket,

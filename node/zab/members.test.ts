@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parseMembership } from '../../lib/wire/config-string.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import { PacketStream, PacketType } from '../../lib/wire/records/quorum.ts'
+import { PacketStream } from '../../lib/wire/packet-stream.ts'
+import { PacketType } from '../../lib/wire/records/quorum.ts'
 import { configOfTxn, Members, parseConfig } from './members.ts'
 
 const THREE = parseMembership(

@@ -43,7 +43,7 @@ async function writeSnapshot(dir: string, count: number): Promise<SnapshotFile> 
   const database = newDatabase()
   const data = new Uint8Array(NODE_BYTES).fill(0x78)
   let counter = 0
-  const create = (path: string): void => database.apply(createTxn(++counter, path, data))
+  const create = (path: string): number => database.apply(createTxn(++counter, path, data))
   create('/d')
   for (let i = 0; i < PARENTS; i++) create(`/d/${i}`)
   for (let i = 0; i < count; i++) create(`/d/${i % PARENTS}/n${String(i).padStart(10, '0')}`)

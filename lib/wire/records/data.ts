@@ -92,13 +92,18 @@ export function writeStat(writer: Writer, stat: Stat): void {
 }
 
 const OPEN_RAW_ACL: readonly RawAcl[] = [{ perms: 31, scheme: 'world', id: 'anyone' }]
-const OPEN_ACL_BYTES: Uint8Array = new Writer(32).vector(OPEN_ACL, writeAcl).written()
+const OPEN: Writer = new Writer(32).vector(OPEN_ACL, writeAcl)
 
 /** A list, or null. The open ACL, which nearly all znodes have, is always the same object. */
 export function readAcls(reader: Reader): readonly Acl[] | null {
-  return reader.skipIf(OPEN_ACL_BYTES) ? OPEN_ACL : reader.vector(readAcl)
+  return reader.skipIf(OPEN.view, 0, OPEN.length) ? OPEN_ACL : reader.vector(readAcl)
 }
 
 export function readRawAcls(reader: Reader): readonly RawAcl[] | null {
-  return reader.skipIf(OPEN_ACL_BYTES) ? OPEN_RAW_ACL : reader.vector(readRawAcl)
+  return reader.skipIf(OPEN.view, 0, OPEN.length) ? OPEN_RAW_ACL : reader.vector(readRawAcl)
+}
+
+export function writeAcls(writer: Writer, acl: readonly Acl[]): void {
+  if (acl === OPEN_ACL) writer.rawRange(OPEN.view, 0, OPEN.length)
+  else writer.vector(acl, writeAcl)
 }

@@ -3,6 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { sessionId, zxid } from '../ids.ts'
+import { measureQuorumPacket, PacketStream } from '../packet-stream.ts'
 import { JuteError, Reader } from '../reader.ts'
 import { utf8Bytes } from '../utf8.ts'
 import { Writer } from '../writer.ts'
@@ -13,8 +14,6 @@ import {
   encodeQuorumPacket,
   encodeTouches,
   isShortOfRoom,
-  measureQuorumPacket,
-  PacketStream,
   PacketType,
   packetName,
   QUORUM_AUTH_MAGIC,

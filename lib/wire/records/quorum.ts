@@ -5,7 +5,7 @@
  */
 import { type DiskReport, readDiskReport, writeDiskReport } from '../disk-report.ts'
 import { type PeerId, type SessionId, sessionId, type Zxid, zxid } from '../ids.ts'
-import { intAt, JuteError, Reader } from '../reader.ts'
+import { JuteError, Reader } from '../reader.ts'
 import { decodeUtf8, utf8Bytes } from '../utf8.ts'
 import { RecordWriter, Writer } from '../writer.ts'
 import { type Id, readId, writeId } from './data.ts'
@@ -80,13 +80,11 @@ export function isShortOfRoom({ authinfo }: QuorumPacket): boolean {
   return authinfo?.some(({ scheme, id }) => scheme === own?.scheme && id === own.id) === true
 }
 
-/** Limit of identities in a packet: those of one client connection. */
-const AUTHINFO_MAX = 1024
-/** Limit of their total size, because an incomplete packet stays in memory. */
+/** Limit of the identities in a packet, because an incomplete packet stays in memory. */
 export const AUTHINFO_MAX_BYTES: number = 1 << 20
 
-const PACKET_FIXED_BYTES = 16
-const NOTHING: Uint8Array = new Uint8Array(0)
+/** Type, zxid and the length of the data. */
+export const PACKET_FIXED_BYTES = 16
 
 export function readQuorumPacket(reader: Reader): QuorumPacket {
   return {
@@ -98,137 +96,16 @@ export function readQuorumPacket(reader: Reader): QuorumPacket {
 }
 
 export function writeQuorumPacket(writer: Writer, packet: QuorumPacket): void {
-  writer.int(packet.type).long(packet.zxid).buffer(packet.data).vector(packet.authinfo, writeId)
+  const { type, zxid: at, data, authinfo } = packet
+  writer.int(type).long(at).buffer(data)
+  if (authinfo === null) writer.int(-1)
+  else writer.vector(authinfo, writeId)
 }
 
 export function encodeQuorumPacket(packet: QuorumPacket): Uint8Array {
   const writer = new Writer(PACKET_FIXED_BYTES + 4 + (packet.data?.length ?? 0))
   writeQuorumPacket(writer, packet)
   return writer.copy()
-}
-
-/**
- * Bytes of the packet that starts at `at`, or -1 while bytes[at, end) does not hold all of it.
- * Throws JuteError for an unreasonable length, before waiting for that many bytes.
- */
-export function measureQuorumPacket(
-  bytes: Uint8Array,
-  at: number,
-  end: number,
-  maxField: number,
-): number {
-  if (end - at < PACKET_FIXED_BYTES) return -1
-  let next = skipField(bytes, at + 12, end, maxField)
-  if (next < 0 || next + 4 > end) return -1
-  const count = intAt(bytes, next)
-  if (count < -1 || count > AUTHINFO_MAX) throw new JuteError(`unreasonable count ${count}`)
-  next += 4
-  const idsEnd = next + AUTHINFO_MAX_BYTES
-  for (let i = 0; i < count * 2; i++) {
-    next = skipField(bytes, next, end, Math.min(maxField, idsEnd - next))
-    if (next < 0) return -1
-  }
-  return next - at
-}
-
-/** End of the string or buffer at `at`; -1 while it is not complete. */
-function skipField(bytes: Uint8Array, at: number, end: number, maxField: number): number {
-  if (at + 4 > end) return -1
-  const length = intAt(bytes, at)
-  if (length < -1 || length > maxField) throw new JuteError(`unreasonable length ${length}`)
-  const next = at + 4 + Math.max(length, 0)
-  return next > end ? -1 : next
-}
-
-/**
- * Cuts the stream of a quorum connection into packets, whatever its chunks are. SNAP is followed by
- * a snapshot, which is not a packet: the caller gets those bytes with `takeRest()`, and pushes back
- * what its own parser did not need.
- */
-export class PacketStream {
-  readonly #maxField: number
-  readonly #reader: Reader
-  #bytes: Uint8Array
-  #start: number
-  #end: number
-
-  constructor(maxField: number) {
-    this.#maxField = maxField
-    this.#reader = new Reader(undefined, maxField, true)
-    this.#bytes = NOTHING
-    this.#start = 0
-    this.#end = 0
-  }
-
-  /** Bytes of an incomplete packet. */
-  get pendingBytes(): number {
-    return this.#end - this.#start
-  }
-
-  /**
-   * Adds a received chunk. The data of packets are views of it, so the chunk must not change. Code
-   * that keeps the data must copy it.
-   */
-  push(chunk: Uint8Array): void {
-    const pending = this.pendingBytes
-    if (pending === 0) {
-      this.#bytes = chunk
-      this.#start = 0
-      this.#end = chunk.length
-      return
-    }
-    if (this.#start > 0 || this.#end + chunk.length > this.#bytes.length) {
-      const grown = new Uint8Array(Math.max((pending + chunk.length) * 2, 256))
-      grown.set(this.#bytes.subarray(this.#start, this.#end))
-      this.#bytes = grown
-      this.#start = 0
-      this.#end = pending
-    }
-    this.#bytes.set(chunk, this.#end)
-    this.#end += chunk.length
-  }
-
-  /** The next complete packet; undefined when more bytes are needed. Throws JuteError. */
-  next(): QuorumPacket | undefined {
-    const reader = this.#reader
-    reader.reset(this.#bytes, this.#start, this.#end)
-    const length = measureQuorumPacket(this.#bytes, this.#start, this.#end, this.#maxField)
-    if (length < 0) {
-      this.#keepRest()
-      return undefined
-    }
-    this.#start += length
-    reader.end = this.#start
-    return readQuorumPacket(reader)
-  }
-
-  /** Everything not yet consumed; the stream is empty afterwards. */
-  takeRest(): Uint8Array {
-    const rest = this.#bytes.slice(this.#start, this.#end)
-    this.#start = 0
-    this.#end = 0
-    this.#bytes = NOTHING
-    return rest
-  }
-
-  /**
-   * Copies an incomplete packet to a buffer with room for the rest, so that the chunk can be freed.
-   */
-  #keepRest(): void {
-    if (this.pendingBytes === 0) {
-      this.#bytes = NOTHING
-      this.#start = 0
-      this.#end = 0
-      return
-    }
-    if (this.#bytes.length >= 256 && this.#start === 0 && this.#end < this.#bytes.length) return
-    const pending = this.pendingBytes
-    const own = new Uint8Array(Math.max(pending * 2, 256))
-    own.set(this.#bytes.subarray(this.#start, this.#end))
-    this.#bytes = own
-    this.#start = 0
-    this.#end = pending
-  }
 }
 
 export const LEARNER_PROTOCOL_VERSION = 0x10000
@@ -387,11 +264,12 @@ export function readForwardedRequest(reader: Reader): ForwardedRequest {
 
 const requests = new RecordWriter()
 
+/** The record of the request is what the reader has left. */
 export function encodeForwardedRequest(
   { session, cxid, opcode }: ForwardedRequest,
-  body: Uint8Array,
+  { view, position, remaining }: Reader,
 ): Uint8Array {
-  requests.begin().long(session).int(cxid).int(opcode).raw(body)
+  requests.begin(remaining).long(session).int(cxid).int(opcode).rawRange(view, position, remaining)
   return requests.end()
 }
 

@@ -6,8 +6,9 @@ import { sessionId, zxid } from '../ids.ts'
 import { OpCode } from '../opcodes.ts'
 import { JuteError, Reader } from '../reader.ts'
 import { Writer } from '../writer.ts'
+import { createRecord } from './create.ts'
 import type { Acl } from './data.ts'
-import { SetDataRecord, setDataRecord } from './set-data.ts'
+import { setDataRecord } from './set-data.ts'
 import { readTxn, type SingleTxn, type Txn, type TxnBody, writeTxn } from './txn.ts'
 
 /** Generates records with the ordinary prototype, like those of the code. */
@@ -34,7 +35,7 @@ const single: fc.Arbitrary<SingleTxn> = fc.oneof(
     ephemeral: fc.boolean(),
     parentCVersion,
     ttlMs: fc.constant(0),
-  }),
+  }).map(createRecord),
   record({
     type: fc.constant(OpCode.createContainer),
     path: text,
@@ -43,7 +44,7 @@ const single: fc.Arbitrary<SingleTxn> = fc.oneof(
     ephemeral: fc.constant(false),
     parentCVersion,
     ttlMs: fc.constant(0),
-  }),
+  }).map(createRecord),
   record({
     type: fc.constant(OpCode.createTtl),
     path: text,
@@ -52,7 +53,7 @@ const single: fc.Arbitrary<SingleTxn> = fc.oneof(
     ephemeral: fc.constant(false),
     parentCVersion,
     ttlMs: fc.integer({ min: 1, max: 0xff_ffff_ffff }),
-  }),
+  }).map(createRecord),
   record({ type: fc.constantFrom(OpCode.delete, OpCode.deleteContainer), path: text }),
   fc
     .tuple(fc.constantFrom(OpCode.setData, OpCode.reconfig), text, data, fc.integer())
@@ -92,12 +93,11 @@ function bytesOf(value: Txn): Uint8Array {
   return writer.copy()
 }
 
-/** Compares setData records by value, wherever their bytes lie. */
+/** Compares creates and setData records by value, wherever their bytes lie. */
 function plain(value: Txn): unknown {
   const fieldsOf = (one: SingleTxn): unknown => {
-    if (!(one instanceof SetDataRecord)) return one
-    const { type, path, version } = one
-    return { type, path, data: one.data, version }
+    if (!('znode' in one)) return one
+    return { ...one, znode: undefined, path: one.path, data: one.data }
   }
   const { body: whole } = value
   const parts = whole.type === OpCode.multi ? whole.txns.map(fieldsOf) : fieldsOf(whole)
@@ -182,7 +182,7 @@ test('a create of 3.4 has no parent cversion, with and without a digest', () => 
     cxid: 1,
     zxid: zxid(2n),
     timeMs: 3,
-    body: {
+    body: createRecord({
       type: OpCode.create,
       path: '/a',
       data: null,
@@ -190,11 +190,12 @@ test('a create of 3.4 has no parent cversion, with and without a digest', () => 
       ephemeral: true,
       parentCVersion: -1,
       ttlMs: 0,
-    },
+    }),
     digest: null,
   }
   for (const digest of [null, { version: 2, treeDigest: 5n }]) {
-    assert.deepEqual(readTxn(new Reader(bytesOf({ ...old, digest }))), { ...old, digest })
+    const read = readTxn(new Reader(bytesOf({ ...old, digest })))
+    assert.deepEqual(plain(read), plain({ ...old, digest }))
   }
 })
 

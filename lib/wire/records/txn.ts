@@ -7,27 +7,9 @@ import type { SessionId, Zxid } from '../ids.ts'
 import { OpCode } from '../opcodes.ts'
 import { JuteError, type Reader } from '../reader.ts'
 import { Writer } from '../writer.ts'
+import { type CreateTxn, readCreate, writeCreate } from './create.ts'
 import { type Acl, readAcls, writeAcl } from './data.ts'
 import { readSetDataRecord, type SetDataRecord } from './set-data.ts'
-
-export interface CreateTxn {
-  readonly type:
-    | typeof OpCode.create
-    | typeof OpCode.create2
-    | typeof OpCode.createContainer
-    | typeof OpCode.createTtl
-  readonly path: string
-  readonly data: Uint8Array | null
-  readonly acl: readonly Acl[]
-  readonly ephemeral: boolean
-  /**
-   * The parent's count of creations, including this one. -1 (in logs of 3.4): the current count
-   * plus one.
-   */
-  readonly parentCVersion: number
-  /** Milliseconds; 0 unless type is createTtl. */
-  readonly ttlMs: number
-}
 
 export interface DeleteTxn {
   readonly type: typeof OpCode.delete | typeof OpCode.deleteContainer
@@ -129,21 +111,21 @@ export function writeTxn(writer: Writer, txn: Txn): void {
 }
 
 function readMulti(reader: Reader): MultiTxn {
-  const txns = reader.vector(element => {
-    const type = element.int()
-    const length = element.range()
-    if (length < 0) throw new JuteError(`null body of a ${type} inside a multi`)
-    // Parts are read in place: each ends where its bytes end.
-    const { end } = element
-    const next = element.position
-    element.position = element.rangeStart
-    element.end = next
-    const txn = readSingle(type, element)
-    element.position = next
-    element.end = end
-    return txn
-  })
-  return { type: OpCode.multi, txns: txns ?? [] }
+  return { type: OpCode.multi, txns: reader.vector(readInner) ?? [] }
+}
+
+/** Parts are read in place: each ends where its bytes end. */
+function readInner(reader: Reader): SingleTxn {
+  const type = reader.int()
+  const length = reader.range()
+  if (length < 0) throw new JuteError(`null body of a ${type} inside a multi`)
+  const { end, position: next } = reader
+  reader.position = reader.rangeStart
+  reader.end = next
+  const txn = readSingle(type, reader)
+  reader.position = next
+  reader.end = end
+  return txn
 }
 
 function readSingle(type: number, reader: Reader): SingleTxn {
@@ -152,13 +134,13 @@ function readSingle(type: number, reader: Reader): SingleTxn {
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTtl:
-      return readCreate(type, reader)
+      return withPath(readCreate(type, reader))
     case OpCode.delete:
     case OpCode.deleteContainer:
       return { type, path: reader.text() }
     case OpCode.setData:
     case OpCode.reconfig:
-      return readSetData(type, reader)
+      return withPath(readSetDataRecord(type, reader))
     case OpCode.setAcl:
       return { type, path: reader.text(), acl: acls(reader), version: reader.int() }
     case OpCode.check:
@@ -178,23 +160,9 @@ function readSingle(type: number, reader: Reader): SingleTxn {
   }
 }
 
-function readSetData(type: SetDataRecord['type'], reader: Reader): SetDataRecord {
-  const record = readSetDataRecord(type, reader)
-  if (record.pathLength < 0) throw new JuteError('null string')
-  return record
-}
-
-function readCreate(type: CreateTxn['type'], reader: Reader): CreateTxn {
-  const path = reader.text()
-  const data = reader.buffer()
-  const acl = acls(reader)
-  const named = type === OpCode.create || type === OpCode.create2
-  const ephemeral = named ? reader.boolean() : false
-  // CreateTxnV0 of 3.4 has no parentCVersion. After it only the 12 bytes of a digest can follow.
-  const old = type === OpCode.create && (reader.remaining === 0 || reader.remaining === 12)
-  const parentCVersion = old ? -1 : reader.int()
-  const ttlMs = type === OpCode.createTtl ? reader.longAsNumber() : 0
-  return { type, path, data, acl, ephemeral, parentCVersion, ttlMs }
+function withPath<Body extends CreateTxn | SetDataRecord>(body: Body): Body {
+  if (body.znode.pathLength < 0) throw new JuteError('null string')
+  return body
 }
 
 function acls(reader: Reader): readonly Acl[] {
@@ -220,7 +188,7 @@ export function writeTxnBody(writer: Writer, body: TxnBody): void {
       return
     case OpCode.setData:
     case OpCode.reconfig:
-      body.write(writer)
+      body.znode.write(writer).int(body.version)
       return
     case OpCode.setAcl:
       writer.string(body.path).vector(body.acl, writeAcl).int(body.version)
@@ -238,19 +206,12 @@ export function writeTxnBody(writer: Writer, body: TxnBody): void {
       writer.int(body.err)
       return
     case OpCode.multi:
-      writer.vector(body.txns, writeInner)
+      writer.int(body.txns.length)
+      for (const part of body.txns) writeInner(writer, part)
       return
     default:
       unreachable(body)
   }
-}
-
-function writeCreate(writer: Writer, body: CreateTxn): void {
-  writer.string(body.path).buffer(body.data).vector(body.acl, writeAcl)
-  if (body.type === OpCode.create || body.type === OpCode.create2) writer.boolean(body.ephemeral)
-  // parentCVersion -1 stands for the short form of 3.4, which is written back as it was read.
-  if (body.parentCVersion !== -1 || body.type !== OpCode.create) writer.int(body.parentCVersion)
-  if (body.type === OpCode.createTtl) writer.longFromNumber(body.ttlMs)
 }
 
 function writeInner(writer: Writer, body: SingleTxn): void {

@@ -4,6 +4,7 @@ import { zstdCompressSync } from 'node:zlib'
 import { type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
+import { pathAndData } from '../../../lib/wire/records/path-and-data.ts'
 import { PacketType, writeQuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { TreeWriter } from '../../storage/tree-stream.ts'
@@ -25,7 +26,7 @@ function filled(): Database {
   const database = emptyDatabase()
   database.tree.begin(AT, 1)
   for (let i = 0; i < 2000; i++) {
-    database.tree.create(0, `/node-${i}`, new Uint8Array(i % 50), OPEN_ACL, 0, 0)
+    database.tree.create(0, pathAndData(`/node-${i}`, new Uint8Array(i % 50)), OPEN_ACL, 0, 0)
   }
   return database
 }

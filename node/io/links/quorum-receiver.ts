@@ -5,13 +5,9 @@
  */
 import zlib from 'node:zlib'
 import type { Zxid } from '../../../lib/wire/ids.ts'
+import { PacketStream } from '../../../lib/wire/packet-stream.ts'
 import { JuteError, Reader } from '../../../lib/wire/reader.ts'
-import {
-  PacketStream,
-  PacketType,
-  packetName,
-  type QuorumPacket,
-} from '../../../lib/wire/records/quorum.ts'
+import { PacketType, packetName, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import { databaseTarget, TreeParser } from '../../storage/tree-stream.ts'
 import type { Database } from '../../tree/database.ts'
 

@@ -129,7 +129,7 @@ export class Limits {
   /** The request is in flight until `answered` is called. */
   taken(request: Waiting): void {
     this.outstanding++
-    if (request.waits === 'forwarded') this.forwardedBytes += request.bytes.length
+    if (request.waits === 'forwarded') this.forwardedBytes += request.sizeBytes
   }
 
   answered(request: Waiting): void {
@@ -137,7 +137,7 @@ export class Limits {
     invariant(this.outstanding >= 0, 'no request is answered twice')
     if (this.#large.size > 0) this.endLarge(request)
     if (this.#heavy.size > 0) this.#unweigh(request)
-    if (request.waits === 'forwarded') this.forwardedBytes -= request.bytes.length
+    if (request.waits === 'forwarded') this.forwardedBytes -= request.sizeBytes
     else if (request.waits === 'commit') this.proposedBytes -= request.sizeBytes
     if (request.waits === 'commit' || request.waits === 'forwarded') this.lastWrite = request
   }

@@ -5,9 +5,15 @@
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { CreateMode, OpCode, Perms } from '../../../lib/wire/opcodes.ts'
-import { parentOf, pathFault } from '../../../lib/wire/paths.ts'
+import { isPlainPath, parentLength } from '../../../lib/wire/path-bytes.ts'
+import { pathFault } from '../../../lib/wire/paths.ts'
+import { CreateTxn } from '../../../lib/wire/records/create.ts'
 import { type RawAcl, readRawAcls } from '../../../lib/wire/records/data.ts'
-import type { CreateTxn } from '../../../lib/wire/records/txn.ts'
+import {
+  type PathAndData,
+  pathAndData,
+  readPathAndData,
+} from '../../../lib/wire/records/path-and-data.ts'
 import { fixUpAcl, INVALID_ACL, UNREADABLE_ACL } from '../../auth/acl.ts'
 import { OwnerKind, ownerWords, TTL_MS_MAX } from '../../tree/owner.ts'
 import { writeNodeStat } from '../../tree/replies.ts'
@@ -16,8 +22,7 @@ import type { WriteOperation } from './operation.ts'
 
 export interface CreateRequest {
   readonly type: CreateTxn['type']
-  readonly path: string | null
-  readonly data: Uint8Array | null
+  readonly znode: PathAndData
   readonly acl: readonly RawAcl[] | null
   readonly flags: number
   /** -1 unless the record carries one. */
@@ -30,21 +35,20 @@ export const create: WriteOperation<CreateRequest, CreateTxn> = {
   mayTakeLong: false,
   read: (reader, type) => ({
     type: type as CreateTxn['type'],
-    path: reader.string(),
-    data: reader.buffer(),
+    znode: readPathAndData(reader),
     acl: readRawAcls(reader),
     flags: reader.int(),
     ttlMs: type === OpCode.createTtl ? reader.longAsNumber() : -1,
   }),
   prepare,
-  writeResult: (out, _tree, { path }) => {
-    out.string(path)
+  writeResult: (out, _tree, { znode }) => {
+    out.range(znode.view, znode.pathStart, znode.pathLength)
   },
-  neededRight: ({ type, path, acl }) =>
-    isContainerOrTtl(type) ? undefined : { path, perm: Perms.create, acl },
+  neededRight: ({ type, znode, acl }) =>
+    isContainerOrTtl(type) ? undefined : { path: znode.pathOrNull, perm: Perms.create, acl },
   audit: 'create',
-  auditRequest: ({ type, path, flags }) => ({
-    znode: path ?? undefined,
+  auditRequest: ({ type, znode, flags }) => ({
+    znode: znode.pathOrNull ?? undefined,
     znodeType: type === OpCode.createContainer ? 'container' : MODE_NAMES[flags],
   }),
   auditTxn: txn => ({ znodeType: znodeType(txn) }),
@@ -53,8 +57,8 @@ export const create: WriteOperation<CreateRequest, CreateTxn> = {
 /** create2, createContainer and createTTL: their reply has the Stat as well. */
 export const create2: WriteOperation<CreateRequest, CreateTxn> = {
   ...create,
-  writeResult: (out, tree, { path }, node) => {
-    out.string(path)
+  writeResult: (out, tree, { znode }, node) => {
+    out.range(znode.view, znode.pathStart, znode.pathLength)
     writeNodeStat(tree, out, node)
   },
 }
@@ -101,7 +105,7 @@ function prepare(
   requester: Requester,
   request: CreateRequest,
 ): CreateTxn | ErrorCode {
-  const { type, flags, path: asked } = request
+  const { type, flags, znode: asked } = request
   const modeErr = checkMode(checks, request)
   if (modeErr !== ErrorCode.ok) return modeErr
   if (isEphemeralMode(flags) && requester.session?.isLocal === true) {
@@ -109,23 +113,29 @@ function prepare(
   }
   const sessionErr = checks.checkSession(requester, isEphemeralMode(flags))
   if (sessionErr !== ErrorCode.ok) return sessionErr
-  if (asked === null) return ErrorCode.marshallingError
-  if (!asked.includes('/') || asked.includes('\0')) return ErrorCode.badArguments
+  if (asked.pathLength < 0) return ErrorCode.marshallingError
+  const isPlain = isPlainPath(asked.view, asked.pathStart, asked.pathLength)
+  const slash = parentLength(asked.view, asked.pathStart, asked.pathLength)
+  if (slash < 0 || (!isPlain && asked.path.includes('\0'))) return ErrorCode.badArguments
   const { maxBufferBytes } = checks.config.limits
   const acl = fixUpAcl(checks.schemes, request.acl, requester.ids, maxBufferBytes)
   if (acl === INVALID_ACL) return ErrorCode.invalidAcl
   if (acl === UNREADABLE_ACL) return ErrorCode.marshallingError
-  const parentPath = parentOf(asked)
-  const parent = checks.parentFor(requester, parentPath, Perms.create)
-  if (typeof parent === 'number') return parent
-  const path = isSequentialMode(flags) ? asked + sequenceSuffix(parent.cversion) : asked
-  if (pathFault(path) !== undefined) return ErrorCode.badArguments
-  if (checks.changes.look(path) !== undefined) return ErrorCode.nodeExists
-  if (checks.changes.kindOf(parent) === OwnerKind.ephemeral) {
-    return ErrorCode.noChildrenForEphemerals
+  const { changes } = checks
+  const parent = changes.lookBytes(asked.view, asked.pathStart, slash)
+  if (parent === undefined) return ErrorCode.noNode
+  if (!checks.may(requester, parent.acl, Perms.create)) return ErrorCode.noAuth
+  const znode = isSequentialMode(flags)
+    ? pathAndData(asked.path + sequenceSuffix(parent.cversion), asked.data)
+    : asked
+  if (!isPlain && pathFault(znode.path) !== undefined) return ErrorCode.badArguments
+  const { view, pathStart, pathLength, dataLength } = znode
+  if (changes.lookBytes(view, pathStart, pathLength) !== undefined) return ErrorCode.nodeExists
+  if (changes.kindOf(parent) === OwnerKind.ephemeral) return ErrorCode.noChildrenForEphemerals
+  if (!checks.tree.quotas.isEmpty) {
+    const quotaErr = checks.checkQuota(znode.path, 1, Math.max(0, dataLength))
+    if (quotaErr !== ErrorCode.ok) return quotaErr
   }
-  const quotaErr = checks.checkQuota(path, 1, request.data?.length ?? 0)
-  if (quotaErr !== ErrorCode.ok) return quotaErr
   const memoryErr = checks.checkMemory()
   if (memoryErr !== ErrorCode.ok) return memoryErr
   const ephemeral = isEphemeralMode(flags) && !isContainerOrTtl(type)
@@ -133,10 +143,10 @@ function prepare(
   if (limitErr !== ErrorCode.ok) return limitErr
   const ttlMs = type === OpCode.createTtl ? request.ttlMs : 0
   const parentCVersion = (parent.cversion + 1) | 0
-  const txn: CreateTxn = { type, path, data: request.data, acl, ephemeral, parentCVersion, ttlMs }
+  const txn = new CreateTxn(type, znode, acl, ephemeral, parentCVersion, ttlMs)
   const [high, low] = ownerWords(txn, requester.sessionId)
-  checks.changes.childChanged(parent, 1)
-  checks.changes.create(path, request.data, acl, high, low)
+  changes.childChanged(parent, 1)
+  changes.create(txn, high, low)
   return txn
 }
 

@@ -44,8 +44,9 @@ function prepare(
   if (sessionErr !== ErrorCode.ok) return sessionErr
   if (path === null) return ErrorCode.marshallingError
   if (!isDeletable(path)) return ErrorCode.badArguments
-  const parent = checks.parentFor(requester, parentOf(path), Perms.delete)
-  if (typeof parent === 'number') return parent
+  const parent = checks.changes.look(parentOf(path))
+  if (parent === undefined) return ErrorCode.noNode
+  if (!checks.may(requester, parent.acl, Perms.delete)) return ErrorCode.noAuth
   const node = checks.changes.look(path)
   if (node === undefined) return ErrorCode.noNode
   if (version !== -1 && version !== node.version) return ErrorCode.badVersion

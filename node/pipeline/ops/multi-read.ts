@@ -47,7 +47,7 @@ function one(
   // The watch flag is read and has no effect.
   reader.boolean()
   if (length < 0) throw new JuteError('null path')
-  const node = tree.findBytes(reader.bytes, start, length)
+  const node = tree.findBytes(reader.view, start, length)
   if (node === NOT_FOUND) {
     writeErrorResult(out, ErrorCode.noNode)
     return

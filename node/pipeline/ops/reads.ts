@@ -41,10 +41,12 @@ export const exists: Read = (database, connection, reader, out) => {
   const start = reader.rangeStart
   const watches = reader.boolean()
   if (length < 0) return ErrorCode.marshallingError
-  if (reader.bytes.subarray(start, start + length).includes(0)) return ErrorCode.badArguments
   const { tree } = database
-  const node = tree.findBytes(reader.bytes, start, length)
+  const node = tree.findBytes(reader.view, start, length)
   const isThere = node !== NOT_FOUND
+  if (!isThere && reader.bytes.subarray(start, start + length).includes(0)) {
+    return ErrorCode.badArguments
+  }
   if (isThere && !tree.hasOpenAcl(node) && !connection.mayRead(tree.acl(node))) {
     return ErrorCode.noAuth
   }
@@ -70,7 +72,7 @@ function askedFor(
   const watches = reader.boolean()
   if (length < 0) return ErrorCode.marshallingError
   const { tree } = database
-  const node = tree.findBytes(reader.bytes, start, length)
+  const node = tree.findBytes(reader.view, start, length)
   if (node === NOT_FOUND) return ErrorCode.noNode
   if (!tree.hasOpenAcl(node) && !connection.mayRead(tree.acl(node))) return ErrorCode.noAuth
   const err = watches ? watch(database, table, reader, start, length, connection) : ErrorCode.ok
@@ -104,7 +106,7 @@ export const getAllChildrenNumber: Read = (database, connection, reader, out) =>
   const length = reader.range()
   if (length < 0) return ErrorCode.marshallingError
   const { tree } = database
-  const node = tree.findBytes(reader.bytes, reader.rangeStart, length)
+  const node = tree.findBytes(reader.view, reader.rangeStart, length)
   if (node === NOT_FOUND) return ErrorCode.noNode
   if (!connection.mayRead(tree.acl(node))) return ErrorCode.noAuth
   out.int(countDescendants(tree, node))
@@ -116,7 +118,7 @@ export const getAcl: Read = (database, connection, reader, out) => {
   if (length < 0) return ErrorCode.marshallingError
   const { tree } = database
   const { schemes, ids } = connection
-  const node = tree.findBytes(reader.bytes, reader.rangeStart, length)
+  const node = tree.findBytes(reader.view, reader.rangeStart, length)
   if (node === NOT_FOUND) return ErrorCode.noNode
   const acl = tree.acl(node)
   if (!mayAccess(schemes, acl, Perms.read | Perms.admin, ids)) return ErrorCode.noAuth
@@ -142,7 +144,7 @@ export const getEphemerals: Read = (database, connection, reader, out) => {
 export const sync: Read = (_database, _connection, reader, out) => {
   const length = reader.range()
   if (length < 0) out.int(-1)
-  else out.range(reader.bytes, reader.rangeStart, length)
+  else out.range(reader.view, reader.rangeStart, length)
   return ErrorCode.ok
 }
 

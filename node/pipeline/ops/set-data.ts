@@ -6,7 +6,7 @@
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
 import { pathFault } from '../../../lib/wire/paths.ts'
-import { readSetDataRecord, type SetDataRecord } from '../../../lib/wire/records/set-data.ts'
+import { readSetDataRecord, SetDataRecord } from '../../../lib/wire/records/set-data.ts'
 import { writeNodeStat } from '../../tree/replies.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
 import type { WriteOperation } from './operation.ts'
@@ -19,13 +19,9 @@ export const setData: WriteOperation<SetDataRecord, SetDataRecord> = {
   read: reader => readSetDataRecord(OpCode.setData, reader),
   prepare,
   writeResult: (out, tree, _txn, node) => writeNodeStat(tree, out, node),
-  neededRight: request => ({ path: pathOf(request), perm: Perms.write }),
+  neededRight: request => ({ path: request.znode.pathOrNull, perm: Perms.write }),
   audit: 'setData',
-  auditRequest: request => ({ znode: pathOf(request) ?? undefined }),
-}
-
-function pathOf({ path, pathLength }: SetDataRecord): string | null {
-  return pathLength < 0 ? null : path
+  auditRequest: request => ({ znode: request.znode.pathOrNull ?? undefined }),
 }
 
 function prepare(
@@ -36,14 +32,15 @@ function prepare(
   const sessionErr = checks.checkSession(requester)
   if (sessionErr !== ErrorCode.ok) return sessionErr
   const { changes } = checks
-  const { bytes, pathStart, pathLength, version } = request
+  const { version, znode } = request
+  const { view, pathStart, pathLength } = znode
   // The path of an existing znode needs no syntax check.
-  const node = pathLength > 0 ? changes.lookBytes(bytes, pathStart, pathLength) : undefined
+  const node = pathLength > 0 ? changes.lookBytes(view, pathStart, pathLength) : undefined
   if (node === undefined) {
     return pathFault(request.path) === undefined ? ErrorCode.noNode : ErrorCode.badArguments
   }
   if (!checks.may(requester, node.acl, Perms.write)) return ErrorCode.noAuth
-  const difference = Math.max(0, request.dataLength) - changes.dataLength(node)
+  const difference = Math.max(0, znode.dataLength) - changes.dataLength(node)
   if (!checks.tree.quotas.isEmpty) {
     const quotaErr = checks.checkQuota(request.path, 0, difference)
     if (quotaErr !== ErrorCode.ok) return quotaErr
@@ -51,7 +48,7 @@ function prepare(
   if (version !== -1 && version !== node.version) return ErrorCode.badVersion
   const memoryErr = difference > 0 ? checks.checkMemory() : ErrorCode.ok
   if (memoryErr !== ErrorCode.ok) return memoryErr
-  const txn = request.withVersion((node.version + 1) | 0)
+  const txn = new SetDataRecord(request.type, znode, (node.version + 1) | 0)
   changes.setData(node, txn)
   return txn
 }

@@ -1,6 +1,7 @@
 /** Disks of members with a history, and power losses at any moment of an operation. */
 import { counterOf, epochOf, makeZxid, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { createRecord } from '../../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { LogWriter } from '../log-writer.ts'
 import { MemoryDisk } from '../memory-disk.ts'
@@ -71,7 +72,7 @@ export async function memberWith(past: Past): Promise<MemoryDisk> {
     },
   })
   for (const id of past.zxids) {
-    const body = {
+    const body = createRecord({
       type: OpCode.create,
       path: pathOf(id),
       data: null,
@@ -79,7 +80,7 @@ export async function memberWith(past: Past): Promise<MemoryDisk> {
       ephemeral: false,
       parentCVersion: database.tree.nodeCount,
       ttlMs: 0,
-    } as const
+    })
     database.apply(txnOf(id, body))
     log.append(txnOf(id, body, past.digestAt?.(id, database.tree.digest) ?? null))
     log.flush()

@@ -4,6 +4,7 @@
 import type { Clock, Log, LogValue, Timers } from '../../../lib/base/ports.ts'
 import { type SessionId, sessionId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { createRecord } from '../../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import type { Txn, TxnBody } from '../../../lib/wire/records/txn.ts'
 import { Database } from '../../tree/database.ts'
@@ -90,15 +91,18 @@ export function txnOf(id: Zxid, body: TxnBody, digest: bigint | null = null): Tx
 
 /** A create of a persistent znode in epoch 1. */
 export function createTxn(counter: number, path: string, data: Uint8Array | null = null): Txn {
-  return txnOf(zxid(0x100000000n + BigInt(counter)), {
-    type: OpCode.create,
-    path,
-    data,
-    acl: OPEN_ACL,
-    ephemeral: false,
-    parentCVersion: counter,
-    ttlMs: 0,
-  })
+  return txnOf(
+    zxid(0x100000000n + BigInt(counter)),
+    createRecord({
+      type: OpCode.create,
+      path,
+      data,
+      acl: OPEN_ACL,
+      ephemeral: false,
+      parentCVersion: counter,
+      ttlMs: 0,
+    }),
+  )
 }
 
 /** Lets every promise that can resolve do so. */

@@ -5,6 +5,7 @@
 import type { TestRandom } from '../../../lib/base/testing/random.ts'
 import { type SessionId, sessionId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { createRecord } from '../../../lib/wire/records/create.ts'
 import { type Acl, OPEN_ACL, READ_ONLY_ACL, type Stat } from '../../../lib/wire/records/data.ts'
 import { setDataRecord } from '../../../lib/wire/records/set-data.ts'
 import type { SingleTxn, Txn, TxnBody } from '../../../lib/wire/records/txn.ts'
@@ -285,7 +286,7 @@ export class RandomTxns {
       OpCode.createContainer,
       OpCode.createTtl,
     ])
-    return {
+    return createRecord({
       type,
       path,
       data: this.#data(),
@@ -293,7 +294,7 @@ export class RandomTxns {
       ephemeral: (type === OpCode.create || type === OpCode.create2) && random.oneIn(3),
       parentCVersion: node.creations + 1,
       ttlMs: type === OpCode.createTtl ? random.between(1, 0xff_ffff) : 0,
-    }
+    })
   }
 
   /** Often a name that was used before, sometimes not ASCII, sometimes long. */

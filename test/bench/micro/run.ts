@@ -8,9 +8,11 @@ import { copyOf } from '../../../lib/wire/byte-pool.ts'
 import { sessionId, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
+import { pathAndData } from '../../../lib/wire/records/path-and-data.ts'
 import { setDataRecord } from '../../../lib/wire/records/set-data.ts'
 import { writeTxn } from '../../../lib/wire/records/txn.ts'
 import { decodeUtf8, utf8Bytes } from '../../../lib/wire/utf8.ts'
+import { viewOf } from '../../../lib/wire/views.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { PendingChanges } from '../../../node/pipeline/pending-changes.ts'
 import { DataTree } from '../../../node/tree/data-tree.ts'
@@ -25,6 +27,7 @@ const RUN_US = 60_000
 const NODES = 65_536
 
 const path = utf8Bytes('/app/services/node00')
+const pathView = viewOf(path)
 const value = new Uint8Array(100).fill(0x78)
 const entry = new Uint8Array(250).fill(0x79)
 const entryView = new DataView(entry.buffer)
@@ -36,8 +39,9 @@ const tree = new DataTree({
   hashSeed: 1,
 })
 const paths = Array.from({ length: NODES }, (_, i) => `/node-${String(i).padStart(12, '0')}`)
-const pathBytes = paths.map(utf8Bytes)
-const ids = paths.map(text => tree.create(0, text, value, OPEN_ACL, 0, 0))
+const allPaths = viewOf(utf8Bytes(paths.join('')))
+const PATH_BYTES = paths[0]!.length
+const ids = paths.map(text => tree.create(0, pathAndData(text, value), OPEN_ACL, 0, 0))
 const changes = new PendingChanges(tree)
 const requests = requestsTo(value)
 const written = setDataRecord(OpCode.setData, paths[0]!, value, 1)
@@ -48,10 +52,10 @@ let pendingZxid = 1n
 /** The result of each call is used, so that the compiler cannot remove the call. */
 const CASES: Readonly<Record<string, () => unknown>> = {
   'decode a path of 20 bytes': () => decodeUtf8(path, 0, path.length),
-  'hash a path of 20 bytes': () => hashBytes(path, 0, path.length, counter++),
+  'hash a path of 20 bytes': () => hashBytes(pathView, 0, path.length, counter++),
   'find one of 65,536 znodes by bytes': () => {
-    const bytes = pathBytes[(counter = Math.imul(counter, 5) + 1) & (NODES - 1)]!
-    return tree.findBytes(bytes, 0, bytes.length)
+    counter = Math.imul(counter, 5) + 1
+    return tree.findBytes(allPaths, (counter & (NODES - 1)) * PATH_BYTES, PATH_BYTES)
   },
   'write value and Stat of a znode': () => {
     out.clear()
@@ -61,7 +65,7 @@ const CASES: Readonly<Record<string, () => unknown>> = {
     return out.length
   },
   'digest of a znode of 100 bytes': () => nodeDigest(tree, ids[counter++ & (NODES - 1)]!),
-  'CRC-32 of 250 bytes': () => crcUpdate(CRC_START, entry, 0, entry.length),
+  'CRC-32 of 250 bytes': () => crcUpdate(CRC_START, entryView, 0, entry.length),
   'Adler-32 of 250 bytes': () => adler32(1, entry, 0, entry.length, entryView),
   'copy 100 bytes from a chunk': () => copyOf(entry, 10, 110),
   'write a setData transaction': () => {
@@ -78,8 +82,8 @@ const CASES: Readonly<Record<string, () => unknown>> = {
   },
   'propose and undo a setData': () => {
     changes.begin(zxid(pendingZxid++), 1_700_000_000_000)
-    const { bytes, pathStart, pathLength } = written
-    const node = changes.lookBytes(bytes, pathStart, pathLength)
+    const { view, pathStart, pathLength } = written.znode
+    const node = changes.lookBytes(view, pathStart, pathLength)
     if (node !== undefined) changes.setData(node, written)
     changes.undo()
     return changes.digest

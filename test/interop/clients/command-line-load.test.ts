@@ -11,6 +11,7 @@ import { connect, op } from '../../../client/io/index.ts'
 import { adler32 } from '../../../lib/base/adler32.ts'
 import { sessionId, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { createRecord } from '../../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { writeTxn } from '../../../lib/wire/records/txn.ts'
 import type { Top } from '../../../lib/wire/top.ts'
@@ -53,7 +54,7 @@ function oldQueue(name: string): string {
       cxid: i,
       zxid: zxid(0x100000024n + BigInt(i)),
       timeMs: Date.now() - 100 * DAY_MS,
-      body: {
+      body: createRecord({
         type: OpCode.create,
         path,
         data: null,
@@ -61,7 +62,7 @@ function oldQueue(name: string): string {
         ephemeral: false,
         parentCVersion,
         ttlMs: 0,
-      },
+      }),
       digest: null,
     })
     const bytes = entry.copy()

@@ -4,9 +4,9 @@
  */
 
 import { NO_ZXID, type PeerId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
+import { PacketStream } from '../../../lib/wire/packet-stream.ts'
 import { ANY_FIELD } from '../../../lib/wire/reader.ts'
 import {
-  PacketStream,
   PacketType,
   type QuorumPacket,
   writeQuorumPacket,

@@ -62,8 +62,8 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'sequence numbers are the number of children',
     file: 'node/pipeline/ops/create.ts',
-    find: 'asked + sequenceSuffix(parent.cversion) : asked',
-    replace: 'asked + sequenceSuffix(parent.childCount) : asked',
+    find: 'sequenceSuffix(parent.cversion)',
+    replace: 'sequenceSuffix(parent.childCount)',
   },
   {
     name: 'setData ignores the expected version',

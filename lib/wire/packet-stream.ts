@@ -1,0 +1,169 @@
+import type { Zxid } from './ids.ts'
+import { intAt, JuteError, Reader } from './reader.ts'
+import { type Id, readId } from './records/data.ts'
+import { AUTHINFO_MAX_BYTES, PACKET_FIXED_BYTES, type QuorumPacket } from './records/quorum.ts'
+
+/** Limit of identities in a packet: those of one client connection. */
+const AUTHINFO_MAX = 1024
+/** Enough for the identities of most packets. */
+const AUTHINFO_USUAL_BYTES = 256
+const NOTHING: Uint8Array = new Uint8Array(0)
+
+/**
+ * Bytes of the packet that starts at `at`, or -1 while bytes[at, end) does not hold all of it.
+ * Throws JuteError for an unreasonable length, before waiting for that many bytes.
+ */
+export function measureQuorumPacket(
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  maxField: number,
+): number {
+  if (end - at < PACKET_FIXED_BYTES) return -1
+  let next = skipField(bytes, at + 12, end, maxField)
+  if (next < 0 || next + 4 > end) return -1
+  const count = intAt(bytes, next)
+  if (count < -1 || count > AUTHINFO_MAX) throw new JuteError(`unreasonable count ${count}`)
+  next += 4
+  const idsEnd = next + AUTHINFO_MAX_BYTES
+  for (let i = 0; i < count * 2; i++) {
+    next = skipField(bytes, next, end, Math.min(maxField, idsEnd - next))
+    if (next < 0) return -1
+  }
+  return next - at
+}
+
+/** End of the string or buffer at `at`; -1 while it is not complete. */
+function skipField(bytes: Uint8Array, at: number, end: number, maxField: number): number {
+  if (at + 4 > end) return -1
+  const length = intAt(bytes, at)
+  if (length < -1 || length > maxField) throw new JuteError(`unreasonable length ${length}`)
+  const next = at + 4 + Math.max(length, 0)
+  return next > end ? -1 : next
+}
+
+/**
+ * Cuts the stream of a quorum connection into packets, whatever its chunks are. SNAP is followed by
+ * a snapshot, which is not a packet: the caller gets those bytes with `takeRest()`, and pushes back
+ * what its own parser did not need.
+ */
+export class PacketStream {
+  readonly #maxField: number
+  readonly #reader: Reader
+  #bytes: Uint8Array = NOTHING
+  #start = 0
+  #end = 0
+  /** Follows `#bytes`, which then hold a packet that two chunks have brought. */
+  #following: Uint8Array = NOTHING
+  /** The last identities that were read, and where they lie in `#bytes`. */
+  #ids: readonly Id[] | null = null
+  #idsStart = 0
+  #idsLength = 0
+
+  constructor(maxField: number) {
+    this.#maxField = maxField
+    this.#reader = new Reader(undefined, maxField, true)
+  }
+
+  /** Bytes of an incomplete packet. */
+  get pendingBytes(): number {
+    return this.#end - this.#start + this.#following.length
+  }
+
+  /**
+   * Adds a received chunk. The data of packets are views of it, so the chunk must not change. Code
+   * that keeps the data must copy it.
+   */
+  push(chunk: Uint8Array): void {
+    this.#joinFollowing()
+    const pending = this.#end - this.#start
+    if (pending === 0) {
+      this.#use(chunk, chunk.length)
+      return
+    }
+    const head = chunk.subarray(0, this.#lackingBytes())
+    this.#append(head)
+    const length = measureQuorumPacket(this.#bytes, this.#start, this.#end, this.#maxField)
+    if (length < pending) {
+      this.#append(chunk.subarray(head.length))
+      return
+    }
+    this.#end = this.#start + length
+    this.#following = chunk.subarray(length - pending)
+  }
+
+  /** The next complete packet; undefined when more bytes are needed. Throws JuteError. */
+  next(): QuorumPacket | undefined {
+    if (this.#start === this.#end) {
+      this.#use(this.#following, this.#following.length)
+      this.#following = NOTHING
+    }
+    const length = measureQuorumPacket(this.#bytes, this.#start, this.#end, this.#maxField)
+    if (length < 0) {
+      // A copy lets the chunk be freed.
+      if (this.#start > 0) this.#moveTo(this.#end - this.#start + AUTHINFO_USUAL_BYTES)
+      return undefined
+    }
+    const reader = this.#reader
+    reader.reset(this.#bytes, this.#start, this.#start + length)
+    this.#start += length
+    const type = reader.int()
+    return { type, zxid: reader.long() as Zxid, data: reader.buffer(), authinfo: this.#readIds() }
+  }
+
+  /** Everything not yet consumed; the stream is empty afterwards. */
+  takeRest(): Uint8Array {
+    this.#joinFollowing()
+    const rest = this.#bytes.slice(this.#start, this.#end)
+    this.#use(NOTHING, 0)
+    return rest
+  }
+
+  /** Consecutive requests of a client have the same identities. */
+  #readIds(): readonly Id[] | null {
+    const reader = this.#reader
+    const { position, view } = reader
+    if (view.getInt32(position) === -1) return null
+    if (this.#ids === null || !reader.skipIf(view, this.#idsStart, this.#idsLength)) {
+      this.#ids = reader.vector(readId)
+      this.#idsStart = position
+      this.#idsLength = reader.position - position
+    }
+    return this.#ids
+  }
+
+  /** Bytes that will probably complete the first packet. */
+  #lackingBytes(): number {
+    const pending = this.#end - this.#start
+    const dataLength = pending < PACKET_FIXED_BYTES ? 0 : intAt(this.#bytes, this.#start + 12)
+    return Math.max(0, PACKET_FIXED_BYTES + dataLength - pending) + AUTHINFO_USUAL_BYTES
+  }
+
+  #joinFollowing(): void {
+    this.#append(this.#following)
+    this.#following = NOTHING
+  }
+
+  /** Never writes into a chunk: one has no room behind `#end`. */
+  #append(more: Uint8Array): void {
+    if (more.length === 0) return
+    if (this.#end + more.length > this.#bytes.length) {
+      this.#moveTo((this.#end - this.#start) * 2 + more.length)
+    }
+    this.#bytes.set(more, this.#end)
+    this.#end += more.length
+  }
+
+  #moveTo(capacity: number): void {
+    const own = new Uint8Array(capacity)
+    own.set(this.#bytes.subarray(this.#start, this.#end))
+    this.#use(own, this.#end - this.#start)
+  }
+
+  #use(bytes: Uint8Array, end: number): void {
+    this.#bytes = bytes
+    this.#start = 0
+    this.#end = end
+    this.#ids = null
+  }
+}

@@ -1,0 +1,40 @@
+/** Paths as ranges of bytes, for writes that make no string of them. */
+
+const SLASH = 0x2f
+const DOT = 0x2e
+
+/** Length of the parent's path, which is 0 for the root; -1: the path has no '/'. */
+export function parentLength(view: DataView, start: number, length: number): number {
+  let at = length - 1
+  while (at >= 0 && view.getUint8(start + at) !== SLASH) at--
+  return at
+}
+
+/**
+ * Whether the path is valid, consists of ASCII, and has no name that begins with a dot. Nearly all
+ * paths do; `pathFault` judges the others.
+ */
+export function isPlainPath(view: DataView, start: number, length: number): boolean {
+  if (length < 2 || view.getUint8(start) !== SLASH) return false
+  let previous = SLASH
+  for (let at = start + 1; at < start + length; at++) {
+    const byte = view.getUint8(at)
+    if (byte < 0x20 || byte >= 0x7f) return false
+    if (previous === SLASH && (byte === SLASH || byte === DOT)) return false
+    previous = byte
+  }
+  return previous !== SLASH
+}
+
+/** Java counts a character of two or three bytes as one, and a character of four bytes as two. */
+export function javaLength(view: DataView, start: number, length: number): number {
+  const end = start + length
+  let at = start
+  while (at + 4 <= end && (view.getInt32(at) & 0x80808080) === 0) at += 4
+  let characters = length
+  for (; at < end; at++) {
+    const byte = view.getUint8(at)
+    if (byte >= 0xc0) characters -= byte >= 0xe0 ? 2 : 1
+  }
+  return characters
+}

@@ -1,0 +1,79 @@
+import { OpCode } from '../opcodes.ts'
+import type { Reader } from '../reader.ts'
+import type { Writer } from '../writer.ts'
+import { type Acl, readAcls, writeAcls } from './data.ts'
+import { type PathAndData, pathAndData, readPathAndData } from './path-and-data.ts'
+
+type CreateType =
+  | typeof OpCode.create
+  | typeof OpCode.create2
+  | typeof OpCode.createContainer
+  | typeof OpCode.createTtl
+
+/** The transaction of a create. */
+export class CreateTxn {
+  readonly type: CreateType
+  readonly znode: PathAndData
+  readonly acl: readonly Acl[]
+  readonly ephemeral: boolean
+  /**
+   * The parent's count of creations, including this one. -1 (in logs of 3.4): the current count
+   * plus one.
+   */
+  readonly parentCVersion: number
+  /** Milliseconds; 0 unless type is createTtl. */
+  readonly ttlMs: number
+
+  constructor(
+    type: CreateType,
+    znode: PathAndData,
+    acl: readonly Acl[],
+    ephemeral: boolean,
+    parentCVersion: number,
+    ttlMs: number,
+  ) {
+    this.type = type
+    this.znode = znode
+    this.acl = acl
+    this.ephemeral = ephemeral
+    this.parentCVersion = parentCVersion
+    this.ttlMs = ttlMs
+  }
+
+  get path(): string {
+    return this.znode.path
+  }
+
+  get data(): Uint8Array | null {
+    return this.znode.data
+  }
+}
+
+type Fields = 'type' | 'path' | 'data' | 'acl' | 'ephemeral' | 'parentCVersion' | 'ttlMs'
+
+/** Builds a transaction that was not read from bytes. */
+export function createRecord(fields: Pick<CreateTxn, Fields>): CreateTxn {
+  const { type, path, data, acl, ephemeral, parentCVersion, ttlMs } = fields
+  return new CreateTxn(type, pathAndData(path, data), acl, ephemeral, parentCVersion, ttlMs)
+}
+
+/** Throws JuteError. */
+export function readCreate(type: CreateType, reader: Reader): CreateTxn {
+  const znode = readPathAndData(reader)
+  const acl = readAcls(reader) ?? []
+  const named = type === OpCode.create || type === OpCode.create2
+  const ephemeral = named ? reader.boolean() : false
+  // CreateTxnV0 of 3.4 has no parentCVersion. After it only the 12 bytes of a digest can follow.
+  const old = type === OpCode.create && (reader.remaining === 0 || reader.remaining === 12)
+  const parentCVersion = old ? -1 : reader.int()
+  const ttlMs = type === OpCode.createTtl ? reader.longAsNumber() : 0
+  return new CreateTxn(type, znode, acl, ephemeral, parentCVersion, ttlMs)
+}
+
+export function writeCreate(writer: Writer, body: CreateTxn): void {
+  writeAcls(body.znode.write(writer), body.acl)
+  if (body.type === OpCode.create || body.type === OpCode.create2) writer.boolean(body.ephemeral)
+  // parentCVersion -1 stands for the short form of 3.4, which is written back as it was read.
+  if (body.parentCVersion !== -1 || body.type !== OpCode.create) writer.int(body.parentCVersion)
+  if (body.type === OpCode.createTtl) writer.longFromNumber(body.ttlMs)
+}

@@ -1,0 +1,81 @@
+import type { Reader } from '../reader.ts'
+import { decodeUtf8 } from '../utf8.ts'
+import { bytesIn } from '../views.ts'
+import { RecordWriter, type Writer } from '../writer.ts'
+
+const EMPTY: Uint8Array = new Uint8Array(0)
+
+/** Bytes that no longer change, with their view. */
+interface Source {
+  readonly bytes: Uint8Array
+  readonly view: DataView
+}
+
+/**
+ * A path and the value behind it, as create and setData have them in requests, log entries and
+ * packets. Most operations need neither a string nor an array of them, so both are made on demand.
+ */
+export class PathAndData {
+  readonly bytes: Uint8Array
+  readonly view: DataView
+  readonly pathStart: number
+  /** -1 for null, which only a request may have. */
+  readonly pathLength: number
+  /** -1 for null. */
+  readonly dataLength: number
+  #path: string | undefined = undefined
+
+  constructor({ bytes, view }: Source, pathStart: number, pathLength: number, dataLength: number) {
+    this.bytes = bytes
+    this.view = view
+    this.pathStart = pathStart
+    this.pathLength = pathLength
+    this.dataLength = dataLength
+  }
+
+  get dataStart(): number {
+    return this.pathStart + Math.max(0, this.pathLength) + 4
+  }
+
+  /** '' for null. */
+  get path(): string {
+    const { bytes, pathStart, pathLength } = this
+    return (this.#path ??= decodeUtf8(bytes, pathStart, pathStart + Math.max(0, pathLength)))
+  }
+
+  get pathOrNull(): string | null {
+    return this.pathLength < 0 ? null : this.path
+  }
+
+  /** A part of `bytes`, not a copy. */
+  get data(): Uint8Array | null {
+    const { view, dataStart, dataLength } = this
+    if (dataLength <= 0) return dataLength < 0 ? null : EMPTY
+    return bytesIn(view, dataStart, dataLength)
+  }
+
+  write(writer: Writer): Writer {
+    const start = this.pathStart - 4
+    return writer.rawRange(this.view, start, this.dataStart + Math.max(0, this.dataLength) - start)
+  }
+}
+
+const copies = new RecordWriter()
+
+/** Copies the bytes unless they stay. Throws JuteError. */
+export function readPathAndData(reader: Reader): PathAndData {
+  const start = reader.position
+  const pathLength = reader.range()
+  const dataLength = reader.range()
+  if (reader.bytesStay) return new PathAndData(reader, start + 4, pathLength, dataLength)
+  const length = reader.position - start
+  const copy = copies.begin(length).rawRange(reader.view, start, length)
+  return new PathAndData(copy, copies.start + 4, pathLength, dataLength)
+}
+
+export function pathAndData(path: string, data: Uint8Array | null): PathAndData {
+  const copy = copies.begin(path.length + (data?.length ?? 0)).string(path)
+  const pathStart = copies.start + 4
+  const pathLength = copy.length - pathStart
+  return new PathAndData(copy.buffer(data), pathStart, pathLength, data?.length ?? -1)
+}
