@@ -33,7 +33,6 @@ import {
 import { AuditFile, AuditLog, LoggedAudit } from './log/audit-log.ts'
 import { lineWriter, standardOutput } from './log/log-output.ts'
 import { followOwnLine, type MovingPort } from './net/moving-port.ts'
-import { collectRarely } from './process/collect-rarely.ts'
 import {
   EXIT_DATA_DIR,
   EXIT_ELECTION_PORT,
@@ -41,13 +40,14 @@ import {
   EXIT_STORAGE,
   EXIT_UNEXPECTED,
 } from './process/exit-codes.ts'
+import { collectRarely } from './process/full-collections.ts'
 import { onHangUp } from './process/hang-up.ts'
 import { HotSettings } from './process/hot-settings.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import { memberSecurity } from './process/member-security.ts'
 import { memoryOfProcess, watchMemory } from './process/memory-watch.ts'
 import { type PresentLogins, watchSaslUsers } from './process/sasl-user-file.ts'
-import { systemInfo, userName } from './process/system-info.ts'
+import { maxMemoryBytes, systemInfo, userName } from './process/system-info.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
 
 /** The version in the answers to `srvr` and similar commands. */
@@ -87,7 +87,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   let clients: MovingPort | undefined
   const logins = watchSaslUsers(settings, systemTimers, log)
   let network: MemberNetwork | undefined
-  const collectAsUsual = collectRarely()
+  const onLoaded = collectRarely(config.limits.memoryBytes || maxMemoryBytes(), systemTimers)
   const server = await Server.open(config, {
     disk: new FileDisk(),
     compression: zlibCompression,
@@ -124,7 +124,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
       process.exit(EXIT_STORAGE)
     },
   }).catch((error: unknown) => endWithoutData(error, config, log))
-  collectAsUsual()
+  onLoaded()
   server.view.certificate = security.certificate
   if (config.auth.sasl.closesRemovedUsers) {
     logins.onChange(users => closeRemovedUsers(server.pipeline, user => users.has(user)))
