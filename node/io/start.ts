@@ -31,6 +31,10 @@ Whether a member serves, by its configuration or as that of this container (exit
 // Few objects survive a young collection here. Waking helper threads costs more than they save (7
 // % of the CPU time of a set).
 setFlagsFromString('--no-parallel-scavenge')
+// While the young generation is small, the writes in flight look long-lived to V8. It would then
+// put later ones into the old generation, where they keep their parts alive: young collections
+// would take 20 ms instead of 1.
+setFlagsFromString('--no-allocation-site-pretenuring')
 
 if (!IS_COMMAND && !isStartScript(process.argv.slice(2))) runIfProgram(process.argv.slice(2))
 const { values, positionals } = parseOrExplain()

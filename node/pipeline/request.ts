@@ -29,6 +29,7 @@ export class WriteRequest {
   sizeBytes = 0
   /** What the client sent, kept for the audit log only. */
   frame: Uint8Array | undefined = undefined
+  heavy: Weight | undefined = undefined
 
   constructor(connection: Connection | undefined, type: number, txn: Txn, receivedAtMs: number) {
     this.connection = connection
@@ -45,6 +46,7 @@ export class ForwardedWrite {
   readonly xid: number
   readonly type: number
   readonly receivedAtMs: number
+  heavy: Weight | undefined = undefined
   /** Of the REQUEST: the session id, then the client's frame. */
   readonly #data: Uint8Array
 
@@ -94,4 +96,18 @@ interface DeferredAnswer {
   readonly receivedAtMs: number
 }
 
-export type Waiting = WriteRequest | ForwardedWrite | OpenSync | DeferredRequest | DeferredAnswer
+/** What a heavy request adds to its connection (`Limits.weigh`). */
+interface Weight {
+  readonly connection: Connection
+  readonly weight: number
+}
+
+export type Waiting = (
+  | WriteRequest
+  | ForwardedWrite
+  | OpenSync
+  | DeferredRequest
+  | DeferredAnswer
+) & {
+  heavy?: Weight | undefined
+}

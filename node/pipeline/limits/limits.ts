@@ -97,7 +97,6 @@ export class Limits {
   readonly #inFlightMaxBytes: number
   /** Sizes of the large requests in flight. */
   readonly #large = new Map<object, number>()
-  readonly #heavy = new Map<Waiting, { readonly connection: Connection; readonly weight: number }>()
   #isRoundOver = false
 
   constructor(
@@ -136,7 +135,8 @@ export class Limits {
     this.outstanding--
     invariant(this.outstanding >= 0, 'no request is answered twice')
     if (this.#large.size > 0) this.endLarge(request)
-    if (this.#heavy.size > 0) this.#unweigh(request)
+    if (request.heavy !== undefined) request.heavy.connection.weight -= request.heavy.weight
+    request.heavy = undefined
     if (request.waits === 'forwarded') this.forwardedBytes -= request.sizeBytes
     else if (request.waits === 'commit') this.proposedBytes -= request.sizeBytes
     if (request.waits === 'commit' || request.waits === 'forwarded') this.lastWrite = request
@@ -149,15 +149,8 @@ export class Limits {
       weight = operation.route === 'write' ? sizeBytes * MULTI_WEIGHT_PER_BYTE : LONG_READ_WEIGHT
     }
     if (weight <= LIGHT) return
-    this.#heavy.set(request, { connection, weight })
+    request.heavy = { connection, weight }
     connection.weight += weight
-  }
-
-  #unweigh(request: Waiting): void {
-    const heavy = this.#heavy.get(request)
-    if (heavy === undefined) return
-    this.#heavy.delete(request)
-    heavy.connection.weight -= heavy.weight
   }
 
   /** Whether a request has to wait before it is taken. */
