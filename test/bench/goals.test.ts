@@ -13,10 +13,22 @@ test('every goal names an existing load', () => {
 
 test('standalone servers and ensembles have separate goals', () => {
   const workload = (name: string): Workload => WORKLOADS.find(one => one.name === name)!
-  assert.deepEqual(loadGoal(workload('get-d16'), 1), { cpu: 0.12, throughput: 2, p99: 0.6 })
-  assert.deepEqual(loadGoal(workload('set-d16'), 1), { cpu: 0.3, throughput: 1.3, p99: 0.6 })
-  assert.deepEqual(loadGoal(workload('set-d16'), 3), { cpu: 0.2, throughput: 1.5, p99: 0.6 })
-  assert.deepEqual(loadGoal(workload('set-at-500'), 3), { cpu: 0.6, p99: 0.6 })
+  assert.deepEqual(loadGoal(workload('get-d16'), { members: 1 }), {
+    cpu: 0.12,
+    throughput: 2,
+    p99: 0.6,
+  })
+  assert.deepEqual(loadGoal(workload('set-d16'), { members: 1 }), {
+    cpu: 0.3,
+    throughput: 1.3,
+    p99: 0.6,
+  })
+  assert.deepEqual(loadGoal(workload('set-d16'), { members: 3 }), {
+    cpu: 0.2,
+    throughput: 1.5,
+    p99: 0.6,
+  })
+  assert.deepEqual(loadGoal(workload('set-at-500'), { members: 3 }), { cpu: 0.6, p99: 0.6 })
   assert.deepEqual(figureGoal('rolling', 'lost requests'), { most: 0 })
   assert.equal(figureGoal('rolling', 'a member stops, ms'), undefined)
 })

@@ -11,8 +11,8 @@ interface LoadGoal {
   readonly p99?: number
 }
 
-/** On a quiet machine. Beside other work the goal is 1. */
 const P99 = 0.6
+const P99_BESIDE_OTHER_WORK = 1
 
 const READS: ReadonlySet<LoadKind> = new Set(['get', 'exists', 'children', 'sync'])
 
@@ -56,8 +56,9 @@ const THROUGHPUT_ENSEMBLE: Readonly<Record<string, number>> = {
 
 export function loadGoal(
   { name, kind, rate }: { readonly name: string; readonly kind: LoadKind; readonly rate: number },
-  members: number,
+  { members, isBusy }: { readonly members: number; readonly isBusy?: boolean },
 ): LoadGoal {
+  if (isBusy === true) return { p99: P99_BESIDE_OTHER_WORK }
   if (members === 1) {
     const cpu = CPU_ALONE[name]
     const isWrite = kind === 'set' || kind === 'create' || kind === 'createdelete'

@@ -5,6 +5,8 @@ export interface BenchOptions {
   readonly isQuick: boolean
   /** The bare server takes its turns too. */
   readonly hasFloor: boolean
+  /** A command that keeps the machine busy during the loads. */
+  readonly beside: string | undefined
   /** Regular expressions for the names of loads and scenarios. Empty: all. */
   readonly only: readonly RegExp[]
   readonly rounds: number
@@ -30,6 +32,7 @@ export interface BenchOptions {
 export const HELP = `npm run bench -- [options]
   --quick            the most telling loads, one short round: under 3 minutes
   --floor            also a server that only does the I/O, to show what Node.js allows
+  --beside COMMAND   other work that runs during the loads
   --only A,B         loads and scenarios whose names match these regular expressions
   --rounds N         rounds per load (default 3; the servers take turns)
   --seconds S        length of a measured window (default 4)
@@ -52,6 +55,7 @@ export function parseOptions(args: readonly string[], folder: string): BenchOpti
     options: {
       quick: { type: 'boolean', default: false },
       floor: { type: 'boolean', default: false },
+      beside: { type: 'string' },
       only: { type: 'string', default: '' },
       rounds: { type: 'string' },
       seconds: { type: 'string' },
@@ -67,6 +71,7 @@ export function parseOptions(args: readonly string[], folder: string): BenchOpti
   return {
     isQuick,
     hasFloor: values.floor,
+    beside: values.beside,
     only: values.only
       .split(',')
       .filter(part => part !== '')

@@ -28,6 +28,8 @@ export interface Results {
   /** Number of members of each ensemble, voters and observers. */
   readonly members: number
   readonly observers: number
+  /** Other work ran beside the loads. */
+  readonly isBusy?: boolean
   readonly loads: readonly { readonly kind: LoadedKind; readonly result: LoadResult }[]
   readonly scenarios: readonly {
     readonly name: ScenarioName
@@ -89,7 +91,7 @@ function goalCell(goal: number | undefined, value: number, isLeast: boolean = fa
 }
 
 function loadTable(results: Results): string[] {
-  const { loads, members } = results
+  const { loads } = results
   const names = [...new Set(loads.map(({ result }) => result.name))]
   if (names.length === 0) return []
   const rows = names.map(name => {
@@ -100,7 +102,7 @@ function loadTable(results: Results): string[] {
     const middle = (runs: readonly LoadResult[], field: NumberField): number =>
       median(runs.map(run => run[field]))
     const ratio = (field: NumberField): number => loadRatio(results, name, field)
-    const goal = loadGoal(workloadNamed(name), members)
+    const goal = loadGoal(workloadNamed(name), results)
     const cells = [
       name,
       digits(middle(apache, 'cpuUs')),

@@ -14,6 +14,7 @@ import { applyLoad, runLoad } from './load/run-load.ts'
 import { ENSEMBLE_LOADS, WORKLOADS } from './load/workloads.ts'
 import { MEMORY_SCENARIOS } from './memory-scenarios.ts'
 import { type BenchOptions, HELP, parseOptions } from './options.ts'
+import { startOtherWork } from './other-work.ts'
 import { type Results, thisMachine, toMarkdown } from './report.ts'
 import { SCENARIOS } from './scenarios.ts'
 import { build, KINDS, type LoadedKind } from './servers.ts'
@@ -48,22 +49,38 @@ async function main(args: readonly string[]): Promise<void> {
   await build()
   rmSync(options.work, { recursive: true, force: true })
   const loads = await runLoads(options)
-  const scenarios = await runScenarios(options)
+  const scenarios = options.beside === undefined ? await runScenarios(options) : []
   rmSync(options.work, { recursive: true, force: true })
-  const command = ['npm run bench', ...(args.length > 0 ? ['--', ...args] : [])].join(' ')
+  const command = ['npm run bench', ...(args.length > 0 ? ['--', ...args.map(quoted)] : [])].join(
+    ' ',
+  )
   const { members, observers } = options
-  const results: Results = { startedAt, machine, command, members, observers, loads, scenarios }
+  const isBusy = options.beside !== undefined
+  const results: Results = {
+    startedAt,
+    machine,
+    command,
+    members,
+    observers,
+    isBusy,
+    loads,
+    scenarios,
+  }
   const markdown = toMarkdown(results)
   process.stdout.write(`\n${markdown}`)
   mkdirSync(options.out, { recursive: true })
   const size = members === 1 ? '' : `-${members}${observers === 0 ? '' : `+${observers}`}`
   // With the time, a run of a few loads does not overwrite a whole run of the same day.
   const when = startedAt.slice(0, 16).replace('T', '-').replace(':', '')
-  const name = join(options.out, `${when}-${hostname()}${size}`)
+  const name = join(options.out, `${when}-${hostname()}${size}${isBusy ? '-busy' : ''}`)
   writeFileSync(`${name}.md`, markdown)
   writeFileSync(`${name}.json`, `${JSON.stringify(results, undefined, 2)}\n`)
   note(`written to ${name}.md and .json`)
   writeSummaries()
+}
+
+function quoted(argument: string): string {
+  return /^[\w,./-]+$/.test(argument) ? argument : `'${argument}'`
 }
 
 function isWanted(name: string, isQuick: boolean, options: BenchOptions): boolean {
@@ -85,6 +102,7 @@ async function runLoads(options: BenchOptions): Promise<Results['loads']> {
   for (const server of servers) await server.start()
   const found: { kind: LoadedKind; result: LoadResult }[] = []
   for (const server of servers) await prime(server, options)
+  const endOtherWork = options.beside === undefined ? undefined : startOtherWork(options.beside)
   for (let round = 0; round < options.rounds; round++) {
     for (const workload of wanted) {
       for (const server of servers) {
@@ -100,6 +118,7 @@ async function runLoads(options: BenchOptions): Promise<Results['loads']> {
       }
     }
   }
+  endOtherWork?.()
   for (const server of servers) await server.remove()
   return found
 }

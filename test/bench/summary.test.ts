@@ -25,7 +25,7 @@ test('the list has a row for each goal that the page of a run marks as missed', 
 })
 
 test('a range begins with the worst load, and a newer run replaces an older one', () => {
-  const run = RUNS.find(({ loads }) => loads.length > 20)!
+  const run = RUNS.find(({ loads, isBusy }) => loads.length > 20 && isBusy !== true)!
   const rangeOf = (row: string): number[] => {
     const found = new RegExp(`${row}.*?([\\d.]+) \\([\\w-]+\\) to ([\\d.]+)`).exec(headline([run]))
     return [Number(found?.[1]), Number(found?.[2])]

@@ -67,9 +67,11 @@ function figuresOf(runs: readonly Run[]): readonly Figure[] {
   )
 }
 
-function sizeOf({ members, observers }: Results): string {
-  if (members === 1) return 'standalone'
-  return `${members} voters${observers === 0 ? '' : `, ${observers} observers`}`
+function sizeOf({ members, observers, isBusy }: Results): string {
+  const words = [members === 1 ? 'standalone' : `${members} voters`]
+  if (observers > 0) words.push(`${observers} observers`)
+  if (isBusy === true) words.push('busy')
+  return words.join(', ')
 }
 
 const rowOf = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`
@@ -84,7 +86,7 @@ export function missedGoals(runs: readonly Run[]): string {
     void rows.push([`[${sizeOf(run)}](results/${run.page})`, what, result, goal])
   for (const { run, workload } of loadsOf(runs)) {
     const { name } = workload
-    const { cpu = Infinity, throughput = 0, p99 = Infinity } = loadGoal(workload, run.members)
+    const { cpu = Infinity, throughput = 0, p99 = Infinity } = loadGoal(workload, run)
     const ratio = (field: NumberField): number => loadRatio(run, name, field)
     const shown = (field: NumberField): string => {
       const floor = loadRatio(run, name, field, 'bare')
