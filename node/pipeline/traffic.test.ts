@@ -31,6 +31,16 @@ test('reads and writes are counted by the first component of their path', () => 
   assert.equal(writes.of('app').max, 104)
 })
 
+test('a name that begins like the one before is another namespace', () => {
+  const member = new TestMember()
+  const client = member.connect()
+  for (const path of ['/ab', '/a', '/abc', '/abc/d', '/ab/c', '/é']) client.create(path, null)
+  member.settle()
+  const writes = member.pipeline.metrics.write_per_namespace
+  const sums = [...writes.entries()].map(([key, { sum }]) => `${key} ${sum}`)
+  assert.deepEqual(sums, ['ab 8', 'a 2', 'abc 10', 'é 2'])
+})
+
 test('very long names are counted together, for reads and writes', () => {
   const member = new TestMember()
   const client = member.connect()

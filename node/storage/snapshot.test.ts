@@ -6,7 +6,7 @@ import * as fc from 'fast-check'
 import { hex, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { JuteError, Reader } from '../../lib/wire/reader.ts'
-import { createRecord } from '../../lib/wire/records/create.ts'
+import { CreateTxn, createRecord } from '../../lib/wire/records/create.ts'
 import { readAcl } from '../../lib/wire/records/data.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { Txn, TxnBody } from '../../lib/wire/records/txn.ts'
@@ -482,12 +482,9 @@ function prepared(database: Database, body: TxnBody): TxnBody {
   if (!('parentCVersion' in body)) return body
   const { tree } = database
   const stat = tree.stat(tree.find(body.path.slice(0, body.path.lastIndexOf('/'))))
-  return createRecord({
-    ...body,
-    path: body.path,
-    data: body.data,
-    parentCVersion: (stat.cversion + stat.numChildren) / 2 + 1,
-  })
+  const { type, znode, acl, ephemeral, ttlMs } = body
+  const creations = (stat.cversion + stat.numChildren) / 2
+  return new CreateTxn(type, znode, acl, ephemeral, creations + 1, ttlMs)
 }
 
 /** Applies the change and gives it the digest that a leader would have put into it. */

@@ -14,7 +14,8 @@ export class Watches {
   readonly data: WatchTable
   readonly child: WatchTable
   readonly #frame = new Writer(256)
-  readonly #reached = new Set<Watcher>()
+  /** Replaced, not cleared: V8 keeps a Set's former tables alive until a full collection. */
+  #reached = new Set<Watcher>()
   #onFired: WatchFired | undefined
 
   constructor(hashSeed: number) {
@@ -91,7 +92,7 @@ export class Watches {
       watcher.notify(frame.bytes, frame.length)
       notified++
     }
-    reached.clear()
+    this.#reached = new Set()
     // As Apache counts: without the length in front of each frame.
     this.#onFired?.(type, notified, notified * (frame.length - 4))
   }

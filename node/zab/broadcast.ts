@@ -177,7 +177,7 @@ export class Broadcast {
     this.#commitRun(upTo)
   }
 
-  /** An ack covers all earlier proposals, so the newest proposal with a quorum is one of the acks. */
+  /** An ack covers all earlier proposals, so the newest one with a quorum is one of the acks. */
   #heldByQuorum(): Zxid {
     let held = this.#newerWithQuorum(this.#core.history.delivered, this.#ownDurable)
     for (const { acked } of this.#handles.values()) held = this.#newerWithQuorum(held, acked)

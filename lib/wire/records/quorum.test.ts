@@ -21,7 +21,6 @@ import {
   readInitialMessage,
   readLearnerInfo,
   readQuorumAuthPacket,
-  readQuorumPacket,
   readRevalidate,
   readTouches,
   SHORT_OF_ROOM,
@@ -283,7 +282,7 @@ test('a PING reply reports a nearly full disk together with the sessions', () =>
   const touches = encodeTouches([{ session: sessionId(7n), timeoutMs: 4000 }])
   for (const authinfo of [null, [], [{ scheme: 'ip', id: 'short-of-room' }], SHORT_OF_ROOM]) {
     const ping = { type: PacketType.ping, zxid: zxid(5n), data: touches, authinfo }
-    const read = readQuorumPacket(new Reader(encodeQuorumPacket(ping)))
+    const read = packetsOf(decode(encodeQuorumPacket(ping), []))[0]!
     assert.deepEqual([isShortOfRoom(read), read.data], [authinfo === SHORT_OF_ROOM, touches])
   }
 })

@@ -8,7 +8,7 @@ import { type PeerId, type SessionId, sessionId, type Zxid, zxid } from '../ids.
 import { JuteError, Reader } from '../reader.ts'
 import { decodeUtf8, utf8Bytes } from '../utf8.ts'
 import { RecordWriter, Writer } from '../writer.ts'
-import { type Id, readId, writeId } from './data.ts'
+import { type Id, writeId } from './data.ts'
 
 /**
  * Types of QuorumPacket (quorum.md "Packet types"). Types from 64 on are only used between
@@ -85,15 +85,6 @@ export const AUTHINFO_MAX_BYTES: number = 1 << 20
 
 /** Type, zxid and the length of the data. */
 export const PACKET_FIXED_BYTES = 16
-
-export function readQuorumPacket(reader: Reader): QuorumPacket {
-  return {
-    type: reader.int(),
-    zxid: reader.long() as Zxid,
-    data: reader.buffer(),
-    authinfo: reader.vector(readId),
-  }
-}
 
 export function writeQuorumPacket(writer: Writer, packet: QuorumPacket): void {
   const { type, zxid: at, data, authinfo } = packet

@@ -97,7 +97,7 @@ function bytesOf(value: Txn): Uint8Array {
 function plain(value: Txn): unknown {
   const fieldsOf = (one: SingleTxn): unknown => {
     if (!('znode' in one)) return one
-    return { ...one, znode: undefined, path: one.path, data: one.data }
+    return [Object.entries(one).filter(([key]) => key !== 'znode'), one.path, one.data]
   }
   const { body: whole } = value
   const parts = whole.type === OpCode.multi ? whole.txns.map(fieldsOf) : fieldsOf(whole)

@@ -63,7 +63,7 @@ export class QuorumLinks {
   readonly #options: QuorumLinksOptions
   readonly #warnings: WarningLimiter
   readonly #links = new Map<LinkId, Link>()
-  readonly #dirty = new Set<Link>()
+  #dirty = new Set<Link>()
   #isFlushDue = false
   #membership: Membership
   #events: NetworkEvents | undefined = undefined
@@ -181,7 +181,7 @@ export class QuorumLinks {
 
   #writeDirty(): void {
     for (const { output } of this.#dirty) output.flush()
-    this.#dirty.clear()
+    this.#dirty = new Set()
   }
 
   close(id: LinkId): void {
