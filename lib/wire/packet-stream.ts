@@ -43,9 +43,9 @@ function skipField(bytes: Uint8Array, at: number, end: number, maxField: number)
 }
 
 /**
- * Cuts the stream of a quorum connection into packets, whatever its chunks are. SNAP is followed by
- * a snapshot, which is not a packet: the caller gets those bytes with `takeRest()`, and pushes back
- * what its own parser did not need.
+ * Cuts the stream of a quorum connection into packets. A packet may span several chunks. SNAP is
+ * followed by a snapshot, which is not a packet: the caller gets those bytes with `takeRest()`, and
+ * pushes back what its own parser did not need.
  */
 export class PacketStream {
   readonly #maxField: number

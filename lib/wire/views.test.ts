@@ -30,7 +30,7 @@ test('ranges differ if any of their bytes does, and only then', () => {
   }
 })
 
-test('a reader stays within a part, whatever it has read before', () => {
+test('a reader reads the right bytes after it changes between buffers and their parts', () => {
   const buffers = [0, 100].map(first => Uint8Array.from({ length: 40 }, (_, i) => first + i))
   const step = fc.tuple(fc.constantFrom(...buffers), fc.nat(20), fc.nat(20), fc.boolean())
   fc.assert(

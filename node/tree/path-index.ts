@@ -112,7 +112,7 @@ function place(slots: Int32Array, hash: number, entry: number): void {
 /**
  * Hash of a range of bytes. `seed` is drawn per process, so that clients cannot choose names that
  * collide. Each word is mixed in full: after one multiplication the next word could undo a change
- * of the highest bit, whatever the seed.
+ * of the highest bit, with every seed.
  */
 export function hashBytes(view: DataView, start: number, length: number, seed: number): number {
   const end = start + length
