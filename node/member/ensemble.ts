@@ -469,7 +469,8 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
         network.connect(effect)
         return
       case 'send':
-        for (const link of effect.to) network.send(link, this.#withNotes(link, effect.packets))
+        for (const link of effect.to)
+          network.send(link, this.shared.withNotes(link, effect.packets))
         return
       case 'sendSnapshot':
         this.#sendSnapshot(effect)
@@ -583,12 +584,6 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     this.#options.network.send(link, [sent])
   }
 
-  #withNotes(link: LinkId, packets: readonly QuorumPacket[]): readonly QuorumPacket[] {
-    if (!packets.some(isPing)) return packets
-    const authinfo = encodePingNotes(this.shared.notesForLearner(link))
-    return packets.map(sent => (isPing(sent) ? { ...sent, authinfo } : sent))
-  }
-
   #sendSnapshot(effect: Extract<Effect, { do: 'sendSnapshot' }>): void {
     const { to: link, zxid, isCompressed } = effect
     const tree = new TreeWriter(this.#pipeline.database)
@@ -688,10 +683,6 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
       log.error('the configuration cannot be written', { error: String(error) })
     })
   }
-}
-
-function isPing({ type }: QuorumPacket): boolean {
-  return type === PacketType.ping
 }
 
 function factsOf(database: Database): TreeFacts {
