@@ -1,5 +1,5 @@
 /**
- * Ranges of bytes, given as a DataView with a start and a length. A DataView reads four bytes in
+ * Ranges of bytes, given as a DataView with a start and a length. A DataView reads eight bytes in
  * the time in which an array reads one. Creating one takes as long as copying 500 bytes, so the
  * owner of an array keeps its view.
  */
@@ -31,12 +31,14 @@ export function copyRange(
     toBytes.set(bytesIn(from, start, length), at)
     return
   }
-  let i = 0
-  for (; i + 8 <= length; i += 8) {
-    to.setInt32(at + i, from.getInt32(start + i, true), true)
-    to.setInt32(at + i + 4, from.getInt32(start + i + 4, true), true)
+  if (length < 8) {
+    for (let i = 0; i < length; i++) to.setUint8(at + i, from.getUint8(start + i))
+    return
   }
-  for (; i < length; i++) to.setUint8(at + i, from.getUint8(start + i))
+  // Optimised code creates no bigint here. The last step may overlap the one before it.
+  const last = length - 8
+  for (let i = 0; i < last; i += 8) to.setBigInt64(at + i, from.getBigInt64(start + i, true), true)
+  to.setBigInt64(at + last, from.getBigInt64(start + last, true), true)
 }
 
 export function isSameRange(
@@ -46,12 +48,15 @@ export function isSameRange(
   otherStart: number,
   length: number,
 ): boolean {
-  let i = 0
-  for (; i + 4 <= length; i += 4) {
+  if (length < 4) {
+    for (let i = 0; i < length; i++) {
+      if (one.getUint8(start + i) !== other.getUint8(otherStart + i)) return false
+    }
+    return true
+  }
+  const last = length - 4
+  for (let i = 0; i < last; i += 4) {
     if (one.getInt32(start + i, true) !== other.getInt32(otherStart + i, true)) return false
   }
-  for (; i < length; i++) {
-    if (one.getUint8(start + i) !== other.getUint8(otherStart + i)) return false
-  }
-  return true
+  return one.getInt32(start + last, true) === other.getInt32(otherStart + last, true)
 }
