@@ -110,6 +110,7 @@ const OWN: ReadonlySet<string> = new Set([
   'sasl.closeRemovedUsers',
   'quorum.compression',
   'fsync.quickms',
+  'fsync.direct',
   'leader.sparesFollowers',
   'snapshot.logSizeFactor',
   'ssl.allowWeakCertificates',

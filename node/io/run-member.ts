@@ -89,7 +89,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   let network: MemberNetwork | undefined
   const onLoaded = collectRarely(config.limits.memoryBytes || maxMemoryBytes(), systemTimers)
   const server = await Server.open(config, {
-    disk: new FileDisk(),
+    disk: new FileDisk(config.storage),
     compression: zlibCompression,
     clock: systemClock,
     timers: systemTimers,

@@ -59,6 +59,11 @@ export class StorageKeys {
    * which saves CPU and latency. 0: they always use it.
    */
   fsyncQuickMs: Key<number> = property('fsync.quickms', fraction(0.5, 0, 20))
+  /**
+   * On Linux, writes to the transaction log bypass the page cache (O_DIRECT) if the file system
+   * allows it. That saves CPU, but a start then reads the log from the disk.
+   */
+  directIo: Key<boolean> = property('fsync.direct', booleanValue(true))
   /** Compression of new snapshots. Members read all formats. */
   snapshotCompression: Key<'' | 'gz' | 'snappy'> = property(
     'snapshot.compression.method',

@@ -1,7 +1,4 @@
-/**
- * Disk on a real file system. Logs are opened with O_DSYNC, so one write call also syncs, and
- * needs only one trip to the thread pool (docs/decisions/0004-o-dsync.md).
- */
+/** Disk on a real file system. */
 import fs from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -9,7 +6,7 @@ import type { ByteSink, Disk, LogFile } from '../../storage/disk.ts'
 import { snapshotReserve, type VolumeRoom } from '../../storage/room.ts'
 import { roomOf } from './disk-room.ts'
 import { makeDirs } from './make-dirs.ts'
-import { OpenLog } from './open-log.ts'
+import { createLog } from './open-log.ts'
 import { syncDir } from './sync-dir.ts'
 
 /** Snapshots are synced in pieces, so that a log write never waits for a whole snapshot. */
@@ -28,11 +25,16 @@ const NO_LINKS: ReadonlySet<string> = new Set([
   'EISDIR',
 ])
 
-const { O_CREAT, O_EXCL, O_RDWR } = fs.constants
-/** Some platforms lack it. There, fdatasync follows each write. */
-const O_DSYNC: number | undefined = fs.constants.O_DSYNC
+const { O_CREAT, O_RDWR } = fs.constants
 
 export class FileDisk implements Disk {
+  readonly #isLogDirect: boolean
+
+  /** `directIo`: see the key in config/keys/storage.ts. */
+  constructor({ directIo = true }: { readonly directIo?: boolean } = {}) {
+    this.#isLogDirect = directIo
+  }
+
   async list(dir: string): Promise<string[]> {
     return (await entriesOf(dir)).filter(entry => !entry.isDirectory()).map(entry => entry.name)
   }
@@ -135,19 +137,8 @@ export class FileDisk implements Disk {
     })
   }
 
-  openLog(file: string, options: { sync: boolean }): Promise<LogFile> {
-    const dsync = options.sync && O_DSYNC !== undefined ? O_DSYNC : 0
-    return new Promise((resolve, reject) => {
-      const open = (): void => {
-        fs.open(file, O_CREAT | O_EXCL | O_RDWR | dsync, 0o644, (error, fd) => {
-          if (error === null) resolve(new OpenLog(fd, options.sync && dsync === 0))
-          else if (error.code !== 'EEXIST') reject(error)
-          // Do not empty the file in place: another link may need its content.
-          else fs.unlink(file, refusal => (refusal === null ? open() : reject(refusal)))
-        })
-      }
-      open()
-    })
+  openLog(file: string, { sync }: { sync: boolean }): Promise<LogFile> {
+    return createLog(file, { sync, direct: this.#isLogDirect })
   }
 
   async openForWrite(file: string): Promise<ByteSink> {

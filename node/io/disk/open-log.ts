@@ -1,20 +1,62 @@
 /**
- * A transaction log that is being written. Its preallocated part has no blocks, and a write that
- * needs a new block also waits for the file system's own records. So such a write carries zeros
- * behind its bytes, and the following writes find their blocks.
+ * A transaction log that is being written (docs/decisions/0004-o-dsync.md).
+ *
+ * Its preallocated part has no blocks, and a write that needs a new block also waits for the file
+ * system's own records. So such a write carries zeros behind its bytes, and the following writes
+ * find their blocks.
+ *
+ * A write bypasses the page cache if it can. If the file system refuses that or takes only a part,
+ * the same bytes take the ordinary way.
  */
 import fs from 'node:fs'
+import { promisify } from 'node:util'
 import type { LogFile } from '../../storage/disk.ts'
+import { isFull } from '../../storage/storage-error.ts'
+import { alignedZeros, blockEnd, blockStart, DirectBlocks } from './direct-blocks.ts'
 
-const ZEROS: Uint8Array = new Uint8Array(256 << 10)
+const ZEROS: Uint8Array = alignedZeros(256 << 10)
 /** Longer writes would need new blocks so often that the zeros only double the disk's work. */
 const ZEROS_BEHIND_MAX_BYTES: number = 64 << 10
 
+const { O_CREAT, O_EXCL, O_RDWR } = fs.constants
+/** Some platforms lack it. There, fdatasync follows each write. */
+const O_DSYNC: number | undefined = fs.constants.O_DSYNC
+const O_DIRECT: number | undefined = fs.constants.O_DIRECT
+
+const open = promisify(fs.open)
+const close = promisify(fs.close)
+
 type Done = (error?: Error) => void
+
+export interface LogFlags {
+  readonly sync: boolean
+  /** Writes that are synced may bypass the page cache. */
+  readonly direct: boolean
+}
+
+/** Creates the file. An existing one is not emptied in place: another link may need its content. */
+export async function createLog(file: string, { sync, direct }: LogFlags): Promise<OpenLog> {
+  const dsync = sync ? (O_DSYNC ?? 0) : 0
+  const create = (): Promise<number> => open(file, O_CREAT | O_EXCL | O_RDWR | dsync, 0o644)
+  const fd = await create().catch(async (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EEXIST') throw error
+    await fs.promises.unlink(file)
+    return create()
+  })
+  const directFd =
+    direct && dsync !== 0 && O_DIRECT !== undefined
+      ? await open(file, O_RDWR | dsync | O_DIRECT).catch(() => undefined)
+      : undefined
+  return new OpenLog(fd, sync && dsync === 0, directFd)
+}
 
 export class OpenLog implements LogFile {
   readonly #fd: number
+  /** The same file with O_DIRECT and O_DSYNC. */
+  readonly #directFd: number | undefined
   readonly #syncAfterWrite: boolean
+  /** Undefined: all writes go through the page cache. */
+  #blocks: DirectBlocks | undefined
   /** As preallocated. */
   #size = 0
   /** No write has reached beyond this offset. */
@@ -22,24 +64,42 @@ export class OpenLog implements LogFile {
   #running = 0
   #whenIdle: (() => void) | null = null
 
-  constructor(fd: number, syncAfterWrite: boolean) {
+  constructor(fd: number, syncAfterWrite: boolean, directFd?: number) {
     this.#fd = fd
+    this.#directFd = directFd
     this.#syncAfterWrite = syncAfterWrite
+    this.#blocks = directFd === undefined ? undefined : new DirectBlocks()
   }
 
   write(bytes: Uint8Array, at: number, done: Done): void {
     this.#running += 1
-    this.#writeRest(bytes, at, this.#withZeros(bytes, at), done)
+    const end = (error: Error | null): void => {
+      if (error === null) this.#blocks?.written(bytes, at)
+      this.#end(error, done)
+    }
+    const blocks = this.#blocksFor(bytes, at)
+    if (blocks === undefined) {
+      this.#writeRest(bytes, at, this.#withZeros(bytes, at), end)
+      return
+    }
+    const from = blockStart(at)
+    fs.writev(this.#directFd!, this.#withZeros(blocks, from), from, (error, written) => {
+      if (error === null ? written >= blocks.length : !this.#mayRepeatAfter(error)) end(error)
+      else this.#writeRest(bytes, at, [bytes], end)
+    })
   }
 
   writeNow(bytes: Uint8Array, at: number): void {
-    let written = fs.writevSync(this.#fd, this.#withZeros(bytes, at), at)
-    while (written < bytes.length) {
-      const more = fs.writeSync(this.#fd, bytes, written, bytes.length - written, at + written)
-      if (more === 0) throw new Error('the disk accepted no bytes')
-      written += more
+    if (!this.#writeDirectNow(bytes, at)) {
+      let written = fs.writevSync(this.#fd, this.#withZeros(bytes, at), at)
+      while (written < bytes.length) {
+        const more = fs.writeSync(this.#fd, bytes, written, bytes.length - written, at + written)
+        if (more === 0) throw new Error('the disk accepted no bytes')
+        written += more
+      }
+      if (this.#syncAfterWrite) fs.fdatasyncSync(this.#fd)
     }
-    if (this.#syncAfterWrite) fs.fdatasyncSync(this.#fd)
+    this.#blocks?.written(bytes, at)
   }
 
   extend(size: number, done: Done): void {
@@ -60,9 +120,34 @@ export class OpenLog implements LogFile {
         this.#whenIdle = resolve
       })
     }
-    await new Promise<void>((resolve, reject) => {
-      fs.close(this.#fd, error => (error ? reject(error) : resolve()))
-    })
+    const fds = [this.#fd, this.#directFd].filter(fd => fd !== undefined)
+    await Promise.all(fds.map(fd => close(fd)))
+  }
+
+  /** Whole blocks must not make the file longer. */
+  #blocksFor(bytes: Uint8Array, at: number): Uint8Array | undefined {
+    if (blockEnd(at + bytes.length) > this.#size) return undefined
+    return this.#blocks?.blocksFor(bytes, at)
+  }
+
+  /** Returns whether the bytes are written. */
+  #writeDirectNow(bytes: Uint8Array, at: number): boolean {
+    const blocks = this.#blocksFor(bytes, at)
+    if (blocks === undefined) return false
+    const from = blockStart(at)
+    try {
+      return fs.writevSync(this.#directFd!, this.#withZeros(blocks, from), from) >= blocks.length
+    } catch (error) {
+      if (this.#mayRepeatAfter(error as NodeJS.ErrnoException)) return false
+      throw error
+    }
+  }
+
+  /** After a fault of the disk, a second attempt proves nothing. */
+  #mayRepeatAfter(error: NodeJS.ErrnoException): boolean {
+    if (error.code !== 'EINVAL') return isFull(error)
+    this.#blocks = undefined
+    return true
   }
 
   /** A write that is repeated after a full disk carries no zeros. */
@@ -70,22 +155,23 @@ export class OpenLog implements LogFile {
     const end = at + bytes.length
     if (end <= this.#writtenTo) return [bytes]
     const isShort = bytes.length <= ZEROS_BEHIND_MAX_BYTES
-    const count = isShort ? Math.max(0, Math.min(ZEROS.length, this.#size - end)) : 0
+    const room = blockStart(this.#size) - end
+    const count = isShort ? Math.max(0, Math.min(ZEROS.length, room)) : 0
     this.#writtenTo = end + count
     return count === 0 ? [bytes] : [bytes, ZEROS.subarray(0, count)]
   }
 
   /** `parts` begin with `rest`. The disk may leave out the others. */
-  #writeRest(rest: Uint8Array, at: number, parts: Uint8Array[], done: Done): void {
+  #writeRest(rest: Uint8Array, at: number, parts: Uint8Array[], end: fs.NoParamCallback): void {
     fs.writev(this.#fd, parts, at, (error, written) => {
-      if (error !== null) this.#end(error, done)
-      else if (written === 0) this.#end(new Error('the disk accepted no bytes'), done)
+      if (error !== null) end(error)
+      else if (written === 0) end(new Error('the disk accepted no bytes'))
       else if (written < rest.length) {
         // A nearly full disk first writes a part. The next write reports the error.
         const left = rest.subarray(written)
-        this.#writeRest(left, at + written, [left], done)
-      } else if (this.#syncAfterWrite) fs.fdatasync(this.#fd, late => this.#end(late, done))
-      else this.#end(null, done)
+        this.#writeRest(left, at + written, [left], end)
+      } else if (this.#syncAfterWrite) fs.fdatasync(this.#fd, end)
+      else end(null)
     })
   }
 

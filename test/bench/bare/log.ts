@@ -6,6 +6,7 @@ const FILE_BYTES: number = 64 << 20
 
 export class BareLog {
   readonly #fd: number
+  readonly #directFd: number
   readonly #onDurable: (batch: number) => void
   #file: OpenLog | undefined = undefined
   #position = 0
@@ -15,7 +16,9 @@ export class BareLog {
   #isBusy = false
 
   constructor(path: string, onDurable: (batch: number) => void) {
-    this.#fd = openSync(path, constants.O_WRONLY | constants.O_CREAT | constants.O_DSYNC)
+    const flags = constants.O_WRONLY | constants.O_CREAT | constants.O_DSYNC
+    this.#fd = openSync(path, flags)
+    this.#directFd = openSync(path, flags | constants.O_DIRECT)
     this.#onDurable = onDurable
   }
 
@@ -54,7 +57,7 @@ export class BareLog {
   #beginFile(): void {
     ftruncateSync(this.#fd, 0)
     this.#position = 0
-    this.#file = new OpenLog(this.#fd, false)
+    this.#file = new OpenLog(this.#fd, false, this.#directFd)
     this.#file.extend(FILE_BYTES, error => {
       if (error !== undefined) throw error
       this.#write()
