@@ -28,6 +28,24 @@ export function timesOf(pids: readonly number[]): ProcessTimes {
   }))
 }
 
+/**
+ * Returns a function that tells which part of the CPU time the host of a virtual machine has
+ * withheld since this call.
+ */
+export function watchSteal(): () => number {
+  const before = machineTicks()
+  return () => {
+    const now = machineTicks()
+    return (now.stolen - before.stolen) / Math.max(1, now.all - before.all)
+  }
+}
+
+function machineTicks(): { readonly all: number; readonly stolen: number } {
+  // The eighth figure is the steal time. Those behind it repeat parts of the first ones.
+  const ticks = readFileSync('/proc/stat', 'latin1').split(/\s+/).slice(1, 9).map(Number)
+  return { all: ticks.reduce((sum, one) => sum + one), stolen: ticks[7]! }
+}
+
 /** CPU time of a process's main thread since its start, in milliseconds. */
 export function workOfMainThread(pid: number): number {
   const nanoseconds = readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'latin1').split(' ')[0]

@@ -23,6 +23,8 @@ interface Machine {
 export interface Results {
   readonly startedAt: string
   readonly machine: Machine
+  /** The part of the CPU time that the host withheld during the run. */
+  readonly stolen?: number
   /** The command line of the run. */
   readonly command: string
   /** Number of members of each ensemble, voters and observers. */
@@ -51,12 +53,13 @@ export function thisMachine(): Machine {
 }
 
 export function toMarkdown(results: Results): string {
-  const { machine } = results
+  const { machine, stolen } = results
   const facts = [
     `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGb} GB`,
     `Linux ${machine.kernel}`,
     `Node.js ${machine.node}`,
     `load average ${machine.loadAverage.toFixed(1)} at the start`,
+    ...(stolen === undefined ? [] : [`steal time ${(stolen * 100).toFixed(1)} %`]),
   ]
   return [
     `# zkcluster ("ours") and Apache ZooKeeper 3.9.6, ${results.startedAt}`,

@@ -15,6 +15,7 @@ import { ENSEMBLE_LOADS, WORKLOADS } from './load/workloads.ts'
 import { MEMORY_SCENARIOS } from './memory-scenarios.ts'
 import { type BenchOptions, HELP, parseOptions } from './options.ts'
 import { startOtherWork } from './other-work.ts'
+import { watchSteal } from './proc.ts'
 import { type Results, thisMachine, toMarkdown } from './report.ts'
 import { SCENARIOS } from './scenarios.ts'
 import { build, KINDS, type LoadedKind } from './servers.ts'
@@ -47,6 +48,7 @@ async function main(args: readonly string[]): Promise<void> {
   const startedAt = new Date().toISOString()
   const machine = thisMachine()
   await build()
+  const stolen = watchSteal()
   rmSync(options.work, { recursive: true, force: true })
   const loads = await runLoads(options)
   const scenarios = options.beside === undefined ? await runScenarios(options) : []
@@ -59,6 +61,7 @@ async function main(args: readonly string[]): Promise<void> {
   const results: Results = {
     startedAt,
     machine,
+    stolen: stolen(),
     command,
     members,
     observers,
