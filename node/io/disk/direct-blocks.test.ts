@@ -140,6 +140,20 @@ for (const isNow of [false, true]) {
   })
 }
 
+test('a direct write keeps what a full disk has put into its block before', { skip }, async t => {
+  const ways = spy(t)
+  const path = join(root, 'log.2')
+  const log = await createLog(path, { sync: true, direct: true })
+  // On a full disk the preallocation may fail, and the write succeed.
+  await write(log, Buffer.from('one,'), 0, false)
+  await write(log, Buffer.from('two,'), 4, false)
+  assert.equal(await new Promise(done => log.extend(64 * KIB, done)), undefined)
+  await write(log, Buffer.from('three'), 8, false)
+  await log.close()
+  assert.deepEqual(ways, ['cached', 'cached', 'direct'])
+  assert.equal(readFileSync(path).toString('latin1', 0, 14), 'one,two,three\0')
+})
+
 test('fsync.direct=false and forceSync=no use the page cache', { skip }, async t => {
   const ways = spy(t)
   await fill(64 * KIB, [[10, false]], { sync: true, direct: false })
