@@ -35,8 +35,8 @@ setFlagsFromString('--no-parallel-scavenge')
 // put later ones into the old generation, where they keep their parts alive: young collections
 // would take 20 ms instead of 1.
 setFlagsFromString('--no-allocation-site-pretenuring')
-// Much of the write path runs once for a whole batch. With V8's 3,000 it would stay in the slower
-// tier for minutes, which costs a tenth of the CPU time of a write.
+// Much of the write path runs only once for a batch. V8's default of 3,000 calls optimises that
+// code late, which costs about a tenth of the CPU time of a write in the benchmark.
 setFlagsFromString('--invocation-count-for-turbofan=500')
 
 if (!IS_COMMAND && !isStartScript(process.argv.slice(2))) runIfProgram(process.argv.slice(2))

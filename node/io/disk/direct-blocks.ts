@@ -27,7 +27,7 @@ export function blockEnd(offset: number): number {
 export class DirectBlocks {
   /** Begins with the bytes that the file has in its last block. */
   readonly #buffer = alignedZeros(MAX_BYTES)
-  /** The end of the bytes in the file. */
+  /** The end of the bytes in the file. NaN, which equals no offset: it is unknown. */
   #end = 0
 
   /**
