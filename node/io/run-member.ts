@@ -40,7 +40,7 @@ import {
   EXIT_STORAGE,
   EXIT_UNEXPECTED,
 } from './process/exit-codes.ts'
-import { collectRarely } from './process/full-collections.ts'
+import { collectAfterDeletions, collectRarely } from './process/full-collections.ts'
 import { onHangUp } from './process/hang-up.ts'
 import { HotSettings } from './process/hot-settings.ts'
 import type { MemberSettings } from './process/member-config.ts'
@@ -125,6 +125,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     },
   }).catch((error: unknown) => endWithoutData(error, config, log))
   onLoaded()
+  collectAfterDeletions(() => server.pipeline.database.tree.footprintBytes, systemTimers, log)
   server.view.certificate = security.certificate
   if (config.auth.sasl.closesRemovedUsers) {
     logins.onChange(users => closeRemovedUsers(server.pipeline, user => users.has(user)))

@@ -41,7 +41,7 @@ function links(me: number, port: number): QuorumLinks {
     listenOnAllIps: false,
     connectTimeoutMs: 5000,
     security: PLAINTEXT,
-    maxFieldBytes: 1000,
+    maxFieldBytes: CHUNK_BYTES,
     observerMasterPort: 0,
     silentMs: 20_000,
     isAlwaysPacked: false,
@@ -174,6 +174,27 @@ test('a long history arrives in pieces, and other work runs in between', async (
   equal(most <= CHUNK_BYTES * 2, true, `${most} bytes in one turn`)
   learner.closeAll()
   leader.closeAll()
+})
+
+test('the buffers of what a link has received do not pile up', async () => {
+  const [port = 0] = await freePorts(1)
+  const [leader, ofLeader, learner, ofLearner] = pair(port)
+  leader.listen('quorum')
+  await reachLeader(learner, ofLearner)
+  await until('a link', () => ofLeader.accepted.length === 1)
+  const data = new Uint8Array(60_000)
+  const sent = { type: PacketType.proposal, zxid: zxid(1n), data, authinfo: null }
+  const before = process.memoryUsage().arrayBuffers
+  let most = 0
+  for (let round = 1; round <= 2000; round++) {
+    leader.send(ofLeader.accepted[0]!, [sent])
+    leader.flush(false)
+    await until('the packet', () => ofLearner.zxids.length === round)
+    most = Math.max(most, process.memoryUsage().arrayBuffers - before)
+  }
+  learner.closeAll()
+  leader.closeAll()
+  equal(most < 16 << 20, true, `${most} bytes of buffers`)
 })
 
 test('a leader refuses trees and histories from learners', async () => {

@@ -15,6 +15,7 @@ import type { Database } from '../../tree/database.ts'
 import type { Call } from '../../zab/effects.ts'
 import type { Entry, LinkId } from '../../zab/inputs.ts'
 import { systemClock, systemTimers } from '../clock.ts'
+import { countRead } from '../net/dead-buffers.ts'
 import type { Listening } from '../net/moving-port.ts'
 import { type AddressOptions, connectLimitMs, connectToAny, watchAddress } from './any-address.ts'
 import { listenAddresses, listenForLinks } from './link-listener.ts'
@@ -286,6 +287,7 @@ export class QuorumLinks {
     this.#links.set(id, link)
     socket.on('data', (chunk: Buffer) => {
       this.#received(link, chunk)
+      countRead(chunk.length)
       if (chunk.length >= FULL_CHUNK_BYTES) rest(socket)
     })
     socket.on('error', error => this.#down(link, error.message))

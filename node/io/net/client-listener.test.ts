@@ -141,3 +141,19 @@ test('maxClientCnxns=-1 is no limit for TLS either', async t => {
   const refused = once(client.resume(), 'close').then(() => 'refused')
   assert.equal(await Promise.race([taken.promise, refused]), undefined)
 })
+
+test('the buffers of what clients have sent do not pile up', async t => {
+  const member = makeMember()
+  const piece = new Uint8Array(1 << 20)
+  const before = process.memoryUsage().arrayBuffers
+  let most = 0
+  member.pipeline.receive = () => {
+    most = Math.max(most, process.memoryUsage().arrayBuffers - before)
+  }
+  const listener = await ClientListener.listen(member, OPTIONS)
+  t.after(() => listener.stopAccepting())
+  const socket = connect(listener.port, '127.0.0.1')
+  for (let i = 0; i < 128; i++) socket.write(piece)
+  await once(socket.end().resume(), 'close')
+  assert.ok(most > 0 && most < 16 << 20, `${most} bytes of buffers`)
+})

@@ -8,6 +8,7 @@ import type { Server } from '../../server.ts'
 import { systemClock, systemTimers } from '../clock.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
 import { bind, bindHost } from './bind-host.ts'
+import { countRead } from './dead-buffers.ts'
 import { DESCRIPTORS, type Descriptors, LEFT_BY } from './descriptors.ts'
 import { peerSubject } from './peer-subject.ts'
 import { ReadTurn } from './read-turn.ts'
@@ -144,7 +145,10 @@ export function serveClient(
     socket.destroy()
     return false
   }
-  socket.on('data', (chunk: Buffer) => pipeline.receive(connection, chunk, turn.beganMs()))
+  socket.on('data', (chunk: Buffer) => {
+    pipeline.receive(connection, chunk, turn.beganMs())
+    countRead(chunk.length)
+  })
   socket.on('drain', () => pipeline.drained(connection))
   // Requests that arrived before the end may still be queued.
   socket.allowHalfOpen = true

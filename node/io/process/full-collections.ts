@@ -3,13 +3,14 @@
  * but V8 counts them as its growth, and a small heap may grow by only 8 MB. So a busy member would
  * collect several times a second and free almost nothing, for a tenth of its CPU time.
  */
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
-import type { Timers } from '../../../lib/base/ports.ts'
+import { setFlagsFromString } from 'node:v8'
+import type { Log, Timers } from '../../../lib/base/ports.ts'
+import { collectAll, isHeapSmall } from './garbage.ts'
 
 /** With less, more garbage might not fit beside the tree. */
 const SPARE_FROM_BYTES: number = 1 << 30
-/** A larger heap gets enough room from V8, and must not grow fourfold. */
-const SMALL_HEAP_BYTES: number = 32 << 20
+/** A tree that has lost less is not worth the pause of a collection. */
+const MUCH_DELETED_BYTES: number = 32 << 20
 const PERIOD_MS = 1000
 
 /** By how many percent the heap may grow until the next collection. */
@@ -23,8 +24,8 @@ export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>)
     if (percent !== present) setFlagsFromString(`--heap-growing-percent=${percent}`)
     present = percent
   }
-  const follow = (): void =>
-    allow(oldBytes() < SMALL_HEAP_BYTES ? Growth.smallHeap : Growth.asV8Decides)
+  // A larger heap gets enough room from V8, and must not grow fourfold.
+  const follow = (): void => allow(isHeapSmall() ? Growth.smallHeap : Growth.asV8Decides)
   allow(Growth.loading)
   return () => {
     follow()
@@ -32,8 +33,29 @@ export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>)
   }
 }
 
-function oldBytes(): number {
-  return getHeapSpaceStatistics()
-    .filter(space => !space.space_name.startsWith('new_'))
-    .reduce((sum, space) => sum + space.space_used_size, 0)
+/**
+ * Collects once when the tree has lost half of its size and has stopped shrinking. V8 would keep
+ * the heap that it needed for the deletions, and an idle member would never collect again.
+ */
+export function collectAfterDeletions(
+  treeBytes: () => number,
+  timers: Pick<Timers, 'every'>,
+  log: Pick<Log, 'info'>,
+  heap: { collectAll(): void; isHeapSmall(): boolean } = { collectAll, isHeapSmall },
+): void {
+  let last = treeBytes()
+  let peak = last
+  timers.every(PERIOD_MS, () => {
+    const now = treeBytes()
+    const isShrinking = now < last
+    last = now
+    peak = Math.max(peak, now)
+    if (isShrinking || peak - now < Math.max(MUCH_DELETED_BYTES, peak / 2)) return
+    peak = now
+    if (!heap.isHeapSmall()) return
+    const startedMs = performance.now()
+    heap.collectAll()
+    const durationMs = Math.round(performance.now() - startedMs)
+    log.info('garbage collected after deletions', { treeBytes: now, durationMs })
+  })
 }

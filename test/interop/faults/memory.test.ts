@@ -88,6 +88,9 @@ void describe('little memory', reason === undefined ? {} : { skip: reason }, () 
         const isSmall = ({ server }: Member, i: number): boolean =>
           anonymousMib(server.pid) < full[i]! - 50
         await until('the memory is returned', () => ensemble.members.every(isSmall), SLOW_MS, 100)
+        const hasCollected = (member: Member): boolean =>
+          member.logged(/garbage collected after deletions/) !== undefined
+        await until('the heap is collected', () => ensemble.members.every(hasCollected), SLOW_MS)
         await client.close()
         await assertSameState(ensemble)
       })

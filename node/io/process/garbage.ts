@@ -1,0 +1,36 @@
+/**
+ * Collections that the member asks for. V8 judges by its own heap when one is due. It knows nothing
+ * of the C library, which keeps the most memory that dead buffers have ever needed at once.
+ */
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+
+/** A full collection of such a heap takes some tens of milliseconds. */
+const SMALL_HEAP_BYTES: number = 32 << 20
+
+let collector: NodeJS.GCFunction | undefined = globalThis.gc
+
+/** Frees the objects and buffers that have died young. Takes about a millisecond. */
+export function collectYoung(): void {
+  collect({ type: 'minor' })
+}
+
+/** Frees all garbage, and returns the spare pages of the heap to the operating system. */
+export function collectAll(): void {
+  collect({ type: 'major', flavor: 'last-resort' })
+}
+
+export function isHeapSmall(): boolean {
+  const old = getHeapSpaceStatistics().filter(space => !space.space_name.startsWith('new_'))
+  return old.reduce((sum, space) => sum + space.space_used_size, 0) < SMALL_HEAP_BYTES
+}
+
+function collect(options: NodeJS.GCOptions): void {
+  if (collector === undefined) {
+    // The flag affects only new contexts.
+    setFlagsFromString('--expose-gc')
+    collector = runInNewContext('gc') as NodeJS.GCFunction
+    setFlagsFromString('--no-expose-gc')
+  }
+  collector(options)
+}
