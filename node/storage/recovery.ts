@@ -20,6 +20,7 @@ import {
   type SnapshotFile,
   type StorageFile,
 } from './file-names.ts'
+import { LookAhead } from './look-ahead.ts'
 import { borrowedSnapshotSource, damage, readSnapshot, startSnapshot } from './snapshot.ts'
 import { type DigestPoint, maybeValid, type SnapshotTrailer } from './snapshot-format.ts'
 import { StorageError } from './storage-error.ts'
@@ -27,6 +28,8 @@ import { type LogRecord, scanLogs } from './txn-log.ts'
 
 /** Snapshots tried before giving up. */
 const SNAPSHOT_CANDIDATES_MAX = 100
+/** The tree cannot grow by much more than its log between two looks at its free memory. */
+const COMPACTED_EVERY_BYTES: number = 64 << 10
 const MARKER = 'initialize'
 
 export interface RecoveryOptions {
@@ -254,12 +257,15 @@ class Replay {
   readonly #notAfter: Zxid | null
   /** Values need no copy: a transaction is applied before the window of the scan moves on. */
   readonly #reader: Reader = new Reader(undefined, ANY_FIELD, true)
+  readonly #ahead: LookAhead
   #txns = 0
+  #uncompactedBytes = 0
 
   constructor(options: RecoveryOptions, base: LoadedSnapshot, notAfter: Zxid | null) {
     this.#options = options
     this.#base = base
     this.#notAfter = notAfter
+    this.#ahead = new LookAhead(base.database.tree)
     this.digests = new DigestCheck(base.database, base.digest, options.log)
     if (!base.database.tree.options.digestEnabled) return
     const emptyDigest = (): bigint => options.newDatabase().tree.digest
@@ -277,15 +283,23 @@ class Replay {
     if (record.zxid <= previous) return true
     if (!follows(previous, record.zxid)) throw gapBefore(record, previous)
     const txn = this.#parse(record)
+    this.#ahead.from(this.#reader.view, record.start)
     this.gaps?.before(record)
     database.apply(txn)
     this.gaps?.after(txn)
     this.#txns += 1
     this.digests.after(txn)
     this.#options.onReplayed?.(txn, record)
-    // The start must not need more memory than the member did when it accepted these writes.
-    if (database.isWasteful) while (database.compact());
+    this.#uncompactedBytes += record.end - record.start
+    if (this.#uncompactedBytes >= COMPACTED_EVERY_BYTES) this.#compact()
     return true
+  }
+
+  /** The start must not need more memory than the member did when it accepted these writes. */
+  #compact(): void {
+    const { database } = this.#base
+    this.#uncompactedBytes = 0
+    if (database.isWasteful) while (database.compact());
   }
 
   result(): Recovered {

@@ -21,7 +21,7 @@ export const LOG_HEADER_BYTES = 16
 export const RECORD_HEAD_BYTES = 12
 const RECORD_END = 0x42
 /** Size of TxnHeader: no entry is shorter. */
-const ENTRY_MIN_BYTES = 32
+export const ENTRY_MIN_BYTES = 32
 /** Offset of the zxid in a TxnHeader, after clientId and cxid. */
 const ENTRY_ZXID_OFFSET = 12
 
@@ -307,7 +307,7 @@ function areZeros(bytes: Uint8Array, start: number): boolean {
     if (bytes[at] !== 0) return false
   }
   const words = new Int32Array(bytes.buffer, bytes.byteOffset + at, (bytes.length - at) >>> 2)
-  for (let i = 0; i < words.length; i++) if (words[i] !== 0) return false
   for (at += words.byteLength; at < bytes.length; at++) if (bytes[at] !== 0) return false
+  for (let i = 0; i < words.length; i++) if (words[i] !== 0) return false
   return true
 }

@@ -135,9 +135,8 @@ export class DataTree extends Znodes {
     ownerLow: number,
   ): number {
     const id = this.#insert(znode, parent, acl)
-    this.columns.set(id, Field.owner, ownerHigh)
-    this.columns.set(id, Field.owner + 1, ownerLow)
     if ((ownerHigh | ownerLow) !== 0) {
+      this.#stampLong(id, Field.owner, ownerHigh, ownerLow)
       this.digests.changed(id)
       this.indexOwner(id)
     }
@@ -351,13 +350,18 @@ export class DataTree extends Znodes {
     const hash = this.hashOf(view, pathStart, pathLength)
     const id = this.link(hash, view, pathStart, pathLength, parent)
     this.#witness?.created(id)
-    this.columns.set(id, Field.aclId, this.acls.acquire(acl))
+    const page = this.columns.page(id)
+    const base = this.columns.base(id)
+    page[base + Field.aclId] = this.acls.acquire(acl)
+    for (let at = base + Field.czxid; at <= base + Field.pzxid; at += 2) {
+      page[at] = this.#zxidHigh
+      page[at + 1] = this.#zxidLow
+    }
+    for (let at = base + Field.ctime; at <= base + Field.mtime; at += 2) {
+      page[at] = this.#timeHigh
+      page[at + 1] = this.#timeLow
+    }
     this.storeRange(id, view, znode.dataStart, znode.dataLength)
-    this.#stampLong(id, Field.czxid, this.#zxidHigh, this.#zxidLow)
-    this.#stampLong(id, Field.mzxid, this.#zxidHigh, this.#zxidLow)
-    this.#stampLong(id, Field.pzxid, this.#zxidHigh, this.#zxidLow)
-    this.#stampLong(id, Field.ctime, this.#timeHigh, this.#timeLow)
-    this.#stampLong(id, Field.mtime, this.#timeHigh, this.#timeLow)
     this.digests.changed(id)
     return id
   }
@@ -368,8 +372,10 @@ export class DataTree extends Znodes {
   }
 
   #stampLong(id: number, field: number, high: number, low: number): void {
-    this.columns.set(id, field, high)
-    this.columns.set(id, field + 1, low)
+    const page = this.columns.page(id)
+    const at = this.columns.base(id) + field
+    page[at] = high
+    page[at + 1] = low
   }
 }
 

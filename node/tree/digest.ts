@@ -278,11 +278,13 @@ export class TreeDigest {
   }
 
   #settle(): void {
-    for (let i = 0; i < this.#count; i++) {
+    // V8 optimises the first long run of this loop. Code behind it would deoptimise every call.
+    const count = this.#count
+    this.#count = 0
+    for (let i = 0; i < count; i++) {
       const id = this.#waiting[i]!
       if (this.#marks.has(id)) this.#take(id)
     }
-    this.#count = 0
   }
 
   #take(id: number): void {

@@ -46,15 +46,15 @@ test('inserted ids are found until they are removed, even if hashes collide', ()
 })
 
 test('names that differ in one digit are spread over segments and slots', () => {
-  const segments = new Set<number>()
+  const index = new PathIndex()
   const hashes = new Set<number>()
   for (let i = 0; i < 5000; i++) {
     const bytes = utf8Bytes(`/queue/item-${String(i).padStart(10, '0')}`)
     const hash = hashBytes(viewOf(bytes), 0, bytes.length, 12_345)
-    segments.add(hash >>> 24)
+    index.insert(hash, i)
     hashes.add(hash)
   }
-  assert.ok(segments.size > 200)
+  assert.equal(new Set([...hashes].map(hash => index.segment(hash))).size, 32)
   assert.ok(hashes.size > 4990)
 })
 

@@ -1,16 +1,21 @@
 /**
  * Finds znodes by the bytes of their path: open addressing over the hashes of paths, without a
- * string or an object per znode. Each of the 256 segments grows alone, so no single insertion
+ * string or an object per znode. Each of the 32 segments grows alone, so no single insertion
  * moves all entries.
  */
 import { giveBack } from './give-back.ts'
 
-const SEGMENTS = 256
+/** More and smaller segments would lie in the heap of the C library, which seldom shrinks. */
+const SEGMENT_BITS = 5
+const SEGMENTS = 1 << SEGMENT_BITS
+const SEGMENT_SHIFT = 32 - SEGMENT_BITS
 const SEGMENT_START = 16
 /** Smaller segments never shrink. */
 const SHRINKS_FROM_WORDS = 1024
 /** Every segment before its first entry. Never written. */
 const EMPTY: Int32Array = new Int32Array(2 * SEGMENT_START)
+/** Most searches end within this distance. */
+const SEARCHED_WORDS = 14
 
 export class PathIndex {
   /**
@@ -28,11 +33,24 @@ export class PathIndex {
 
   /** The pairs that may hold a path with this hash; `firstSlot` and `nextSlot` give their order. */
   segment(hash: number): Int32Array {
-    return this.#slots[hash >>> 24]!
+    return this.#slots[hash >>> SEGMENT_SHIFT]!
+  }
+
+  /**
+   * Searches for the first `count` hashes will follow. In a large index each of them would wait
+   * for main memory. A processor does many such loads in the time of one, if nothing else stands
+   * between them. Overwrites the hashes, because V8 omits a load whose value is not used.
+   */
+  warm(hashes: Int32Array, count: number): void {
+    for (let i = 0; i < count; i++) {
+      const slots = this.segment(hashes[i]!)
+      const at = firstSlot(slots, hashes[i]!)
+      hashes[i] = slots[at]! ^ slots[(at + SEARCHED_WORDS) & (slots.length - 1)]!
+    }
   }
 
   insert(hash: number, id: number): void {
-    const segment = hash >>> 24
+    const segment = hash >>> SEGMENT_SHIFT
     let slots = this.#slots[segment]!
     if (slots === EMPTY) slots = this.#resize(segment, EMPTY.length)
     if (this.#counts[segment]! + 1 > slots.length * 0.35) {
@@ -43,7 +61,7 @@ export class PathIndex {
   }
 
   remove(hash: number, id: number): void {
-    const segment = hash >>> 24
+    const segment = hash >>> SEGMENT_SHIFT
     const slots = this.#slots[segment]!
     const mask = slots.length - 1
     let hole = firstSlot(slots, hash)

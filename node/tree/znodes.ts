@@ -93,6 +93,11 @@ export class Znodes {
     return this.findHashed(this.hashOf(view, start, length), view, start, length)
   }
 
+  /** See `PathIndex.warm`. */
+  warm(hashes: Int32Array, count: number): void {
+    this.#index.warm(hashes, count)
+  }
+
   /** The hash of a path, as in the index. */
   hashOf(view: DataView, start: number, length: number): number {
     return hashBytes(view, start, length, this.#hashSeed)
@@ -198,20 +203,24 @@ export class Znodes {
     const { columns } = this
     const id = columns.allocate()
     if (parent === NO_PARENT && id !== ROOT) failInvariant('only the root has no parent', { id })
-    columns.set(id, Field.pathRef, this.slabs.store(view, start, length))
-    columns.set(id, Field.pathLength, length)
-    columns.set(id, Field.parent, parent)
+    const page = columns.page(id)
+    const base = columns.base(id)
+    page[base + Field.pathRef] = this.slabs.store(view, start, length)
+    page[base + Field.pathLength] = length
+    page[base + Field.parent] = parent
     this.#index.insert(hash, id)
     this.#count++
     this.#approximateBytes += length
     this.#encodingBytes += length - javaLength(view, start, length)
     if (parent === NO_PARENT) return id
     // Newest first. Links hold id + 1, so that 0 is "none".
-    const first = columns.get(parent, Field.firstChild)
-    columns.set(id, Field.next, first)
+    const parentPage = columns.page(parent)
+    const parentBase = columns.base(parent)
+    const first = parentPage[parentBase + Field.firstChild]!
+    page[base + Field.next] = first
     if (first > 0) columns.set(first - 1, Field.previous, id + 1)
-    columns.set(parent, Field.firstChild, id + 1)
-    columns.set(parent, Field.childCount, columns.get(parent, Field.childCount) + 1)
+    parentPage[parentBase + Field.firstChild] = id + 1
+    parentPage[parentBase + Field.childCount]!++
     return id
   }
 
@@ -244,16 +253,18 @@ export class Znodes {
   /** Sets the value to a range of bytes; length -1 is null. */
   storeRange(id: number, view: DataView, start: number, length: number): void {
     const { columns, slabs } = this
-    const before = Math.max(0, columns.get(id, Field.dataLength))
+    const page = columns.page(id)
+    const base = columns.base(id)
+    const before = Math.max(0, page[base + Field.dataLength]!)
     const size = Math.max(0, length)
-    let ref = columns.get(id, Field.dataRef)
+    let ref = page[base + Field.dataRef]!
     if (!slabs.fits(before, size)) {
       slabs.free(ref, before)
       ref = slabs.allocate(size)
     }
     slabs.write(ref, view, start, size)
-    columns.set(id, Field.dataRef, ref)
-    columns.set(id, Field.dataLength, length)
+    page[base + Field.dataRef] = ref
+    page[base + Field.dataLength] = length
     this.#approximateBytes += size - before
   }
 

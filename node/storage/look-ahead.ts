@@ -1,0 +1,48 @@
+import { NO_VIEW } from '../../lib/wire/views.ts'
+import type { Znodes } from '../tree/znodes.ts'
+import { ENTRY_MIN_BYTES, RECORD_HEAD_BYTES } from './txn-log.ts'
+
+const ENTRIES_AHEAD = 32
+/** In an entry that begins with a path: behind the header and the length of the path. */
+const PATH_OFFSET: number = ENTRY_MIN_BYTES + 4
+
+type Index = Pick<Znodes, 'hashOf' | 'warm'>
+
+/**
+ * Warms the index for the paths of the next entries of a log, before they are replayed. These
+ * entries are not checked yet, and not all have a path. A wrong path costs only time.
+ */
+export class LookAhead {
+  readonly #index: Index
+  readonly #hashes = new Int32Array(ENTRIES_AHEAD)
+  #view: DataView = NO_VIEW
+  /** The first entry in `#view` for which the index is not warm. */
+  #next = 0
+
+  constructor(index: Index) {
+    this.#index = index
+  }
+
+  /** The entry at `start` is replayed next. */
+  from(view: DataView, start: number): void {
+    if (view !== this.#view || start >= this.#next) this.#warm(view, start)
+  }
+
+  #warm(view: DataView, start: number): void {
+    const end = view.byteLength
+    let count = 0
+    let at = start
+    for (let seen = 0; seen < ENTRIES_AHEAD && at + PATH_OFFSET <= end; seen++) {
+      const length = view.getInt32(at - 4)
+      if (length < ENTRY_MIN_BYTES || at + length > end) break
+      const pathLength = view.getInt32(at + PATH_OFFSET - 4)
+      if (pathLength > 0 && PATH_OFFSET + pathLength <= length) {
+        this.#hashes[count++] = this.#index.hashOf(view, at + PATH_OFFSET, pathLength)
+      }
+      at += length + 1 + RECORD_HEAD_BYTES
+    }
+    this.#index.warm(this.#hashes, count)
+    this.#view = view
+    this.#next = at
+  }
+}
