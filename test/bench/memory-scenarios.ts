@@ -17,7 +17,7 @@ import { openClients } from './load/sessions.ts'
 import type { BenchOptions } from './options.ts'
 import { processTimes } from './proc.ts'
 import type { Figures, Scenario } from './scenarios.ts'
-import { BenchServer, type LoadedKind } from './servers.ts'
+import { BenchServer, type Kind } from './servers.ts'
 
 const GROWING_VALUES = 500
 /** One of so many znodes survives the deletions. */
@@ -29,14 +29,14 @@ const SILENT = { answered: (): void => undefined }
 const EPHEMERAL = 1
 
 export const MEMORY_SCENARIOS: readonly Scenario[] = [
-  { name: 'churn', run: withServer(churn), runBare: options => withServer(churn)('bare', options) },
+  { name: 'churn', run: withServer(churn) },
   { name: 'watches', run: withServer(watches) },
   { name: 'ephemerals', run: withServer(ephemerals) },
   { name: 'reconnect', run: withServer(reconnect) },
 ]
 
 function withServer(measure: (server: BenchServer, options: BenchOptions) => Promise<Figures>) {
-  return async (kind: LoadedKind, options: BenchOptions): Promise<Figures> => {
+  return async (kind: Kind, options: BenchOptions): Promise<Figures> => {
     const server = await BenchServer.make(kind, options.work)
     await server.start()
     const figures = await measure(server, options)

@@ -35,7 +35,7 @@ export interface Results {
   readonly loads: readonly { readonly kind: LoadedKind; readonly result: LoadResult }[]
   readonly scenarios: readonly {
     readonly name: ScenarioName
-    readonly kind: LoadedKind
+    readonly kind: Kind
     readonly figures: Figures
   }[]
 }
@@ -175,14 +175,7 @@ function faultsOf(runs: readonly LoadResult[]): number {
   )
 }
 
-/** What to add to our figure if the bare server has it too. */
-export function bareFigure({ scenarios }: Results, scenario: ScenarioName, figure: string): string {
-  const bare = scenarios.find(({ kind, name }) => name === scenario && kind === 'bare')
-  return bare === undefined ? '' : ` (bare: ${digits(bare.figures[figure] ?? Number.NaN)})`
-}
-
-function scenarioTable(results: Results): string[] {
-  const { scenarios } = results
+function scenarioTable({ scenarios }: Results): string[] {
   const rows: string[] = []
   for (const { name, figures } of scenarios.filter(({ kind }) => kind === 'ours')) {
     const other = scenarios.find(one => one.name === name && one.kind === 'apache')?.figures ?? {}
@@ -191,8 +184,7 @@ function scenarioTable(results: Results): string[] {
       const ratio = value / apache
       const shown = Number.isFinite(ratio) ? `**${ratio.toFixed(2)}**` : '-'
       const goal = figureCell(figureGoal(name, what), value, ratio)
-      const own = digits(value) + bareFigure(results, name, what)
-      rows.push(`| ${name} | ${what} | ${digits(apache)} | ${own} | ${shown} | ${goal} |`)
+      rows.push(`| ${name} | ${what} | ${digits(apache)} | ${digits(value)} | ${shown} | ${goal} |`)
     }
   }
   if (rows.length === 0) return []

@@ -18,7 +18,7 @@ import { startOtherWork } from './other-work.ts'
 import { watchSteal } from './proc.ts'
 import { type Results, thisMachine, toMarkdown } from './report.ts'
 import { SCENARIOS } from './scenarios.ts'
-import { build, KINDS, type LoadedKind } from './servers.ts'
+import { build, KINDS, type Kind, type LoadedKind } from './servers.ts'
 import { writeSummaries } from './summary.ts'
 
 const STANDALONE_SCENARIOS = [...SCENARIOS, ...MEMORY_SCENARIOS, LARGE_SCENARIO]
@@ -132,7 +132,7 @@ async function prime(server: BenchEnsemble, { primeMs }: BenchOptions): Promise<
 }
 
 async function runScenarios(options: BenchOptions): Promise<Results['scenarios']> {
-  const found: { name: ScenarioName; kind: LoadedKind; figures: Record<string, number> }[] = []
+  const found: { name: ScenarioName; kind: Kind; figures: Record<string, number> }[] = []
   const scenarios = options.members === 1 ? STANDALONE_SCENARIOS : ENSEMBLE_SCENARIOS
   for (const scenario of scenarios) {
     const { name } = scenario
@@ -144,8 +144,6 @@ async function runScenarios(options: BenchOptions): Promise<Results['scenarios']
       found.push({ name, kind, figures })
       note(`${name} ${kind}: ${JSON.stringify(figures)}`)
     }
-    const bare = options.hasFloor ? await scenario.runBare?.(options) : undefined
-    if (bare !== undefined) found.push({ name, kind: 'bare', figures: bare })
   }
   return found
 }

@@ -21,8 +21,6 @@ export type Scenario = {
   readonly name: ScenarioName
   /** It takes so long that it runs only if `--only` names it. */
   readonly isLong?: boolean
-  /** The same with the bare server. */
-  readonly runBare?: (options: BenchOptions) => Promise<Figures>
 } & (
   | { readonly run: (kind: Kind, options: BenchOptions) => Promise<Figures> }
   /** Both kinds of servers run during the whole scenario and take turns. */

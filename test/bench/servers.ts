@@ -13,7 +13,7 @@ import { run } from '../interop/peers/command.ts'
 
 export type Kind = 'apache' | 'ours'
 export const KINDS: readonly Kind[] = ['apache', 'ours']
-/** The bare server (bare/server.ts) takes part in loads, and in few scenarios. */
+/** The bare server (bare/server.ts) takes part only in loads. */
 export type LoadedKind = Kind | 'bare'
 
 /** The JVM arguments of Apache's bin/zkServer.sh. */

@@ -6,7 +6,7 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { figureGoal, isRead, loadGoal } from './goals.ts'
 import { type Workload, workloadNamed } from './load/workloads.ts'
-import { bareFigure, digits, loadRatio, type NumberField, type Results } from './report.ts'
+import { digits, loadRatio, type NumberField, type Results } from './report.ts'
 
 const RESULTS = join(import.meta.dirname, 'results')
 
@@ -103,8 +103,7 @@ export function missedGoals(runs: readonly Run[]): string {
     const { ratio = Infinity, most = Infinity } = figureGoal(scenario, name) ?? {}
     const what = `${scenario}: ${name}`
     if (ours / apache > ratio) add(run, what, `${(ours / apache).toPrecision(3)} ×`, `≤ ${ratio} ×`)
-    const others = ` (Apache: ${digits(apache)})${bareFigure(run, scenario, name)}`
-    if (ours > most) add(run, what, digits(ours) + others, `≤ ${most}`)
+    if (ours > most) add(run, what, `${digits(ours)} (Apache: ${digits(apache)})`, `≤ ${most}`)
   }
   return tableOf(['run', 'figure', 'result', 'goal'], rows)
 }
