@@ -4,7 +4,7 @@ import * as fc from 'fast-check'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { viewOf } from '../../lib/wire/views.ts'
-import { firstSlot, hashBytes, nextSlot, PathIndex } from './path-index.ts'
+import { firstSlot, hashBytes, mixed, nextSlot, PathIndex } from './path-index.ts'
 
 function found(index: PathIndex, hash: number, id: number): boolean {
   const slots = index.segment(hash)
@@ -43,6 +43,21 @@ test('inserted ids are found until they are removed, even if hashes collide', ()
     { numRuns: 30, endOnFailure: true },
   )
   assert.ok(looked > 10_000, 'the check found nothing to check')
+})
+
+test('the segments of a large index grow and shrink at different times', () => {
+  const index = new PathIndex()
+  const count = 800_000
+  const resizedAt: number[] = []
+  for (let step = 0, { bytes } = index; step < 2 * count; step++) {
+    if (step < count) index.insert(mixed(step), step)
+    else index.remove(mixed(step - count), step - count)
+    if (Math.abs(index.bytes - bytes) >= 256 << 10) resizedAt.push(step)
+    bytes = index.bytes
+  }
+  assert.equal(resizedAt.length, 64)
+  const [grown, shrunk] = [resizedAt[31]! - resizedAt[0]!, resizedAt[63]! - resizedAt[32]!]
+  assert.ok(grown > 60_000 && shrunk > 40_000, `within ${grown} and ${shrunk} steps`)
 })
 
 test('names that differ in one digit are spread over segments and slots', () => {

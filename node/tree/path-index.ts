@@ -53,7 +53,7 @@ export class PathIndex {
     const segment = hash >>> SEGMENT_SHIFT
     let slots = this.#slots[segment]!
     if (slots === EMPTY) slots = this.#resize(segment, EMPTY.length)
-    if (this.#counts[segment]! + 1 > slots.length * 0.35) {
+    if (this.#counts[segment]! + 1 > slots.length * 0.35 * staggered(segment)) {
       slots = this.#resize(segment, slots.length * 2)
     }
     place(slots, hash, id + 1)
@@ -77,7 +77,7 @@ export class PathIndex {
     }
     slots[hole + 1] = 0
     const count = --this.#counts[segment]!
-    if (slots.length >= SHRINKS_FROM_WORDS && count < slots.length * 0.1) {
+    if (slots.length >= SHRINKS_FROM_WORDS && count < slots.length * 0.1 * staggered(segment)) {
       this.#resize(segment, slots.length / 2)
     }
   }
@@ -109,6 +109,11 @@ export class PathIndex {
     if (length < old.length) giveBack(old)
     return slots
   }
+}
+
+/** Segments fill evenly. With equal limits, one batch of writes would resize several of them. */
+function staggered(segment: number): number {
+  return 0.94 + (0.12 * segment) / SEGMENTS
 }
 
 /** Where the search for a hash begins; it ends at an empty pair. */
