@@ -2,11 +2,22 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { hex, zxid } from '../../lib/wire/ids.ts'
+import { OpCode } from '../../lib/wire/opcodes.ts'
+import { writeTxn } from '../../lib/wire/records/txn.ts'
+import { Writer } from '../../lib/wire/writer.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { recover } from './recovery.ts'
 import { startSnapshot } from './snapshot.ts'
 import { adviceFor, StorageError } from './storage-error.ts'
-import { createTxn, newDatabase, RecordingLog, recoveryOptions, SESSION } from './testing/world.ts'
+import {
+  createTxn,
+  newDatabase,
+  RecordingLog,
+  recoveryOptions,
+  SESSION,
+  txnOf,
+} from './testing/world.ts'
+import { beginRecord, endRecord, writeLogHeader } from './txn-log.ts'
 
 const CASES = new URL('./testdata/recovery/', import.meta.url)
 const DIR = '/data/version-2'
@@ -346,4 +357,32 @@ test('what a killed process wrote and did not sync is durable after the next sta
   await recover(recoveryOptions(disk))
   disk.crash()
   assert.equal((await recover(recoveryOptions(disk))).lastZxid, 0x100000023n)
+})
+
+test('a replay returns the memory of deleted znodes before it creates larger ones', async () => {
+  const txns = []
+  const create = (path: string, sizeBytes: number) =>
+    txns.push(createTxn(txns.length + 1, path, new Uint8Array(sizeBytes)))
+  for (let i = 0; i < 200; i++) create(`/small${i}`, 100_000)
+  // Every slab keeps some blocks, and the larger values fit none of its free ones.
+  for (let i = 0; i < 200; i++) {
+    const id = zxid(0x100000001n + BigInt(txns.length))
+    if (i % 10 !== 0) txns.push(txnOf(id, { type: OpCode.delete, path: `/small${i}` }))
+  }
+  for (let i = 0; i < 100; i++) create(`/large${i}`, 180_000)
+  const log = new Writer()
+  writeLogHeader(log)
+  for (const txn of txns) {
+    const mark = beginRecord(log)
+    writeTxn(log, txn)
+    endRecord(log, mark)
+  }
+  const disk = new MemoryDisk()
+  const file = await disk.openForWrite(`${DIR}/log.100000001`)
+  await file.write(log.written())
+  await file.close()
+  const { database } = await recover(recoveryOptions(disk, { trustEmptySnapshot: true }))
+  assert.equal(database.znodeCount, 120)
+  const { reservedBytes } = database.tree.slabs
+  assert.ok(reservedBytes < 30_000_000, `${reservedBytes} bytes for 20 MB of values`)
 })
