@@ -308,6 +308,7 @@ function areZeros(bytes: Uint8Array, start: number): boolean {
   }
   const words = new Int32Array(bytes.buffer, bytes.byteOffset + at, (bytes.length - at) >>> 2)
   for (at += words.byteLength; at < bytes.length; at++) if (bytes[at] !== 0) return false
+  // The long loop comes last: code behind it would deoptimise every call.
   for (let i = 0; i < words.length; i++) if (words[i] !== 0) return false
   return true
 }

@@ -353,6 +353,7 @@ export class DataTree extends Znodes {
     const page = this.columns.page(id)
     const base = this.columns.base(id)
     page[base + Field.aclId] = this.acls.acquire(acl)
+    // The three zxids are neighbours in a record, and so are the two times.
     for (let at = base + Field.czxid; at <= base + Field.pzxid; at += 2) {
       page[at] = this.#zxidHigh
       page[at + 1] = this.#zxidLow

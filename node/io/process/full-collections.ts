@@ -1,8 +1,4 @@
-/**
- * How often V8 collects the whole heap. The tree and the buffers of sockets lie outside the heap,
- * but V8 counts them as its growth, and a small heap may grow by only 8 MB. So a busy member would
- * collect several times a second and free almost nothing, for a tenth of its CPU time.
- */
+/** When the whole heap is collected. */
 import { setFlagsFromString } from 'node:v8'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
 import { collectAll, isHeapSmall } from './garbage.ts'
@@ -16,7 +12,13 @@ const PERIOD_MS = 1000
 /** By how many percent the heap may grow until the next collection. */
 const Growth = { loading: 1000, smallHeap: 300, asV8Decides: 0 } as const
 
-/** For the time in which a tree is loaded. Returns the function that ends this time. */
+/**
+ * The tree and the buffers of sockets lie outside the heap, but V8 counts them as its growth, and a
+ * small heap may grow by only 8 MB. So a busy member would collect several times a second and free
+ * almost nothing, for a tenth of its CPU time.
+ *
+ * Call this before a tree is loaded, and the returned function afterwards.
+ */
 export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>): () => void {
   if (limitBytes < SPARE_FROM_BYTES) return () => undefined
   let present: number = Growth.asV8Decides
