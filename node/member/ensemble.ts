@@ -370,7 +370,8 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   }
 
   #compareWith(incoming: Database): Comparison {
-    return new Comparison(incoming, this.#pipeline.database, this.#disk.committed)
+    const isThorough = this.#peer.describe().hasUnprovenVoters
+    return new Comparison(incoming, this.#pipeline.database, this.#disk.committed, isThorough)
   }
 
   onLinkDown(link: LinkId, why: string): void {

@@ -25,7 +25,7 @@ function databaseOf(txns: readonly Txn[]): Database {
 }
 
 function isLater(next: Database, former: Database): Continuation {
-  return new Comparison(next, former, former.lastZxid).result()
+  return new Comparison(next, former, former.lastZxid, true).result()
 }
 
 function czxidOf({ tree }: Database, name: string): bigint | undefined {
@@ -116,4 +116,13 @@ test('without a record of commits, only a deletion in the last epoch may be void
   assert.equal(from(...changes(1, '/a', '/b', '-/b', '/b')), 'unclear')
   assert.equal(from(...changes(1, '/a', '/other', '/more')), 'no')
   assert.equal(from(...changes(1, '/a', '/b', '-/b'), ...changes(3, '/a/x')), 'no')
+})
+
+test('a tree that went on without committed changes is behind, also in a later epoch', () => {
+  const past = changes(1, '/a', '/b', '/a/1', '/a/2')
+  for (const later of [[], ['/b/1'], ['/a/3']]) {
+    const next = databaseOf([...past.slice(0, 2), ...changes(2, ...later)])
+    assert.equal(isLater(next, databaseOf(past)), 'behind')
+    assert.equal(new Comparison(next, databaseOf(past), makeZxid(1, 2), true).result(), 'yes')
+  }
 })

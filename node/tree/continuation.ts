@@ -9,10 +9,11 @@ import type { Database } from './database.ts'
 const SAMPLE_COUNT = 1000
 
 /**
+ * `behind`: the trees have a common past, but a znode lacks a committed change of the former tree.
  * `unclear`: only transactions of the former tree that may be void could explain the difference.
  * `unrelated`: the trees do not contradict each other, but they have nothing in common.
  */
-export type Continuation = 'yes' | 'unrelated' | 'unclear' | 'no'
+export type Continuation = 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
 
 /**
  * Whether a tree that arrives can be a later state of the former one. It needs the former tree only
@@ -22,6 +23,7 @@ export class Comparison {
   readonly next: Database
   readonly #ofOldZnodes: Continuation
   readonly #committed: bigint
+  readonly #newest: readonly Witness[]
   /** The children of the former root, sorted: their marks and their creations. */
   readonly #marks: BigInt64Array
   readonly #czxids: BigInt64Array
@@ -30,13 +32,14 @@ export class Comparison {
   /**
    * Transactions after `committed` may be void. Without that record, an old znode that differs is
    * proof unless it may just have been deleted. The root's count is none: it would also differ after
-   * a single void creation.
+   * a single void creation. Only a thorough comparison, which reads all of `former`, finds `behind`.
    */
-  constructor(next: Database, former: Database, committed: Zxid | undefined) {
+  constructor(next: Database, former: Database, committed: Zxid | undefined, isThorough = false) {
     const { tree } = former
     this.next = next
     this.#ofOldZnodes = compareOldZnodes(next, former, committed)
     this.#committed = committed ?? 0n
+    this.#newest = isThorough ? newestChanges(tree, this.#committed) : []
     const ids = topLevel(tree)
     this.#marks = BigInt64Array.from(ids, id => markOf(tree, id, next.tree)).sort()
     this.#czxids = BigInt64Array.from(ids, id => tree.long(id, Field.czxid))
@@ -45,7 +48,9 @@ export class Comparison {
 
   /** Call this when `next` is complete. */
   result(): Continuation {
-    return this.#ofOldZnodes === 'yes' ? this.#compareRoots() : this.#ofOldZnodes
+    const result = this.#ofOldZnodes === 'yes' ? this.#compareRoots() : this.#ofOldZnodes
+    const isBehind = this.#newest.some(witness => lacks(this.next.tree, witness))
+    return result === 'yes' && isBehind ? 'behind' : result
   }
 
   /**
@@ -100,6 +105,47 @@ function compareOldZnodes(
   }
   tree.endScan()
   return result
+}
+
+/** A znode as the former tree has it. */
+interface Witness {
+  readonly path: string
+  readonly stat: ReturnType<DataTree['stat']>
+}
+
+/**
+ * The znode of a client that has the newest committed change, with its ancestors. A history that
+ * has parted from this one lacks the newest changes.
+ */
+function newestChanges(tree: DataTree, committed: bigint): readonly Witness[] {
+  const changedAt = (id: number): bigint => {
+    const [mzxid, pzxid] = [tree.long(id, Field.mzxid), tree.long(id, Field.pzxid)]
+    return mzxid > pzxid ? mzxid : pzxid
+  }
+  let [newest, newestAt] = [ROOT, 0n]
+  for (let id = tree.beginScan(); id !== -1; id = tree.nextInScan(id)) {
+    const at = changedAt(id)
+    if (at <= newestAt || at > committed || tree.long(id, Field.czxid) === 0n) continue
+    newest = id
+    newestAt = at
+  }
+  tree.endScan()
+  const ids = [newest]
+  while (ids[0] !== ROOT) ids.unshift(ancestorOf(tree, tree.path(ids[0]!)))
+  return ids
+    .filter(id => changedAt(id) <= committed)
+    .map(id => ({ path: tree.path(id), stat: tree.stat(id) }))
+}
+
+/** Within one history the zxids and versions of a znode only grow. */
+function lacks(tree: DataTree, { path, stat: former }: Witness): boolean {
+  const id = tree.find(path)
+  if (id === NOT_FOUND) return false
+  const stat = tree.stat(id)
+  if (stat.czxid !== former.czxid) return false
+  if (stat.mzxid < former.mzxid || stat.pzxid < former.pzxid) return true
+  // Versions wrap around.
+  return ((stat.version - former.version) | 0) < 0 || ((stat.cversion - former.cversion) | 0) < 0
 }
 
 /** The nearest znode above this path. */

@@ -29,7 +29,12 @@ function learner(past: Partial<DurableState> = { ensembleId: ID, committed: LAST
     lineage: { terms: termsOf('1a:9'), recovery: undefined },
     ...past,
   }
-  const core = new Core({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, state, config, config)
+  const core = new Core(
+    { ...DEFAULT_ZAB_OPTIONS, me: 1, isReconfigEnabled: true },
+    state,
+    config,
+    config,
+  )
   const vote = { leader: 2n, zxid: zxid(0n), round: 1n, peerEpoch: 1n }
   const admission = new Admission(core, { ...vote, isEstablished: true, ensembleId: 0n })
   const steps = (): readonly Step[] => {
@@ -176,4 +181,21 @@ test('a learner with a wrong tree no longer assumes that other members have its 
     admission.onWrongTree(1)
     assert.equal(core.survey.hasSameDisk(2), false, time)
   }
+})
+
+test('an Apache leader of other voters gets no acknowledged data, and the former voters count again', () => {
+  const isRefused = (meet: (admission: Admission) => unknown): boolean => {
+    const { admission, core } = learner()
+    core.hear({ ...membership(5, 0), version: makeZxid(2, 4) })
+    admission.onEpoch(1)
+    meet(admission)
+    assert.equal(core.members.voters.length, core.isLeaving ? 3 : 5)
+    return core.isLeaving
+  }
+  assert.ok(isRefused(admission => admission.mayInstall('no')))
+  assert.ok(isRefused(admission => admission.mayInstall('behind')))
+  assert.ok(isRefused(admission => admission.onStart('trunc', makeZxid(1, 5))))
+  // A member that has only missed reconfigs.
+  assert.ok(!isRefused(admission => admission.mayInstall('yes')))
+  assert.ok(!isRefused(admission => admission.onStart('diff', LAST.zxid)))
 })

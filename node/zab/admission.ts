@@ -26,6 +26,7 @@ import type { Decision } from './vote.ts'
 
 const LACKS = 'the leader lacks acknowledged changes that this member holds'
 const DIFFERS = 'the leader has another history'
+const UNPROVEN = 'the leader cannot prove that it has this history'
 const RECOVERED = 'a recovery chose another history'
 
 export class Admission {
@@ -160,6 +161,15 @@ export class Admission {
     return this.#leader !== undefined && replaces(this.#leader, this.#own)
   }
 
+  /**
+   * An Apache leader, elected by other voters than this member has committed. If reconfigs led to
+   * those voters, it holds every acknowledged change.
+   */
+  get #isOfOtherVoters(): boolean {
+    const { members, survey } = this.#core
+    return members.hasUnprovenVoters && !survey.reports.has(Number(this.#decision.leader))
+  }
+
   /** Whether a snapshot may replace the local tree. */
   mayInstall(continues: Extract<Input, { on: 'snapshot' }>['continues']): boolean {
     const { ensembleId, last, terms, znodes } = this.#own
@@ -167,6 +177,11 @@ export class Admission {
     const isPrefix = contains(this.#leader?.terms ?? [], terms, last) !== false
     if (znodes === 0 || (this.#isHeld() && !(continues === 'no' && isPrefix))) return true
     if (this.#isRecovered) return this.#object(DIFFERS, true)
+    if (this.#isOfOtherVoters) {
+      if (continues === 'behind') return this.#refuse(LACKS, false)
+      // No reconfig led to these voters, and the comparison looks only at a sample.
+      if (counterOf(this.#core.members.committed.version as Zxid) === 0) this.#setAside ??= UNPROVEN
+    }
     const isOurs = isSameEnsemble(this.#leaderId ?? NO_ID, ensembleId)
     const isForeigner = isForeign(this.#leaderId ?? NO_ID, ensembleId)
     const isRepair = this.#core.disk.resync?.isOnTrial === false
@@ -177,7 +192,7 @@ export class Admission {
     if (continues === 'unrelated' && !isOurs) {
       this.#setAside ??= 'the leader has none of the znodes here'
     } else if (continues === 'no' || continues === 'unclear') this.#setAside ??= DIFFERS
-    else if (this.#isOnTrial) this.#setAside ??= 'the leader cannot prove that it has this history'
+    else if (this.#isOnTrial) this.#setAside ??= UNPROVEN
     return true
   }
 
@@ -198,6 +213,11 @@ export class Admission {
     const { committed, hasNoRecord } = this.#core.disk
     const upTo = hasNoRecord ? this.#own.last : committed
     if (this.#leaderId !== undefined || start >= upTo) return
+    const acknowledged = acknowledgedOf(this.#own, this.#own)
+    if (this.#isOfOtherVoters && start < acknowledged && counterOf(acknowledged) !== 0) {
+      this.#refuse(LACKS, false)
+      return
+    }
     const what = hasNoRecord ? 'may have been' : 'was'
     this.#setAside ??= `the leader lacks what ${what} committed up to ${hex(upTo)}`
   }
@@ -230,15 +250,15 @@ export class Admission {
 
   /**
    * The leader's history would drop acknowledged changes. Returns whether it may, because a person
-   * or an oracle has decided so. A quorum behind an Apache leader counts as a decision, because
-   * that leader cannot be told of one.
+   * or an oracle has decided so. A quorum of the committed voters behind an Apache leader counts as
+   * a decision, because that leader cannot be told of one.
    */
   #object(what: string, isDifferent: boolean): boolean {
     const isForeigner = isForeign(this.#leaderId ?? NO_ID, this.#own.ensembleId)
     const isRecovered = this.#isRecovered
     const { isEstablished, peerEpoch } = this.#decision
     // The votes for a leader name its new epoch only once it is established.
-    const isFollowed = isEstablished && peerEpoch === BigInt(this.#epoch)
+    const isFollowed = isEstablished && peerEpoch === BigInt(this.#epoch) && !this.#isOfOtherVoters
     const isOverruled = this.#core.options.hasOracle || (this.#leader === undefined && isFollowed)
     if (!isRecovered && (isForeigner || !isOverruled)) return this.#refuse(what, isDifferent)
     this.#setAside ??= isRecovered ? RECOVERED : what
@@ -249,6 +269,7 @@ export class Admission {
   #refuse(what: string, isDifferent: boolean): false {
     this.#core.disk.endTrial()
     this.#core.stayOut(this.#decision, what, isDifferent)
+    if (this.#isOfOtherVoters) this.#core.refuteHeard()
     this.#core.leave(what)
     return false
   }

@@ -25,6 +25,7 @@ import type { AlarmName, DurableState, Entry, LinkId, TreeFacts } from './inputs
 import { MasterChoice } from './master-choice.ts'
 import { configOfTxn, Members } from './members.ts'
 import type { ZabOptions } from './options.ts'
+import { OtherVoters } from './other-voters.ts'
 import { OwnDisk } from './own-disk.ts'
 import { QuorumWait } from './quorum-wait.ts'
 import { withRoles } from './recovery.ts'
@@ -48,6 +49,7 @@ export class Core {
   readonly history: History
   readonly disk: OwnDisk
   readonly survey: Survey
+  readonly otherVoters: OtherVoters
   readonly voting: Voting = new Voting()
   readonly quorumWait: QuorumWait
   readonly masters: MasterChoice
@@ -76,6 +78,7 @@ export class Core {
     this.history = new History({ count, maxBytes, mostBytes }, state.lastLogged)
     this.disk = new OwnDisk(this.history, options.isEmptyTrusted)
     this.survey = new Survey(this.members)
+    this.otherVoters = new OtherVoters(this.members)
     const { connectRetryMs, epochWaitMs, initLimitTicks, me, tickTimeMs } = options
     this.quorumWait = new QuorumWait(tickTimeMs, initLimitTicks, epochWaitMs)
     this.masters = new MasterChoice(me, connectRetryMs.length)
@@ -304,6 +307,14 @@ export class Core {
     if (changed === 'nothing') return false
     this.emit({ do: 'activate', membership: this.members.known, isProven: false })
     return changed === 'members'
+  }
+
+  /** The configuration that was heard is of another history. The committed voters count again. */
+  refuteHeard(): void {
+    const { committed, proven } = this.members
+    this.otherVoters.refute(committed.version)
+    this.members.activate(proven)
+    this.emit({ do: 'activate', membership: proven, isProven: false })
   }
 }
 

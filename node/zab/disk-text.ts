@@ -44,3 +44,15 @@ export function strangerText(id: number, theirs: bigint, own: bigint): string {
     'docs/operations/wrong-disk.md'
   )
 }
+
+export function otherVotersText(ids: readonly number[], voters: readonly number[]): string {
+  return (
+    `a second ensemble was formed by ${named(ids)}, with voters that no reconfig of this history ` +
+    `has chosen. The voters here are ${voters.join(', ')}: start them, and stop ${named(ids)} ` +
+    '(docs/operations/two-ensembles.md)'
+  )
+}
+
+export function named(ids: readonly number[]): string {
+  return `member${ids.length > 1 ? 's' : ''} ${ids.join(', ')}`
+}

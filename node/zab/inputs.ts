@@ -122,7 +122,7 @@ export type Input =
       readonly link: LinkId
       readonly zxid: Zxid
       /** Whether it can be a later state of the local tree (node/tree/continuation.ts). */
-      readonly continues: 'yes' | 'unrelated' | 'unclear' | 'no'
+      readonly continues: 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
     }
   /** A long transfer on this link makes progress. */
   | { readonly on: 'progress'; readonly link: LinkId }

@@ -6,6 +6,7 @@ import {
   type Membership,
   memberOf,
   parseMembership,
+  votersOf,
 } from '../../lib/wire/config-string.ts'
 import { counterOf, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -53,6 +54,11 @@ export function isOpenReconfig({ version }: Membership, delivered: Zxid): boolea
   return version > delivered && counterOf(version as Zxid) !== 0
 }
 
+export function hasSameVoters(a: Membership, b: Membership): boolean {
+  const [ours, theirs] = [votersOf(a), votersOf(b)]
+  return ours.length === theirs.length && ours.every(({ id }) => theirs.some(it => it.id === id))
+}
+
 export class Members {
   readonly isReconfigEnabled: boolean
   /** What the files said when the process started. */
@@ -90,6 +96,11 @@ export class Members {
    */
   get proven(): Membership {
     return this.#committed
+  }
+
+  /** Only another member's word says that the voters have changed. */
+  get hasUnprovenVoters(): boolean {
+    return !hasSameVoters(this.committed, this.#committed)
   }
 
   /**

@@ -1,7 +1,7 @@
 /** Why an election finds no leader, for the administrator. */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
-import { questionText, twinText } from './disk-text.ts'
+import { named, otherVotersText, questionText, twinText } from './disk-text.ts'
 import type { Facts } from './effects.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import type { Question } from './survey.ts'
@@ -80,6 +80,10 @@ export function questionOf(
     return ask('data is lost', `no leader is elected: ${what}. Start ${named(away)} first`)
   }
   if (isEarly) return undefined
+  const { ignored } = core.otherVoters
+  if (ignored.length > 0) {
+    return { kind: 'stays out', text: otherVotersText(ignored, core.members.voters) }
+  }
   const isHere = (id: PeerId): boolean => isThere(stances, id)
   const lost = [...stances].filter(([, stance]) => stance === 'withoutVote').map(([id]) => id)
   if (!areQuorum(isHere) || areQuorum(id => isHere(id) && !lost.includes(id))) return undefined
@@ -93,8 +97,4 @@ export function questionOf(
 
 function isThere(stances: Stances, id: PeerId): boolean {
   return !['notHeard', 'unreachable', 'ofAnotherEnsemble'].includes(stances.get(id) ?? 'notHeard')
-}
-
-function named(ids: readonly PeerId[]): string {
-  return `member${ids.length > 1 ? 's' : ''} ${ids.join(', ')}`
 }

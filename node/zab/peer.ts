@@ -55,6 +55,8 @@ export interface PeerDescription {
   readonly delivered: Zxid
   readonly committedConfig: Membership
   readonly lastSeenConfig: Membership
+  /** See `Members`. */
+  readonly hasUnprovenVoters: boolean
   /** Identity of the ensemble that the data belongs to; 0: none is known. */
   readonly ensembleId: bigint
   /** Why this member waits for an administrator, and what the administrator can do. */
@@ -168,6 +170,7 @@ export class Peer {
       delivered: history.delivered,
       committedConfig: members.committed,
       lastSeenConfig: members.lastSeen,
+      hasUnprovenVoters: members.hasUnprovenVoters,
       ensembleId: disk.ensembleId,
       question: survey.question,
       learners:
@@ -211,6 +214,7 @@ export class Peer {
         return
       case 'peerDown':
         this.#unreachable.add(input.peer)
+        this.#core.otherVoters.forget(input.peer)
         if (this.#active instanceof Election) this.#active.onPeerDown()
         if (this.#active instanceof Learner) this.#active.onPeerDown(this.#unreachable)
         return
@@ -286,6 +290,8 @@ export class Peer {
     }
     this.#core.survey.hear(from, notification.disk)
     this.#unreachable.delete(from)
+    this.#core.otherVoters.hear(from, notification, this.#core.history.last <= 0n)
+    if (this.#core.otherVoters.isIgnored(from)) return
     if (this.#isSettling) {
       if (this.#waiting.size < WAITING_MAX) this.#waiting.set(from, notification)
       return
@@ -299,7 +305,8 @@ export class Peer {
     if (active instanceof Election) active.onReport(from, notification.state)
     else this.#reconsider(from, notification)
     if (!this.#core.members.isVoter(from)) {
-      this.#answer(from)
+      // Two members that have no vote for each other would answer each other's answers for ever.
+      if (notification.state === SenderState.looking) this.#answer(from)
       return
     }
     if (active instanceof Election) {

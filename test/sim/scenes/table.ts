@@ -16,6 +16,7 @@ import { RECONFIGS } from './reconfigs.ts'
 import { relay } from './relay.ts'
 import type { Scene } from './scene.ts'
 import { twin } from './twin.ts'
+import { TWO_ENSEMBLES } from './two-ensembles.ts'
 import { unawareLeader } from './unaware-leader.ts'
 import { unprovenTail } from './unproven-tail.ts'
 import { WRONG_DISKS } from './wrong-disks.ts'
@@ -37,6 +38,7 @@ export const SCENES: readonly Scene[] = [
   ...JOINING,
   ...RECONFIGS,
   ...WRONG_DISKS,
+  ...TWO_ENSEMBLES,
   ...CORE_QUORUM,
   ...ORACLE,
   ...CRASH_POINTS,

@@ -1,0 +1,63 @@
+/**
+ * Members that name other voters than this member, without a reconfig that leads to them
+ * (consensus.md "Two ensembles").
+ *
+ * Members that start from a static file give it the version of their first epoch, with the counter
+ * 0. That version is above every reconfig that they have forgotten, so it proves nothing. The disk
+ * reports of zkcluster's members show what following them would cost. Apache's members send none.
+ */
+import { counterOf, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
+import type { Notification } from '../../lib/wire/notification.ts'
+import { hasSameVoters, type Members, parseConfig } from './members.ts'
+import { isQuorum, quorumRule } from './quorum.ts'
+
+/** Larger than any ensemble. */
+const CLAIMS_MAX = 1024
+
+export class OtherVoters {
+  readonly #members: Members
+  /** The version that each such member named last. */
+  readonly #claims = new Map<PeerId, bigint>()
+  /** Versions under which a leader turned out to lack acknowledged changes. */
+  readonly #refuted = new Set<bigint>()
+
+  constructor(members: Members) {
+    this.#members = members
+  }
+
+  /** The members whose votes and configuration do not count, ascending. */
+  get ignored(): readonly PeerId[] {
+    return [...this.#claims.keys()].filter(id => this.isIgnored(id)).sort((a, b) => a - b)
+  }
+
+  /** `isNew`: this member holds no transaction. */
+  hear(from: PeerId, { config: text, disk }: Notification, isNew: boolean): void {
+    const { isReconfigEnabled, proven } = this.#members
+    this.#claims.delete(from)
+    // The file of a member that joins is only a list of members to ask.
+    if (!isReconfigEnabled || (isNew && proven.version === 0n)) return
+    const config = parseConfig(text ?? '')
+    if (config === undefined || hasSameVoters(config, proven)) return
+    const isStatic = disk === undefined && counterOf(config.version as Zxid) === 0
+    if (!isStatic && !this.#refuted.has(config.version)) return
+    if (this.#claims.size < CLAIMS_MAX) this.#claims.set(from, config.version)
+  }
+
+  /** A static configuration counts once the committed voters have no quorum without its members. */
+  isIgnored(id: PeerId): boolean {
+    const { committed, proven } = this.#members
+    const version = this.#claims.get(id)
+    if (version === undefined || version <= committed.version) return false
+    if (this.#refuted.has(version)) return true
+    return isQuorum(quorumRule(proven), voter => this.#claims.get(voter) !== version)
+  }
+
+  refute(version: bigint): void {
+    this.#refuted.add(version)
+  }
+
+  /** The connection to this member has ended. */
+  forget(id: PeerId): void {
+    this.#claims.delete(id)
+  }
+}
