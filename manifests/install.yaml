@@ -2207,7 +2207,8 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               configVersion:
-                description: Version of the committed configuration.
+                description: Version of the committed configuration. Without a leader,
+                  the last known one.
                 maxLength: 18
                 type: string
               dataSize:
@@ -2416,6 +2417,11 @@ spec:
                         maximum: 255
                         minimum: 1
                         type: integer
+                      members:
+                        description: Server lines of the last configuration that the
+                          voters committed.
+                        maxLength: 65536
+                        type: string
                       oldVoters:
                         description: Old members that vote after the way back.
                         items:
@@ -2521,8 +2527,8 @@ spec:
                 minimum: 0
                 type: integer
               recovery:
-                description: The choice for `spec.recover`, while there is no leader
-                  or a member stays out.
+                description: The choice for `spec.recover`, without a leader, in a
+                  split, or while a member stays out.
                 properties:
                   disks:
                     description: The disks of the voters that answer.

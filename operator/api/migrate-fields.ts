@@ -123,6 +123,7 @@ const RECORD: Field = {
     },
     uid: { ...text(64, 'Of the ZkCluster, so that a copy ignores the record.'), required: true },
     firstId: { ...integer(1, 255), required: true, description: 'Id of the first new voter.' },
+    members: text(65_536, 'Server lines of the last configuration that the voters committed.'),
     oldVoters: {
       ...list(
         { ...integer(0), description: 'An id.' },

@@ -23,7 +23,8 @@ export const RECOVER: Field = {
 export const RECOVERY: Field = {
   kind: 'object',
   name: 'RecoveryStatus',
-  description: 'The choice for `spec.recover`, while there is no leader or a member stays out.',
+  description:
+    'The choice for `spec.recover`, without a leader, in a split, or while a member stays out.',
   fields: {
     token: { ...TOKEN, description: 'Stands for these disks, and changes with them.' },
     disks: {

@@ -587,7 +587,9 @@ export interface DiskStatus {
   readonly command: string
 }
 
-/** The choice for `spec.recover`, while there is no leader or a member stays out. */
+/**
+ * The choice for `spec.recover`, without a leader, in a split, or while a member stays out.
+ */
 export interface RecoveryStatus {
   /** Stands for these disks, and changes with them. */
   readonly token: string
@@ -692,6 +694,8 @@ export interface MigrationRecord {
   readonly uid: string
   /** Id of the first new voter. */
   readonly firstId: number
+  /** Server lines of the last configuration that the voters committed. */
+  readonly members?: string
   /** Old members that vote after the way back. */
   readonly oldVoters: readonly number[]
 }
@@ -754,7 +758,10 @@ export interface ZkClusterStatus {
   readonly externalEndpoint?: string
   /** All members. */
   readonly members?: readonly MemberStatus[]
-  /** The choice for `spec.recover`, while there is no leader or a member stays out. */
+  /**
+   * The choice for `spec.recover`, without a leader, in a split, or while a member stays
+   * out.
+   */
   readonly recovery?: RecoveryStatus
   /** The last report of the archiver. */
   readonly backup?: BackupStatus

@@ -326,7 +326,7 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
     configVersion: {
       kind: 'string',
       maxLength: 18,
-      description: 'Version of the committed configuration.',
+      description: 'Version of the committed configuration. Without a leader, the last known one.',
     },
     dataSize: {
       kind: 'quantity',

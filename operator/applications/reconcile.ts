@@ -197,11 +197,14 @@ async function serve(
 
 async function openTree(
   { kube, tree }: ApplicationPorts,
-  { meta: { namespace, name } }: ZkCluster,
+  { meta: { namespace, name }, status }: ZkCluster,
   members: readonly Member[],
 ): Promise<TreeSession | undefined> {
-  const host = members.find(({ answer }) => answer?.role === 'leader' && answer.isServing)?.address
-  if (host === undefined) return undefined
+  const leaders = members.filter(({ answer }) => answer?.role === 'leader' && answer.isServing)
+  const host = leaders[0]?.address
+  // In a split, a change could go to the side whose data is given up.
+  const isSplit = status.conditions?.some(({ reason }) => reason === 'TwoEnsembles') === true
+  if (host === undefined || leaders.length > 1 || isSplit) return undefined
   const secret = await kube.get({ ...KINDS.secret, namespace, name: names.secret(name) })
   const credentials = readCredentials(secret)
   return credentials && tree.open(host, credentials)

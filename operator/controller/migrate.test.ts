@@ -208,11 +208,79 @@ test('a ZkCluster that is created again over its claims continues the migration'
   deepEqual(listedIds(world), OLD)
 })
 
-test('old members that form a second ensemble are reported', async () => {
+function startList({ kube }: TestWorld): string | undefined {
+  return textAt(kube.find('ConfigMap', 'zk-ensemble'), 'data', 'members')
+}
+
+/** In every pass the status names the split, and the operator keeps its list of members. */
+async function assertSplit(world: TestWorld, list: string | undefined): Promise<void> {
+  for (let pass = 0; pass < 20; pass++) {
+    await world.settle(1)
+    equal(startList(world), list)
+    match(world.plan.step.step, /^(refused|apply)$/)
+    equal(world.condition('Ready')['status'], 'False')
+    equal(world.condition('Degraded')['reason'], 'TwoEnsembles')
+    ok(obstacles(world).includes('TwoEnsembles'))
+    ok(textAt(world.cluster, 'status', 'leader') !== 'old member 2')
+  }
+}
+
+test('old members that forget Switch are never followed, and the remedy works', async () => {
   const world = await reach(begin('Shadow'), 'Shadow', 'Switch')
-  world.old.secondLeader = 1
-  ask(world, 'Finish')
-  await assertStuck(world, 'MigrationBlocked', /both lead: old members have restarted/)
+  const list = startList(world)
+  world.old.forget(['old-2', 'old-1'])
+  world.edit({ config: { maxClientCnxns: '99' } })
+  ask(world, 'Shadow')
+  await assertSplit(world, list)
+  equal(world.condition('QuorumAvailable')['status'], 'True')
+  const event = world.kube.events.find(({ reason }) => reason === 'TwoEnsembles')
+  match(event?.message ?? '', /old member 2 leads voters 1,2,3, which .* stop all old members/)
+
+  world.ensemble.isCut = true
+  for (const pod of ['zk-0', 'zk-1', 'zk-2']) world.deletePod(pod)
+  await assertSplit(world, list)
+  equal(world.condition('QuorumAvailable')['reason'], 'TwoEnsembles')
+  world.kube.delete(world.kube.find('ConfigMap', 'zk-ensemble')!)
+  await assertSplit(world, list)
+  world.edit({ paused: true })
+  await assertSplit(world, list)
+  equal(status(world)['stage'], 'Switch')
+
+  world.ensemble.isCut = false
+  world.edit({ paused: false })
+  for (const id of OLD) world.old.stop(id)
+  ask(world, 'Finish', { accept: ['MemberDown'] })
+  await settle(world)
+  deepEqual(listedIds(world), NEW)
+})
+
+test('after a split in the middle of Switch, a recovery replaces the old voters', async () => {
+  for (const count of [4, 5, 6]) {
+    const world = await reach(begin('Shadow'), 'Shadow')
+    ask(world, 'Switch')
+    while (startList(world)?.match(/participant/g)?.length !== count) await world.settle(1)
+    world.old.forget(['old-2', 'old-1', 'old-3', 'zk-2'])
+    await assertSplit(world, startList(world))
+    for (const id of OLD) world.old.stop(id)
+    world.deletePod('zk-2')
+    await world.settle(10)
+    const token = (): string => textAt(world.cluster, 'status', 'recovery', 'token') ?? ''
+    equal(token(), '')
+    ask(world, 'Finish', { accept: ['MemberDown'] })
+    await assertStuck(world, 'QuorumLost', /the old voters are gone.*data of zk-0/)
+    world.edit({ recover: { member: 'zk-0', token: token() } })
+    await settle(world)
+    deepEqual([listedIds(world), voters(world)], [NEW, NEW])
+  }
+})
+
+test('votes that an administrator gives back in one reconfiguration are followed', async () => {
+  const world = await reach(begin('Shadow'), 'Shadow', 'Switch')
+  const { address, operator, disk } = world.ensemble.leader!
+  const joining = OLD.map(id => `server.${id}=${world.old.hostOf(id)}:2888:3888:participant`)
+  const change = { joining, leaving: NEW, ifVersion: disk.config!.version }
+  deepEqual(await world.ensemble.reconfig(address, operator!, change), { ok: true })
+  await reach(world, 'Shadow')
 })
 
 test('with guardPods, a Secret without the label of the cluster goes nowhere', async () => {
@@ -258,6 +326,7 @@ test('kills, lost disks, crashes of the operator and changes of mind lose no wri
     const isBack = seed % 2 === 0
     await reach(world, isBack ? 'Shadow' : 'Finish')
     deepEqual(listedIds(world), isBack ? OLD : NEW)
+    ok(!world.kube.events.some(({ reason }) => reason === 'TwoEnsembles'))
   }
 })
 

@@ -83,6 +83,93 @@ test('a token is outdated when another disk appears', async () => {
   deepEqual(world.ensemble.recoveries, [])
 })
 
+test('an outdated decision stays so when the same disks appear again', async () => {
+  const world = await lostQuorum({ voters: 5 }, [0, 1, 2])
+  const hide = async (): Promise<void> => {
+    world.stranded = new Set(['zk-3'])
+    world.deletePod('zk-3')
+    await world.settle(3)
+  }
+  await hide()
+  world.stranded = new Set()
+  for (let i = 0; i < 20; i++) world.tick()
+  decide(world, 'zk-4')
+  await world.settle(3)
+  await hide()
+  deepEqual(world.ensemble.recoveries, [])
+  match(said(world, 'Degraded'), /outdated token/)
+})
+
+/** zk-0 is recovered alone. The others return, and elect zk-2 with their former configuration. */
+async function splitByRecovery(): Promise<TestWorld> {
+  const world = await settled()
+  const former = { ...diskOf(world, 'zk-2'), recovered: undefined }
+  world.stranded = new Set(['zk-1', 'zk-2'])
+  for (const pod of world.stranded) world.deletePod(pod)
+  await world.settle(5)
+  decide(world, 'zk-0')
+  await world.settle(15)
+  world.stranded = new Set()
+  while (world.ensemble.processes.size < 3) world.tick()
+  world.ensemble.split(['zk-2', 'zk-1'], former)
+  await world.settle(5)
+  return world
+}
+
+test('two leaders after a recovery are reported, and a decision goes to the chosen side', async () => {
+  for (const [chosen, leader] of [
+    ['zk-0', 'zk-0'],
+    ['zk-1', 'zk-2'],
+  ] as const) {
+    const world = await splitByRecovery()
+    match(
+      said(world, 'Ready'),
+      /^False TwoEnsembles .*zk-0 leads voters 1; zk-2 leads voters 1,2,3/,
+    )
+    match(said(world, 'Degraded'), /^True TwoEnsembles .*data of zk-0 .*data of zk-1 /)
+    ok(world.kube.events.some(({ reason }) => reason === 'TwoEnsembles'))
+    const members = listAt(world.cluster, 'status', 'members') as readonly JsonObject[]
+    deepEqual(
+      members.map(({ synced }) => synced),
+      [true, false, false],
+    )
+    decide(world, chosen)
+    await assertRecovered(world)
+    deepEqual(world.ensemble.recoveries, ['zk-0', leader])
+  }
+})
+
+test('voters that a recovery has replaced are followed only after a decision', async () => {
+  const world = await splitByRecovery()
+  const list = (): unknown => textAt(world.kube.find('ConfigMap', 'zk-ensemble'), 'data', 'members')
+  const before = list()
+  world.stranded = new Set(['zk-0'])
+  world.deletePod('zk-0')
+  await world.settle(10)
+  match(said(world, 'QuorumAvailable'), /^False TwoEnsembles .*the committed voters did not choose/)
+  equal(list(), before)
+  decide(world, 'zk-1')
+  await world.settle(15)
+  match(said(world, 'QuorumAvailable'), /^True/)
+})
+
+test('a recovery inside a pod is a split, and two leaders of the same voters are none', async () => {
+  const world = await settled()
+  const pod = world.ensemble.leader?.pod === 'zk-0' ? 'zk-1' : 'zk-0'
+  world.ensemble.split([pod], {})
+  await world.settle(1)
+  match(said(world, 'Degraded'), /^False NotSettled .*both report that they lead/)
+  const { config, myid } = diskOf(world, pod)
+  const members = config!.members.filter(({ id }) => id === myid)
+  world.ensemble.split([pod], {
+    recovered: 99,
+    config: { ...config!, members, version: 99n << 32n },
+  })
+  await world.settle(1)
+  match(said(world, 'Degraded'), /^True TwoEnsembles/)
+  equal(textAt(world.cluster, 'status', 'leader'), undefined)
+})
+
 test('a member that cannot be chosen is reported with those that can', async () => {
   const world = await lostQuorum()
   decide(world, 'zk-2')

@@ -28,6 +28,7 @@ import {
   type Survey,
   surveyOld,
 } from '../ports/old-ensemble.ts'
+import { isChosen, judgeLeaders } from './leaders.ts'
 import { readSetup } from './pods.ts'
 
 interface Ports {
@@ -109,7 +110,8 @@ export async function withMigration(
   if (source === undefined) return observed
   const isOld = (member: Member): boolean => isOldMember(cluster.meta, member)
   const isNew = stored === undefined && !hasEnsemble(observed)
-  const known = isNew ? undefined : knownMembership(observed, stored !== undefined)
+  const recorded = stored && membershipIn(stored.members ?? observed.startList)
+  const known = isNew ? undefined : knownMembership(observed, recorded)
   // Without a record, old members show that the ZkCluster was created again in the middle.
   const isOver = known === undefined ? stored === undefined : !known.members.some(isOld)
   if (!isNew && isOver) return observed
@@ -125,9 +127,9 @@ export async function withMigration(
   const members = asPods(observed, old.servers, source)
   const oldLeader = members.find(({ answer }) => answer?.role === 'leader')?.answer
   const pods = await Promise.all(observed.pods.map(pod => askAgain(ports, pod, oldLeader)))
-  const leaders = [...pods, ...members].filter(({ answer }) => answer?.role === 'leader')
-  const committed = leaders.length === 1 ? membershipIn(leaders[0]?.answer?.membership) : undefined
+  const { committed, split } = judgeLeaders(cluster, [...pods, ...members], recorded ?? known)
   const newest = committed ?? old.membership
+  const knownList = newest === undefined ? '' : printDynamicFile(newest)
   const voters = newest === undefined ? [] : votersOf(newest)
   const listed = newest?.members.filter(isOld) ?? []
   const firstId = isNew ? freeFirstId(listed) : (cluster.firstId ?? freeFirstId(listed))
@@ -136,6 +138,7 @@ export async function withMigration(
     source,
     uid: cluster.meta.uid,
     firstId,
+    members: knownList,
     oldVoters: oldVoters?.map(({ id }) => id) ?? stored?.oldVoters ?? listed.map(({ id }) => id),
   }
   return {
@@ -143,12 +146,13 @@ export async function withMigration(
     cluster: { ...observed.cluster, firstId },
     pods,
     committed,
+    split,
     migration: {
       hasBegun: !isNew,
       record,
       old,
       members: members.map(member => withFollowers(member, [...pods, ...members], committed)),
-      knownList: newest === undefined ? '' : printDynamicFile(newest),
+      knownList,
     },
   }
 }
@@ -164,13 +168,18 @@ function sourceOf(
 }
 
 /** The newest configuration that a member of this cluster knows. */
-function knownMembership(observed: Observed, hasRecord: boolean): Membership | undefined {
+function knownMembership(
+  observed: Observed,
+  recorded: Membership | undefined,
+): Membership | undefined {
   const [newest] = observed.pods
     .flatMap(({ answer }) => membershipIn(answer?.membership) ?? [])
+    // A member without a vote may follow a stray leader.
+    .filter(config => isChosen(observed.cluster, config, observed.pods, recorded))
     .toSorted((a, b) => Number(b.version - a.version))
   // Without reconfig in the old ensemble, a member only repeats the list that it started with.
   const proven = newest?.version === 0n ? undefined : newest
-  return observed.committed ?? proven ?? (hasRecord ? membershipIn(observed.startList) : undefined)
+  return observed.committed ?? proven ?? recorded
 }
 
 async function lookAtOld(

@@ -1,10 +1,5 @@
 /** Reads the whole state once, live. Nothing is cached between reconciliations. */
 import type { Clock } from '../../lib/base/ports.ts'
-import {
-  ConfigStringError,
-  type Membership,
-  parseMembership,
-} from '../../lib/wire/config-string.ts'
 import { KINDS } from '../api/kinds.ts'
 import { shortKey } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
@@ -16,10 +11,11 @@ import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
 import { type KubeApi, type LiveObject, unless } from '../ports/kube-api.ts'
 import { isBehind } from '../ports/lag.ts'
 import type { Observed, ObservedObject, ObservedPod, ObservedSet } from '../ports/observed.ts'
-import type { OldEnsembleApi } from '../ports/old-ensemble.ts'
+import { membershipIn, type OldEnsembleApi } from '../ports/old-ensemble.ts'
 import { lookAtBackups } from './backups.ts'
 import { lookAtClaims, lookAtClasses } from './claims.ts'
 import { isClosing } from './closing.ts'
+import { judgeLeaders } from './leaders.ts'
 import { lookAtLogins } from './logins.ts'
 import { withFirstId, withMigration } from './migrate.ts'
 import { readPod } from './pods.ts'
@@ -109,9 +105,24 @@ export async function observe(
     firstStartUntil: numberOf(textAt(ensembleMap, 'data', 'first-start-until')),
     inherited: new Set(textAt(ensembleMap, 'data', 'inherited')?.match(/(?<==).+/g)),
     zooCfg: zooCfgOf(others, ownSets.get(names.voters(name)), seen),
-    committed: committedBy(seen),
+    ...judgeLeaders(cluster, seen, membershipIn(startListOf(ensembleMap))),
   }
-  return await withMigration(ports, observed, ensembleMap)
+  return await withDisks(ports, await withMigration(ports, observed, ensembleMap))
+}
+
+/** Asks the voters what their disks hold, if an administrator may have to decide between them. */
+async function withDisks({ ensemble }: ObservePorts, observed: Observed): Promise<Observed> {
+  const isInDoubt =
+    observed.committed === undefined ||
+    observed.split !== undefined ||
+    observed.pods.some(({ answer }) => answer?.refusal !== undefined)
+  if (!isInDoubt) return observed
+  const pods = observed.pods.map(async pod => {
+    if (!pod.isVoter || pod.address === undefined || pod.answer === undefined) return pod
+    const disk = await ensemble.describeDisk(pod.address)
+    return disk?.id === pod.id ? { ...pod, disk } : pod
+  })
+  return { ...observed, pods: await Promise.all(pods) }
 }
 
 /**
@@ -200,14 +211,6 @@ async function lookAtPods(
       return isBehind(answer, leader) ? askMember(ports, object, pod.id) : answer
     }),
   )
-  const isInDoubt = leader === undefined || answers.some(answer => answer?.refusal !== undefined)
-  const disks = await Promise.all(
-    found.map(async ({ pod: { id, isVoter, address } }, i) => {
-      if (!isInDoubt || !isVoter || address === undefined || !answers[i]) return undefined
-      const disk = await ports.ensemble.describeDisk(address)
-      return disk?.id === id ? disk : undefined
-    }),
-  )
   return found
     .map(({ pod }, i) => {
       const node = pod.node === undefined ? undefined : known.get(pod.node)
@@ -219,7 +222,6 @@ async function lookAtPods(
         // An unreachable node does not report the state of its containers.
         trouble: pod.trouble ?? node?.trouble,
         answer: answers[i],
-        disk: disks[i],
       }
     })
     .sort((a, b) => (a.set === b.set ? a.ordinal - b.ordinal : a.set < b.set ? -1 : 1))
@@ -274,20 +276,4 @@ function addressOf(node: LiveObject | undefined): string | undefined {
     if (found !== undefined) return textAt(found, 'address')
   }
   return undefined
-}
-
-/**
- * The configuration that the only leader has committed. With two leaders, neither can be trusted.
- */
-function committedBy(pods: readonly ObservedPod[]): Membership | undefined {
-  const leaders = pods.filter(pod => pod.answer?.role === 'leader' && pod.answer.isServing)
-  const text = leaders[0]?.answer?.membership
-  if (leaders.length !== 1 || text === undefined) return undefined
-  try {
-    const membership = parseMembership(text, true)
-    return membership.members.length === 0 ? undefined : membership
-  } catch (error) {
-    if (error instanceof ConfigStringError) return undefined
-    throw error
-  }
 }

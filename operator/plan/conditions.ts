@@ -14,7 +14,7 @@ import { ageMs, lastCondition } from './clocks.ts'
 import { leadingPod, quorumOf, troubleText, whyUnreachable } from './gate.ts'
 import { lackOfRoom } from './head-room.ts'
 import type { Plan } from './plan.ts'
-import { neededDecision } from './recover.ts'
+import { neededDecision, splitDecision } from './recover.ts'
 import { deletedClaims, isLate, lostDisks, lostText } from './repair.ts'
 import { sharedPlace } from './spread.ts'
 import { reasonOf, SETTLED } from './steps.ts'
@@ -85,6 +85,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   QuorumAvailable: observed => {
     const leader = leadingPod(observed)
     if (leader !== undefined) return yes('LeaderServes', `${leader.name} leads`)
+    const split = splitDecision(observed)
+    if (split !== undefined) return no('TwoEnsembles', split)
     const unreachable = whyUnreachable(observed)
     if (unreachable !== undefined) return unknown('MembersUnheard', unreachable)
     if (!isInitialized(observed)) return unknown('Creating', 'the ensemble does not exist yet')
@@ -211,6 +213,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
       : yes('AtLimit', `${pod.name}: ${pod.answer?.memoryTrouble}; see docs/operations/memory.md`)
   },
   Degraded: (observed, { step, desired, gate }) => {
+    const split = splitDecision(observed)
+    if (split !== undefined) return yes('TwoEnsembles', split)
     // Report a missing Secret at once, whatever else is in progress.
     const secret = voterSetOf(observed) && secretTrouble(observed, desired)
     if (secret !== undefined) return yes('SecretMissing', secret)
@@ -362,8 +366,10 @@ export function findings(
   if (trouble !== undefined) {
     found.set('Ready', no(trouble.reason, trouble.message))
     if (trouble.isPassing === true && !isUnreadyForLong(observed)) return found
-    // A skipped step may stay refused for long, and must not hide other problems.
-    const other = trouble.isSkipped === true ? found.get('Degraded') : undefined
+    // A skipped step may stay refused for long, and must not hide other problems. No failure hides
+    // a split.
+    const isLesser = trouble.isSkipped === true || observed.split !== undefined
+    const other = isLesser ? found.get('Degraded') : undefined
     found.set(
       'Degraded',
       other?.status === 'True'

@@ -14,6 +14,7 @@ import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import { isBehind } from '../ports/lag.ts'
 import { allMembers, type Observed, type ObservedPod } from '../ports/observed.ts'
 import { isFresh } from './clocks.ts'
+import { splitText } from './split.ts'
 
 export interface OpenGate {
   readonly isSettled: true
@@ -38,6 +39,8 @@ const NONE: ReadonlySet<PeerId> = new Set()
 /** `without`: members that are known to be lost. The others must be settled without them. */
 export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): Gate {
   const { committed } = observed
+  const split = splitText(observed)
+  if (split !== undefined) return closed(split)
   const leader = leadingPod(observed)
   if (leader === undefined) return closed(whyNoLeader(observed))
   if (committed === undefined) return closed(`the configuration of ${leader.name} is unknown`)
@@ -67,10 +70,11 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
   return { isSettled: true, leader, committed, voters }
 }
 
-/** The only serving leader; undefined if there is none, or more than one. */
+/** The only serving leader that is not stray; undefined if there is none, or more than one. */
 export function leadingPod(observed: Observed): LeadingPod | undefined {
   const found = allMembers(observed).flatMap(pod => {
     const { answer, address } = pod
+    if (observed.split?.some(({ name, isStray }) => isStray && name === pod.name)) return []
     return answer?.role === 'leader' && answer.isServing && address !== undefined
       ? [{ ...pod, answer, address }]
       : []

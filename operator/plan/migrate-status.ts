@@ -5,14 +5,10 @@ import { defined } from '../api/defined.ts'
 import { formatTime, parseTime } from '../api/time.ts'
 import type { MigrationStatus, ObstacleStatus } from '../api/types.ts'
 import { isOldMember, memoryFor } from '../desired/migrate.ts'
-import {
-  allMembers,
-  type Observed,
-  type ObservedMigration,
-  type ObservedPod,
-} from '../ports/observed.ts'
+import { type Observed, type ObservedMigration, type ObservedPod } from '../ports/observed.ts'
 import { findObstacles, obstacle, type Target } from '../ports/obstacles.ts'
 import { leadingPod } from './gate.ts'
+import { oldMembersRemedy, splitText, TWO_ENSEMBLES } from './split.ts'
 import { isCommittedVoter, knownVoters, listed, voterPods } from './world.ts'
 
 export function isAccepted({ cluster }: Observed, name: string): boolean {
@@ -68,20 +64,14 @@ export function silentTowards(
   return members.filter(old => old.isReady && answer?.shadow?.calledBy.includes(old.id) !== true)
 }
 
-export const TWO_ENSEMBLES = 'TwoEnsembles'
-
 /** A member asks to be called every ten seconds, and a new name needs a moment in DNS. */
 const CALLED_MS = 60_000
 
 function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<ObstacleStatus> {
-  const leaders = allMembers(observed).filter(({ answer }) => answer?.role === 'leader')
-  if (leaders.some(({ old }) => old) && leaders.some(({ old }) => !old)) {
-    yield obstacle(
-      TWO_ENSEMBLES,
-      'Shadow',
-      `${listed(leaders.map(({ name }) => name))} both lead: old members have restarted with their former configuration.`,
-      'Stop all old members at once, and lead their clients to the new ones. What they wrote since is not in this ensemble.',
-    )
+  const way = oldMembersRemedy(observed)
+  if (way !== undefined) {
+    const message = `Old members have another configuration, and ${splitText(observed)}.`
+    yield obstacle(TWO_ENSEMBLES, 'Shadow', message, way)
   }
   const pods = voterPods(observed)
   const unreached = pods.flatMap(pod => {

@@ -18,7 +18,6 @@ import {
   reachedStage,
   roleSinceMs,
   silentTowards,
-  TWO_ENSEMBLES,
 } from './migrate-status.ts'
 import type { Step } from './steps.ts'
 import {
@@ -46,7 +45,7 @@ function blocked(observed: Observed, migration: ObservedMigration, stage: Stage)
   const found = obstaclesOf(observed, migration).filter(
     ({ blocks }) => STAGES.indexOf(blocks) <= STAGES.indexOf(stage),
   )
-  const first = found.find(({ name }) => name === TWO_ENSEMBLES) ?? found[0]
+  const [first] = found
   if (first === undefined) return undefined
   const names = listed(found.map(({ name }) => name))
   return refused(
@@ -87,24 +86,13 @@ export const migrate: Rule = world => {
   }
   // Without the field, a new voter that has lost its disk still gets its vote back.
   const stage = cluster.spec.migrateFrom?.stage ?? (hasOldVoters(observed) ? undefined : 'Switch')
-  if (
-    isSplit(observed, migration) ||
-    (migration.old.lack !== undefined && hasOldVoters(observed))
-  ) {
+  if (migration.old.lack !== undefined && hasOldVoters(observed)) {
     return blocked(observed, migration, 'Shadow')
   }
   if (stage === undefined || !isComplete(observed, migration)) return undefined
   return stage === 'Switch' || stage === 'Finish'
     ? forward(world, migration, stage)
     : back(observed, migration)
-}
-
-/** In one pass, two members may seem to lead because the leader has changed meanwhile. */
-function isSplit(observed: Observed, migration: ObservedMigration): boolean {
-  const before = observed.cluster.status.migration?.obstacles ?? []
-  return [before, obstaclesOf(observed, migration)].every(obstacles =>
-    obstacles.some(({ name }) => name === TWO_ENSEMBLES),
-  )
 }
 
 /** Whether every old member of the configuration was asked. One that has just joined was not. */

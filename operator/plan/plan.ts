@@ -32,7 +32,7 @@ import { nameTaken, otherNameTaken } from './name-taken.ts'
 import { autoscale, dynamicObservers, observersReady, pools } from './observers.ts'
 import { passwordNeeded, passwordUnknown, whenPasswordKnown } from './password.ts'
 import { prune } from './prune.ts'
-import { awaitDecision, recover } from './recover.ts'
+import { awaitDecision, holdSplit, recover } from './recover.ts'
 import {
   lostDisk,
   markServing,
@@ -85,6 +85,7 @@ const SERVE: Rules = { admitClients, memberServices, autoscale, pools, archiver 
 /** Steps that an ensemble needs to become settled, so they cannot wait until it is. */
 const REPAIR: Rules = {
   recover,
+  holdSplit,
   cleanUpRemovedVoter,
   shrinkDead: whenPasswordKnown(shrinkDead),
   removeDemoted: whenPasswordKnown(removeDemoted),

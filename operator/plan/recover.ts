@@ -10,9 +10,11 @@ import { contentHash } from '../api/manifest.ts'
 import type { RecoveryStatus } from '../api/types.ts'
 import { voterName } from '../desired/names.ts'
 import type { DiskAnswer } from '../ports/ensemble-api.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
+import { type Observed, type ObservedPod } from '../ports/observed.ts'
 import { leadingPod, quorumOf } from './gate.ts'
+import { isAccepted, reachedStage } from './migrate-status.ts'
 import { isUnmarked, lostText } from './repair.ts'
+import { oldMembersRemedy, splitText, TWO_ENSEMBLES } from './split.ts'
 import {
   hasClaims,
   hasOldVoters,
@@ -37,7 +39,9 @@ export const recover: Rule = ({ observed }) => {
   const named = all.find(pod => pod.name === asked.member)
   if (named === undefined) return undefined
   // A follower may lack the newest acknowledged writes of its own ensemble.
-  const member = isServing(named) ? all.find(pod => pod.answer?.role === 'leader') : named
+  const member = isServing(named)
+    ? all.find(pod => pod.answer?.role === 'leader' && hasSameHistory(pod, named))
+    : named
   if (member === undefined) return undefined
   const voters = isServing(member) ? undefined : votersAfter(member, all)
   const left = voters === undefined ? '' : `; voters that remain: ${voters.length}`
@@ -55,6 +59,20 @@ function votersAfter(member: Candidate, all: readonly Candidate[]): readonly Pee
     .filter(({ id, disk }) => id === member.id || (voters.includes(id) && disk.zxid > 0n))
     .map(pod => pod.id)
   return voters.includes(member.id) && present.length === voters.length ? undefined : present
+}
+
+/** In a split no member is restarted or removed: it may hold the data that will be chosen. */
+export const holdSplit: Rule = ({ observed }) => {
+  const why = splitDecision(observed)
+  return why === undefined ? undefined : refused(TWO_ENSEMBLES, why)
+}
+
+/** The split and its remedy; undefined: the ensemble is not split. */
+export function splitDecision(observed: Observed): string | undefined {
+  const what = splitText(observed)
+  if (what === undefined) return undefined
+  const remedy = oldMembersRemedy(observed)
+  return remedy === undefined ? `${what}; ${choiceText(observed)}` : `${what}. ${remedy}`
 }
 
 /** Runs after the repairs that need no decision. */
@@ -101,22 +119,32 @@ function lostQuorum(observed: Observed): string | undefined {
   // A cluster recreated over its disks does not know its voters yet.
   if (voters.length === 0 || voters.length - lost.length >= quorumOf(voters.length))
     return undefined
+  if (hasOldVoters(observed)) return 'the old voters are gone'
   return lostText(lost.map(id => ({ name: voterName(observed.cluster, id) })))
 }
 
 /** Each history with the command that decides for it. */
 function choiceText(observed: Observed): string {
   const all = candidates(observed)
-  const isSame = (a: Candidate, b: Candidate): boolean =>
-    isServing(a)
-      ? isServing(b)
-      : a.disk.zxid === b.disk.zxid && a.disk.ensembleId === b.disk.ensembleId
   const choices = all
-    .filter(pod => all.find(each => isSame(pod, each)) === pod)
+    .filter(pod => all.find(each => hasSameHistory(pod, each)) === pod)
     .map(pod => `to keep the data of ${diskText(pod)}: ${commandFor(observed, pod)}`)
   return [whyIgnored(observed) ?? [], choices, 'see docs/operations/quorum-lost.md']
     .flat()
     .join('; ')
+}
+
+/** Members that serve differ only by the writes in flight, unless the ensemble is split. */
+function hasSameHistory(a: Candidate, b: Candidate): boolean {
+  return historyOf(a) === historyOf(b)
+}
+
+function historyOf(pod: Candidate): string {
+  const { ensembleId, epochRecovered, voters } = pod.disk
+  const end = isServing(pod)
+    ? `serves ${voters.toSorted((a, b) => a - b).join()}`
+    : zxidText(pod.disk)
+  return `${ensembleId} ${epochRecovered} ${end}`
 }
 
 function whyIgnored(observed: Observed): string | undefined {
@@ -141,9 +169,18 @@ export function recoveryStatus(observed: Observed): RecoveryStatus | undefined {
   return disks.length === 0 ? undefined : { token: tokenOf(observed), disks }
 }
 
-/** While old members vote, the disks of this cluster are not all that count. */
+/** While old members vote or lead, the disks of this cluster are not all that count. */
 function canRecover(observed: Observed): boolean {
-  return isInitialized(observed) && !hasOldVoters(observed)
+  const { migration } = observed
+  if (!isInitialized(observed) || oldMembersRemedy(observed) !== undefined) return false
+  if (migration === undefined || !hasOldVoters(observed)) return true
+  const areGone =
+    isAccepted(observed, 'MemberDown') &&
+    migration.old.lack === undefined &&
+    migration.old.servers.every(({ state }) => state === undefined)
+  return (
+    areGone && reachedStage(observed, migration) === 'Switching' && !observed.pods.some(isServing)
+  )
 }
 
 function candidates(observed: Observed): readonly Candidate[] {
@@ -153,13 +190,19 @@ function candidates(observed: Observed): readonly Candidate[] {
   )
 }
 
-/** Writes of a serving ensemble do not change it. The letter keeps YAML from reading a number. */
+/**
+ * Writes of a serving ensemble do not change it. The letter keeps YAML from reading a number.
+ *
+ * The same disks can appear again, after absent members have served. So the token ends with the
+ * generation in which it was first offered. A decision raises the generation: once it is outdated,
+ * it stays so.
+ */
 function tokenOf(observed: Observed): string {
-  const disks = candidates(observed).map(pod => {
-    const { id, ensembleId, epochRecovered } = pod.disk
-    return [id, ensembleId, epochRecovered, isServing(pod) ? 'serves' : zxidText(pod.disk)]
-  })
-  return `t${contentHash({ cluster: observed.cluster.meta.uid, disks })}`
+  const { meta, status } = observed.cluster
+  const disks = candidates(observed).map(pod => [pod.id, historyOf(pod)])
+  const start = `t${contentHash({ cluster: meta.uid, disks })}-`
+  const offered = status.recovery?.token
+  return offered?.startsWith(start) === true ? offered : `${start}${meta.generation}`
 }
 
 function commandFor(observed: Observed, { name: member }: Candidate): string {

@@ -68,7 +68,8 @@ export function clusterStatus(
     ...defined({
       leader: leader?.name,
       version: versions.size === 1 ? version : undefined,
-      configVersion: committed && hex(committed.version),
+      // The next leader is judged by it (observe/leaders.ts).
+      configVersion: committed ? hex(committed.version) : cluster.status.configVersion,
       dataSize: leastSize(observed, 'data'),
       logSize: leastSize(observed, 'log'),
     }),
@@ -122,7 +123,8 @@ function memberStatus(
     ...defined({ externalAddress: externalAddress(observed, pod) }),
   }
   if (answer === undefined) return { ...base, role: 'unreachable', synced: false }
-  const lead = leader?.answer
+  const isApart = observed.split !== undefined && answer.membership !== leader?.answer?.membership
+  const lead = isApart ? undefined : leader?.answer
   const isSameEpoch = lead !== undefined && epochOf(lead.zxid) === epochOf(answer.zxid)
   return {
     ...base,

@@ -84,8 +84,8 @@ export function isCommittedVoter(observed: Observed, id: PeerId): boolean {
 }
 
 /** The present voters. Without a leader, they come from the start list. */
-export function knownVoters({ committed, startList }: Observed): readonly Member[] {
-  return votersOf(committed ?? parseMembership(startList ?? '', true))
+export function knownVoters({ committed, startList, migration }: Observed): readonly Member[] {
+  return votersOf(committed ?? parseMembership(startList ?? migration?.knownList ?? '', true))
 }
 
 /** During a migration: old members vote, or the voters are unknown. */

@@ -100,7 +100,7 @@ export interface ObservedPod extends PodSetup {
   readonly crashedMs?: number | undefined
   /** The member's answer; undefined: it does not answer. */
   readonly answer: MemberAnswer | undefined
-  /** Asked only of voters, and only while there is no leader or a member stays out. */
+  /** Asked only of voters, and only without a leader, in a split, or while a member stays out. */
   readonly disk?: DiskAnswer | undefined
   /** It stands for a member of the old ensemble of a migration, and is no pod of this cluster. */
   readonly old?: OldRef
@@ -192,6 +192,14 @@ export interface ObservedMigration {
   readonly knownList: string
 }
 
+/** The leader of one side of a split. */
+export interface SplitLeader {
+  readonly name: string
+  readonly voters: readonly PeerId[]
+  /** The committed voters did not choose it, so it does not count as a leader. */
+  readonly isStray: boolean
+}
+
 export interface Observed {
   /** Absent: no migration is asked for, or it is over. */
   readonly migration?: ObservedMigration | undefined
@@ -228,9 +236,11 @@ export interface Observed {
   /** zoo.cfg in the ConfigMap that new voters mount. */
   readonly zooCfg?: string | undefined
   /**
-   * The configuration that the leader has committed; undefined unless exactly one leader serves.
+   * The configuration that the leader has committed; undefined unless exactly one leader counts.
    */
   readonly committed: Membership | undefined
+  /** Absent unless two leaders can both commit, or a stray one serves. */
+  readonly split?: readonly SplitLeader[] | undefined
 }
 
 /** The pods, and during a migration the old members in the same form. */

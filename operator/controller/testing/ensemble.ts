@@ -122,6 +122,8 @@ export class TestEnsemble implements EnsembleApi {
   refusals: ReadonlyMap<string, string> = new Map<string, string>()
   /** What members report during a migration. */
   shadow: MemberAnswer['shadow'] = undefined
+  /** Members that serve beside the ensemble, with the configuration on their disks. One leads. */
+  #apart: readonly Process[] = []
   readonly #random: Random
 
   constructor(random: Random) {
@@ -207,8 +209,22 @@ export class TestEnsemble implements EnsembleApi {
     }
   }
 
-  #alive(): Process[] {
+  /** These pods form a second ensemble until they stop. The first one leads it. */
+  split(pods: readonly string[], disk: Partial<Disk>): void {
+    this.#apart = pods.flatMap(pod => this.#running().filter(each => each.pod === pod))
+    for (const process of this.#apart) {
+      if (process === this.leader) this.#loseLead()
+      Object.assign(process.disk, disk)
+      process.state = 'serving'
+    }
+  }
+
+  #running(): Process[] {
     return [...this.processes.values()].filter(process => process.state !== 'waiting')
+  }
+
+  #alive(): Process[] {
+    return this.#running().filter(process => !this.#apart.includes(process))
   }
 
   /** Clients would notice such a pair at the next election at the latest. */
@@ -352,12 +368,12 @@ export class TestEnsemble implements EnsembleApi {
   // --- what the operator asks ---
 
   describe(host: string): Promise<MemberAnswer | undefined> {
-    const process = this.#alive().find(each => each.address === host)
+    const process = this.#running().find(each => each.address === host)
     if (process === undefined) return Promise.resolve(undefined)
     const answer = this.#answer(process)
     // Writes in flight to this member arrive while it is asked.
     const { leader } = this
-    const isSlow = this.slow.has(process.pod)
+    const isSlow = this.slow.has(process.pod) || this.#apart.includes(process)
     if (leader !== undefined && process.state === 'serving' && !isSlow) {
       process.disk.zxid = leader.disk.zxid
     }
@@ -368,7 +384,7 @@ export class TestEnsemble implements EnsembleApi {
     const { disk, id, state } = process
     const isServing = state === 'serving'
     const { config } = disk
-    const isLeading = process === this.leader
+    const isLeading = process === this.leader || process === this.#apart[0]
     const synced = isLeading ? this.#syncedVoters(process).length - 1 : 0
     const others = this.#alive().filter(each => each.state === 'serving' && !isVoting(each))
     const count = (role: MemberRole): number =>
@@ -415,7 +431,7 @@ export class TestEnsemble implements EnsembleApi {
   }
 
   describeDisk(host: string): Promise<DiskAnswer | undefined> {
-    const process = this.#alive().find(each => each.address === host)
+    const process = this.#running().find(each => each.address === host)
     if (process === undefined) return Promise.resolve(undefined)
     const { zxid, recovered = 0, config, isDiverged = false } = process.disk
     return Promise.resolve({
@@ -435,7 +451,7 @@ export class TestEnsemble implements EnsembleApi {
     as: Credentials,
     voters: readonly number[] | undefined,
   ): Promise<string | undefined> {
-    const process = this.#alive().find(each => each.address === host)
+    const process = this.#running().find(each => each.address === host)
     if (process?.operator?.digest !== as.digest) return Promise.resolve('who is that?')
     const { disk } = process
     this.recoveries.push(process.pod)
@@ -448,7 +464,8 @@ export class TestEnsemble implements EnsembleApi {
     disk.config = { ...disk.config!, members, version: this.epoch << 32n }
     Object.assign(disk, { recovered: Number(this.epoch), isDiverged: false })
     // The administrator gives up what a member that does not serve lacks.
-    if (process.state !== 'serving') this.acknowledged = disk.zxid
+    if (process.state !== 'serving' || this.#apart.includes(process)) this.acknowledged = disk.zxid
+    this.#apart = []
     this.#loseLead()
     return Promise.resolve(undefined)
   }

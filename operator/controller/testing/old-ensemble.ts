@@ -1,5 +1,10 @@
 /** The old members of a migration, as processes of the model that have no pods. */
-import { type HostPort, parseMembership, printMembership } from '../../../lib/wire/config-string.ts'
+import {
+  type HostPort,
+  type Membership,
+  parseMembership,
+  printMembership,
+} from '../../../lib/wire/config-string.ts'
 import { textOfBase64 } from '../../act/credentials.ts'
 import type { ReconfigOutcome, Reconfiguration } from '../../ports/ensemble-api.ts'
 import type { Logins, OldEnsembleApi, OldQuestions, OldSettings } from '../../ports/old-ensemble.ts'
@@ -13,12 +18,11 @@ export class TestOldEnsemble implements OldEnsembleApi {
   /** They have the names of the new pods, in another namespace. */
   domain = 'zk-headless.old.svc.cluster.local'
   settings: OldSettings = { skipsAcl: false, keys: new Map([['reconfigEnabled', 'true']]) }
-  /** This member says that it leads, even if the others disagree. */
-  secondLeader: number | undefined = undefined
   /** Every host that the operator has contacted. */
   readonly asked: Set<string> = new Set<string>()
   readonly #ensemble: TestEnsemble
   readonly #disks = new Map<number, Disk>()
+  #filed: Membership | undefined
 
   constructor(ensemble: TestEnsemble) {
     this.#ensemble = ensemble
@@ -36,6 +40,7 @@ export class TestOldEnsemble implements OldEnsembleApi {
       return `server.${id}=${this.hostOf(id)}:2888:3888:${role}`
     })
     const config = parseMembership([...lines, 'version=1'].join('\n'), true)
+    this.#filed = config
     for (const id of ids) {
       this.#disks.set(id, { ...emptyDisk(), myid: id, hasData: true, zxid: 1n, config })
       this.start(id)
@@ -78,6 +83,12 @@ export class TestOldEnsemble implements OldEnsembleApi {
     this.#ensemble.stop(this.hostOf(id))
   }
 
+  /** These members restart with their first configuration, to which Apache gives a new version. */
+  forget(pods: readonly string[]): void {
+    const version = (this.#ensemble.epoch + 1n) << 32n
+    this.#ensemble.split(pods, { config: { ...this.#filed!, version }, zxid: version })
+  }
+
   setClients(id: number, count: number): void {
     this.#ensemble.processes.get(this.hostOf(id))!.connections = count
   }
@@ -89,8 +100,7 @@ export class TestOldEnsemble implements OldEnsembleApi {
         this.asked.add(host)
         const answer = await this.#ensemble.describe(host)
         if (answer === undefined) return DOWN
-        const { id, zxid, connections } = answer
-        const role = id === this.secondLeader ? 'leader' : answer.role
+        const { role, zxid, connections } = answer
         return { mode: role === 'looking' ? undefined : role, version: '3.9.6', zxid, connections }
       },
       session: place => {

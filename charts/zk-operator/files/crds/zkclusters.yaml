@@ -1893,7 +1893,7 @@ spec:
                 configVersion:
                   type: string
                   maxLength: 18
-                  description: Version of the committed configuration.
+                  description: Version of the committed configuration. Without a leader, the last known one.
                 dataSize:
                   type: string
                   maxLength: 32
@@ -2039,7 +2039,8 @@ spec:
                             description: The command that decides for this disk.
                         description: What a disk holds.
                       description: The disks of the voters that answer.
-                  description: The choice for `spec.recover`, while there is no leader or a member stays out.
+                  description: The choice for `spec.recover`, without a leader, in a split, or while a member stays
+                    out.
                 backup:
                   type: object
                   properties:
@@ -2285,6 +2286,10 @@ spec:
                           minimum: 1
                           maximum: 255
                           description: Id of the first new voter.
+                        members:
+                          type: string
+                          maxLength: 65536
+                          description: Server lines of the last configuration that the voters committed.
                         oldVoters:
                           type: array
                           maxItems: 256
