@@ -2,6 +2,7 @@
  * Every member is a machine of its own, with a cable to one or more networks. When a cable is
  * pulled, neither end gets a signal: packets are lost, and the kernel retransmits them.
  */
+import assert from 'node:assert/strict'
 import type { QuorumAddress } from '../../../lib/wire/config-string.ts'
 import type { Place, Route } from '../ensemble/ensemble.ts'
 import { Namespace } from '../harness/namespace.ts'
@@ -9,7 +10,7 @@ import { Namespace } from '../harness/namespace.ts'
 export class Cables implements Route {
   readonly isSameForAll = true
   readonly #networks: readonly number[]
-  readonly #members = new Map<number, Namespace>()
+  readonly #machines = new Map<number, Namespace>()
   #switches: Namespace | undefined
 
   constructor(networks: number) {
@@ -23,26 +24,39 @@ export class Cables implements Route {
       await switches.ip(`link add net${network} type bridge`, `link set net${network} up`)
     }
     for (const { id, ports } of places) {
-      const member = await Namespace.make()
-      this.#members.set(id, member)
-      await member.ip('link set lo up')
-      for (const network of this.#networks) {
-        const name = `net${network}`
-        await member.connect(switches, cable(id, network), name, name)
-        // Static neighbour entries never expire. So the kernel does not notice a pulled cable, as
-        // behind a router.
-        const neighbours = places.map(
-          ({ id: other }) => `neigh add ${hostOf(other, network)} lladdr ${mac(other)} dev ${name}`,
-        )
-        await member.ip(
-          `link set ${name} address ${mac(id)} up`,
-          `addr add ${hostOf(id, network)}/24 dev ${name}`,
-          ...neighbours,
-        )
-      }
+      const member = await this.attach(id, places)
       await member.open(ports.client)
       await member.open(ports.admin)
     }
+  }
+
+  /** Adds a machine with a cable to each network. */
+  async attach(id: number, places: readonly Place[]): Promise<Namespace> {
+    assert.ok(this.#switches !== undefined, 'the networks are prepared')
+    const machine = await Namespace.make()
+    this.#machines.set(id, machine)
+    await machine.ip('link set lo up')
+    for (const network of this.#networks) {
+      const name = `net${network}`
+      await machine.connect(this.#switches, cable(id, network), name, name)
+      // Static neighbour entries never expire. So the kernel does not notice a pulled cable, as
+      // behind a router.
+      const neighbours = places.map(
+        ({ id: other }) => `neigh add ${hostOf(other, network)} lladdr ${mac(other)} dev ${name}`,
+      )
+      await machine.ip(
+        `link set ${name} address ${mac(id)} up`,
+        `addr add ${hostOf(id, network)}/24 dev ${name}`,
+        ...neighbours,
+      )
+    }
+    return machine
+  }
+
+  machine(id: number): Namespace {
+    const machine = this.#machines.get(id)
+    assert.ok(machine !== undefined, `machine ${id} exists`)
+    return machine
   }
 
   addressesOf(_from: number, { id, ports }: Place): readonly QuorumAddress[] {
@@ -51,7 +65,7 @@ export class Cables implements Route {
   }
 
   prefixOf(id: number): readonly string[] {
-    return this.#members.get(id)?.prefix ?? []
+    return this.#machines.get(id)?.prefix ?? []
   }
 
   /** Pulls a member's cable out of one network. */
@@ -64,7 +78,7 @@ export class Cables implements Route {
   }
 
   stop(): void {
-    for (const member of this.#members.values()) member.stop()
+    for (const machine of this.#machines.values()) machine.stop()
     this.#switches?.stop()
   }
 }

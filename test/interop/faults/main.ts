@@ -1,20 +1,31 @@
 /**
- * `npm run faults`: random faults in runs of one minute, each with its own seed, or scenes with wrong
- * disks (test/interop/wrong-disks).
+ * `npm run faults`: random faults in runs of one minute, each with its own seed, scenes with real
+ * clients in partitions (test/interop/leases), or with wrong disks (test/interop/wrong-disks).
  */
 import { readOptions } from '../../../lib/base/io/options.ts'
 import type { MemberPlan } from '../ensemble/ensemble.ts'
+import { whyNoNamespaces } from '../harness/namespace.ts'
+import { checkLeases } from '../leases/check.ts'
 import { printTable } from '../wrong-disks/table.ts'
 import { runFaults } from './run.ts'
 
 const RUN_MS = 60_000
 
-const HELP = `npm run faults -- [options]
+const HELP = `npm run faults        a minute of random faults, then all scenes of --leases
+npm run faults -- [options]
   --seed N            the first seed (from the clock)
   --minutes N         how long (1)
   --members KIND,...  ours or apache, with :observer or without (ours,ours,ours,ours:observer)
   --partitions        network partitions too. An Apache member must then have the smallest id:
                       otherwise it opens election connections directly, not through the relays.
+npm run faults -- --leases [options]
+  --seed N            (from the clock)
+  --only NAME,...     only these scenes; an unknown name prints the list
+  --peer KIND,...     ours, apache (ours,apache)
+  --tries N           a scene fails if it is worse than Apache in each of N plays (3)
+  --jobs N            how many scenes run at a time (3)
+  --sessions          prints the table of sessions also for a scene that passes
+  --code FOLDER       runs the members of another checkout
 npm run faults -- --wrong-disks [options]
   --seed N            (from the clock)
   --members N         how many voters (3)
@@ -30,6 +41,10 @@ const options = readOptions(HELP, {
   partitions: false,
   members: '',
   'wrong-disks': false,
+  leases: false,
+  tries: 3,
+  jobs: 3,
+  sessions: false,
   only: '',
   peer: 'ours,apache',
   repeat: 1,
@@ -43,6 +58,8 @@ if (options['wrong-disks']) {
   process.exit(isWell ? 0 : 1)
 }
 
+if (options.leases) process.exit((await checkLeases(options)) ? 0 : 1)
+
 const members = (options.members || 'ours,ours,ours,ours:observer').split(',').map(memberPlan)
 const endMs = performance.now() + options.minutes * 60_000
 for (let { seed } = options; performance.now() < endMs; seed++) {
@@ -50,6 +67,12 @@ for (let { seed } = options; performance.now() < endMs; seed++) {
   process.stdout.write(`seed ${seed}: `)
   const report = await runFaults({ members, seed, durationMs, partitions: options.partitions })
   process.stdout.write(`${JSON.stringify(report)}\n`)
+}
+
+if (process.argv.length === 2) {
+  const obstacle = whyNoNamespaces()
+  if (obstacle === undefined) process.exit((await checkLeases(options)) ? 0 : 1)
+  process.stdout.write(`The scenes of --leases did not run: ${obstacle}\n`)
 }
 
 function memberPlan(text: string): MemberPlan {

@@ -47,6 +47,21 @@ export class Namespace {
   }
 
   /**
+   * From now on, drops the arriving packets that one of these nftables expressions matches. The
+   * sender gets no signal.
+   */
+  async drop(matches: readonly string[]): Promise<void> {
+    const [program = '', ...args] = this.prefix
+    const commands = [
+      'add table ip faults',
+      'add chain ip faults arriving { type filter hook input priority 0; }',
+      'flush chain ip faults arriving',
+      ...matches.map(match => `add rule ip faults arriving ${match} drop`),
+    ]
+    await run(program, [...args, 'nft', commands.join('; ')])
+  }
+
+  /**
    * Connects a cable to a bridge of `other`. Its interface is named `cable` there and `network`
    * here.
    */

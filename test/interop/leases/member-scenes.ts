@@ -1,0 +1,106 @@
+/** Faults of members and between them. Member 3 leads, or member 5 of five voters. */
+import type { Random } from '../../../lib/base/ports.ts'
+import { pause } from '../harness/wait.ts'
+import { CONTENDERS } from './libraries.ts'
+import type { Scene, Stage } from './scene.ts'
+import type { SessionPlan } from './session.ts'
+
+const ALL = [1, 2, 3]
+
+/** On each member: sessions of 4 to 40 s, half of them idle, and clients that miss silence. */
+function sessions(members: readonly number[], random: Random): readonly SessionPlan[] {
+  // Members round an expiry up to a tick. Odd timeouts spread the sessions over the tick.
+  const near = (ms: number): number => ms + 100 * random.int(20)
+  const shift = random.int(2)
+  return members.flatMap((home): SessionPlan[] => [
+    ...CONTENDERS.flatMap((library, i) => {
+      const timeouts = [4000, near(5000), near(8000), near(15_000), near(28_000), 40_000]
+      return timeouts.map((timeoutMs, j): SessionPlan => {
+        return { library, timeoutMs, home, traffic: (i + j + shift) % 2 === 0 ? 'idle' : 'writes' }
+      })
+    }),
+    { library: 'kazoo', timeoutMs: near(5000), home, traffic: 'reads' },
+    { library: 'node', timeoutMs: near(5000), home, traffic: 'idle' },
+    { library: 'own', timeoutMs: near(5000), home, traffic: 'idle' },
+  ])
+}
+
+type Fault = Scene['play']
+
+/** A scene whose fault lasts for a time. */
+function lasting(name: string, seconds: number, fault: Fault, more: Partial<Scene> = {}): Scene {
+  const play = async (stage: Stage): Promise<void> => {
+    await fault(stage)
+    await pause(seconds * 1000)
+  }
+  return { name, sessions, play, ...more }
+}
+
+function othersOf({ ensemble }: Stage, ids: readonly number[]): readonly number[] {
+  return ensemble.members.map(({ id }) => id).filter(id => !ids.includes(id))
+}
+
+/** Clients still reach all members. */
+function cut(...ids: readonly number[]): Fault {
+  return stage => stage.network.split(ids, othersOf(stage, ids))
+}
+
+function cutWithClients(id: number): Fault {
+  return async stage => {
+    const others = othersOf(stage, [id])
+    await stage.network.split([id], others)
+    await stage.network.cutClients([id], others)
+    await stage.network.cutClients(others, [id])
+  }
+}
+
+function suspend(id: number): Fault {
+  return ({ ensemble }) => ensemble.member(id).server.suspend()
+}
+
+async function loseQuorum({ network }: Stage): Promise<void> {
+  await network.split([3], [1, 2])
+  await network.split([1], [2])
+}
+
+/** Among idle followers, the leader prefers member 4 as its successor. */
+async function loseSuccessor(stage: Stage): Promise<void> {
+  await stage.network.pull(4)
+  await pause(1000)
+  const ended = stage.ensemble.member(5).server.terminate()
+  // An earlier write would show the leader that member 4 is behind.
+  await Promise.all([ended, pause(300).then(() => stage.clients.startTraffic())])
+}
+
+async function killClients({ clients }: Stage): Promise<void> {
+  await clients.touch()
+  clients.kill()
+}
+
+function scenesOf(role: string, id: number, shortCuts: readonly number[]): readonly Scene[] {
+  const others = ALL.filter(other => other !== id)
+  return [
+    lasting(`${role}-cut`, 30, cut(id)),
+    ...shortCuts.map(seconds => lasting(`${role}-cut-${seconds}s`, seconds, cut(id))),
+    lasting(`${role}-deaf`, 25, ({ network }) => network.block(others, [id])),
+    lasting(`${role}-mute`, 25, ({ network }) => network.block([id], others)),
+    lasting(`${role}-with-clients-7s`, 7, cutWithClients(id)),
+    lasting(`${role}-with-clients`, 45, cutWithClients(id)),
+    lasting(`${role}-paused-3s`, 3, suspend(id), { silent: [id] }),
+    lasting(`${role}-paused`, 25, suspend(id), { silent: [id] }),
+  ]
+}
+
+export const MEMBER_SCENES: readonly Scene[] = [
+  ...scenesOf('leader', 3, [1, 3, 5, 8]),
+  ...scenesOf('follower', 2, [3, 8]),
+  lasting('observer-cut', 25, cut(4), { observer: 'of the leader' }),
+  lasting('observer-master-cut', 25, cut(2), { observer: 'of member 2' }),
+  lasting('master-with-observer', 25, cut(2, 4), { observer: 'of member 2' }),
+  lasting('broken-link', 25, ({ network }) => network.split([3], [2])),
+  lasting('leader-killed', 8, ({ ensemble }) => ensemble.member(3).server.kill()),
+  lasting('quorum-lost', 15, loseQuorum),
+  lasting('minority-of-five', 30, cut(4, 5), { voters: 5 }),
+  lasting('successor-vanished', 25, loseSuccessor, { voters: 5, silent: [4], startsIdle: true }),
+  lasting('clients-killed', 0, killClients, { expects: 'ends' }),
+]
