@@ -23,6 +23,7 @@ export class PendingCall {
   readonly call: Call
   readonly deadlineMs: number
   xid = 0
+  sentMs = 0
   /** Number of connections that were lost while this request was pending. */
   losses = 0
   /** The caller has its result. If the request was sent, its answer is still expected in order. */
@@ -48,6 +49,11 @@ export class Calls {
 
   get sentCount(): number {
     return this.#sent.length
+  }
+
+  /** When the request was sent whose answer is expected next. */
+  get oldestSentMs(): number | undefined {
+    return this.#sent.peek()?.sentMs
   }
 
   add(call: Call, deadlineMs: number): PendingCall {

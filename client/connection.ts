@@ -1,5 +1,6 @@
 /** The current connection of a session: its messages, and how long each side has been silent. */
 import { AnswerFrames, type AnswerHandler, RequestFrames } from '../lib/wire/client-frames.ts'
+import { Xid } from '../lib/wire/opcodes.ts'
 
 /** Load balancers end connections that are idle for long. Java pings every ten seconds at least. */
 const PING_MAX_MS = 9500
@@ -10,7 +11,12 @@ export class Connection {
   requests: RequestFrames = new RequestFrames()
   #answers: AnswerFrames | undefined = undefined
   #heardMs = 0
-  #sentMs = 0
+  /** When the last request or ping was sent. */
+  #askedMs = 0
+  /** When the last request or ping was sent that has an answer. */
+  #reachedMs = 0
+  /** When the pings without an answer were sent. */
+  #pingsMs: number[] = []
 
   constructor(handler: AnswerHandler) {
     this.#handler = handler
@@ -26,6 +32,9 @@ export class Connection {
     this.requests = new RequestFrames()
     this.#answers = new AnswerFrames(this.#handler)
     this.#heardMs = nowMs
+    this.#askedMs = nowMs
+    this.#reachedMs = nowMs
+    this.#pingsMs = []
   }
 
   /** No more answers are handled, not even those that have arrived. */
@@ -41,20 +50,35 @@ export class Connection {
   }
 
   /** Returns the bytes to send, if there are any. */
-  take(nowMs: number): Uint8Array | undefined {
+  take(): Uint8Array | undefined {
     const bytes = this.requests.take()
-    if (bytes.length === 0) return undefined
-    this.#sentMs = nowMs
-    return bytes
+    return bytes.length === 0 ? undefined : bytes
+  }
+
+  asked(xid: number, nowMs: number): void {
+    this.#askedMs = nowMs
+    if (xid === Xid.ping) this.#pingsMs.push(nowMs)
+  }
+
+  /** The server has answered a request that was sent at this time. */
+  answered(sentMs: number | undefined): void {
+    if (sentMs !== undefined && sentMs > this.#reachedMs) this.#reachedMs = sentMs
+  }
+
+  pingAnswered(): void {
+    this.answered(this.#pingsMs.shift())
   }
 
   /** The client sends a ping at this time. */
   pingAtMs(timeoutMs: number): number {
-    return this.#sentMs + Math.min(PING_MAX_MS, timeoutMs / 3)
+    return this.#askedMs + Math.min(PING_MAX_MS, timeoutMs / 3)
   }
 
-  /** The client gives up a server that is silent until this time. */
+  /**
+   * The client gives up the server at this time. The server counts from what it has received, and
+   * neither a notification nor a late answer shows that requests still arrive.
+   */
   giveUpAtMs(timeoutMs: number): number {
-    return this.#heardMs + (timeoutMs * 2) / 3
+    return this.#reachedMs + (timeoutMs * 2) / 3
   }
 }

@@ -66,6 +66,25 @@ test('requests at any intervals keep a session certain', () => {
   }
 })
 
+const DISTRACTIONS: Readonly<Record<string, (script: Script) => unknown>> = {
+  notifications: script => script.event(3, '/a'),
+  'more requests': script => script.ask(),
+}
+
+for (const [name, distract] of Object.entries(DISTRACTIONS)) {
+  test(`the client leaves 2/3 of the timeout after it sent the last answered request, despite ${name}`, () => {
+    const script = Script.connected()
+    script.pass(1000)
+    const sentMs = script.nowMs
+    script.ask()
+    script.pass(2000)
+    script.reply(1)
+    for (; script.isOpen && script.nowMs < sentMs + TIMEOUT_MS; script.pass(100)) distract(script)
+    assert.equal(script.session.state, 'connecting')
+    assert.equal(script.nowMs - sentMs, (TIMEOUT_MS * 2) / 3)
+  })
+}
+
 test('a guarded session leaves a follower that has lost the leader, while it is certain', () => {
   const script = Script.connected()
   script.session.guard(script.nowMs)

@@ -305,7 +305,10 @@ export class Session {
     this.#push()
   }
 
-  readonly #sent = ({ xid, call }: PendingCall): void => {
+  readonly #sent = (pending: PendingCall): void => {
+    const { xid, call } = pending
+    pending.sentMs = this.#nowMs
+    this.#connection.asked(xid, this.#nowMs)
     this.#contact.asked(xid, call.isWrite || call.type === OpCode.sync, this.#nowMs)
   }
 
@@ -473,7 +476,10 @@ export class Session {
       else this.#push()
     } else if (xid > 0) {
       this.#lastZxid = maxOf(this.#lastZxid, zxid)
+      this.#connection.answered(this.#calls.oldestSentMs)
       this.#calls.answer(xid, err, reader)
+    } else if (xid === Xid.ping) {
+      this.#connection.pingAnswered()
     } else if (xid === Xid.notification) {
       // Not in `lastZxid`: other events of the same change may still be missing, and the next
       // server reports only changes after that zxid.
@@ -563,12 +569,13 @@ export class Session {
   }
 
   #ask(xid: number, type: number): void {
+    this.#connection.asked(xid, this.#nowMs)
     this.#contact.asked(xid, false, this.#nowMs)
     this.#connection.requests.request(xid, type)
   }
 
   #push(): void {
-    const bytes = this.#connection.take(this.#nowMs)
+    const bytes = this.#connection.take()
     if (bytes !== undefined) this.#outputs.send(bytes)
   }
 }

@@ -23,6 +23,7 @@ const EXAMPLES: Readonly<Record<string, RegExp>> = {
   'znodes.mjs': /^read "hello", version 0\nthe second write is refused: badVersion\n$/,
   'watch.mjs': /^\/example-worker: deleted\n$/,
   'lock.mjs': /^(\w+ holds the lock with token \d+\n){3}$/,
+  'fencing.mjs': /^ann: written\nbob: written\nann: refused\n$/,
 }
 
 interface Packed {
