@@ -49,6 +49,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'node/zab',
     'node/tree',
     'node/storage',
+    'node/sessions',
     'node/auth',
     'node/pipeline',
   ],

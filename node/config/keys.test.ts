@@ -111,6 +111,7 @@ const OWN: ReadonlySet<string> = new Set([
   'quorum.compression',
   'fsync.quickms',
   'fsync.direct',
+  'session.holdNotifications',
   'leader.sparesFollowers',
   'snapshot.logSizeFactor',
   'ssl.allowWeakCertificates',

@@ -8,26 +8,19 @@ import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { type Membership, votersOf } from '../../lib/wire/config-string.ts'
 import { hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { encodeNotification, readNotification } from '../../lib/wire/notification.ts'
-import { encodePingNotes, readPingNotes } from '../../lib/wire/records/ping-notes.ts'
+import { encodePingNotes, readPingNotes, withNotes } from '../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket, SHORT_OF_ROOM } from '../../lib/wire/records/quorum.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
 import { RecordWriter } from '../../lib/wire/writer.ts'
 import { deliverEntry } from '../pipeline/commit.ts'
-import { adoptSessions } from '../pipeline/expiry.ts'
 import { onForwarded, onTouches, syncConfirmed } from '../pipeline/leader.ts'
 import { onAnswer } from '../pipeline/learner.ts'
-import type { Pipeline, RoleName } from '../pipeline/pipeline.ts'
+import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { EnsemblePort, Proposals } from '../pipeline/ports.ts'
 import type { WriteRequest } from '../pipeline/request.ts'
-import {
-  abandon,
-  assume,
-  loseRole,
-  startServing,
-  suspend,
-  useDatabase,
-} from '../pipeline/role-change.ts'
+import { abandon, useDatabase } from '../pipeline/role-change.ts'
 import type { EnsembleState } from '../pipeline/write-checks.ts'
+import type { Session } from '../sessions/tracker.ts'
 import type { StorageError } from '../storage/storage-error.ts'
 import { TreeWriter } from '../storage/tree-stream.ts'
 import { Comparison } from '../tree/continuation.ts'
@@ -40,17 +33,16 @@ import { Peer, type PeerDescription } from '../zab/peer.ts'
 import { isQuorum, quorumRule } from '../zab/quorum.ts'
 import { whyNoRecovery } from '../zab/recovery.ts'
 import type { Disks } from '../zab/verdict.ts'
+import { ClientService, type ServiceEvents } from './client-service.ts'
 import { useConfig } from './config-in-force.ts'
 import type { Ack, DiskDuties, DutyEvents } from './disk-duties.ts'
 import { InputQueue, packetsFrom } from './input-queue.ts'
+import { concernsLeases, Leases } from './leases.ts'
 import type { ConfigFiles, Network, NetworkEvents, ObserverLink } from './ports.ts'
 import { QuorumMetrics } from './quorum-metrics.ts'
 import { SharedResources } from './shared-resources.ts'
 
-/** How long a voter looks for a quorum before it serves read-only (client.md "Read-only mode"). */
-const READ_ONLY_GRACE_MS = 2000
-
-export interface EnsembleOptions {
+export interface EnsembleOptions extends ServiceEvents {
   readonly zab: ZabOptions
   readonly state: DurableState
   readonly committed: Membership
@@ -65,13 +57,6 @@ export interface EnsembleOptions {
   readonly timers: Timers
   readonly log: Log
   readonly metrics: Metrics
-  /**
-   * The role is established: clients may connect, and a leader begins to expire sessions and reap
-   * containers.
-   */
-  readonly onServe: (role: RoleName) => void
-  /** The role has ended. */
-  readonly onLooking: () => void
   /** A disk operation failed: the member must stop. */
   readonly onFatal: (error: StorageError) => void
   /** The disk has too little space for more writes. */
@@ -89,7 +74,8 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   readonly #entries = new RecordWriter()
   #pipeline!: Pipeline
   #disk!: DiskDuties
-  #readOnly: Alarm | undefined = undefined
+  #clients!: ClientService
+  readonly #leases: Leases
   #isStepping = false
   #isStopped = false
   /** Whether a transaction was committed in this turn. */
@@ -115,6 +101,13 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     const { committed, lastSeen, zab } = options
     this.#peer = new Peer(zab, state, committed, lastSeen, () => factsOf(this.#pipeline.database))
     this.#metrics = new QuorumMetrics(options.metrics, options.clock)
+    this.#leases = new Leases({
+      zab,
+      peer: this.#peer,
+      nowMs: () => options.clock.monotonicMs(),
+      sessions: () => this.#pipeline.sessions.global.all(),
+      onChange: () => this.#clients.onLeaseChange(),
+    })
     this.shared = new SharedResources({
       describe: () => this.#peer.describe(),
       memory: () => this.#pipeline.memory,
@@ -129,6 +122,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   connect(pipeline: Pipeline, disk: DiskDuties): void {
     this.#pipeline = pipeline
     this.#disk = disk
+    this.#clients = new ClientService(pipeline, this.#peer, this.#leases, this.#options)
   }
 
   /** Rejects when the election port cannot be bound. */
@@ -248,7 +242,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     if (isServing) this.#disk.remember(delivered)
     this.#isStopped = true
     for (const alarm of this.#alarms.values()) alarm.cancel()
-    this.#readOnly?.cancel()
+    this.#clients.stop()
     await this.#options.network.stop()
     await this.#disk.stop()
   }
@@ -287,6 +281,10 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
 
   answer(link: LinkId, sent: QuorumPacket): void {
     this.#input({ on: 'answer', link, packet: sent })
+  }
+
+  mayExpire(session: Session, nowMs: number): boolean {
+    return this.#leases.mayExpire(session, nowMs)
   }
 
   state(): EnsembleState {
@@ -338,8 +336,12 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   onPackets(link: LinkId, packets: readonly QuorumPacket[]): void {
     this.#pipeline.turn(() => {
       for (let at = 0; at < packets.length; ) {
-        const { type, authinfo } = packets[at]!
-        if (type === PacketType.ping) this.shared.onPing(link, readPingNotes(authinfo))
+        const first = packets[at]!
+        const notes = concernsLeases(first) ? readPingNotes(first.authinfo) : undefined
+        if (notes !== undefined && !this.#isStopped) {
+          if (first.type === PacketType.ping) this.shared.onPing(link, notes)
+          this.#leases.received(link, first, notes)
+        }
         const input = packetsFrom(link, packets, at)
         at += input.packets.length
         this.#input(input)
@@ -378,6 +380,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     this.#options.log.info('quorum link down', { member: this.#memberOn(link), reason: why })
     this.onChange()
     this.shared.onLinkClosed(link)
+    this.#leases.onLinkClosed(link)
     this.#input({ on: 'linkDown', link })
   }
 
@@ -470,8 +473,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
         network.connect(effect)
         return
       case 'send':
-        for (const link of effect.to)
-          network.send(link, this.shared.withNotes(link, effect.packets))
+        for (const link of effect.to) network.send(link, this.#withNotes(link, effect.packets))
         return
       case 'sendSnapshot':
         this.#sendSnapshot(effect)
@@ -486,6 +488,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
         })
         network.close(effect.link)
         this.shared.onLinkClosed(effect.link)
+        this.#leases.onLinkClosed(effect.link)
         return
       case 'append':
         this.#metrics.proposed(effect.entries, this.#pipeline.time.wallMs())
@@ -526,14 +529,14 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
         return
       case 'endReadOnly':
         this.onChange()
-        this.#endReadOnly(effect.why)
+        this.#clients.endReadOnly(effect.why)
         return
       case 'recovered':
         this.#onRecovered?.()
         this.#onRecovered = undefined
         return
       case 'stopProposing':
-        suspend(this.#pipeline)
+        this.#clients.stopProposing()
         return
       case 'askOracle':
         void this.#askOracle(effect.token)
@@ -542,14 +545,17 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
         onForwarded(this.#pipeline, effect.link, effect.packet)
         return
       case 'touch':
-        onTouches(this.#pipeline, effect.touches)
+        onTouches(this.#pipeline, effect.link, effect.touches)
         return
       case 'synced':
         syncConfirmed(this.#pipeline, effect.token)
         return
       case 'answerPing': {
         const touches = this.#pipeline.sentToLeader.takeTouches()
-        const notes = encodePingNotes(this.shared.notesForLeader(effect.link))
+        const notes = encodePingNotes({
+          ...this.shared.notesForLeader(effect.link),
+          ...this.#leases.notesForLeader(),
+        })
         if (this.#options.isShortOfRoom()) notes.push(...SHORT_OF_ROOM)
         const authinfo = notes.length === 0 ? null : notes
         this.#send(effect.link, { ...packet(PacketType.ping, effect.zxid, touches), authinfo })
@@ -561,6 +567,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
       case 'activate':
         this.#options.network.reconfigure(effect.membership)
         this.shared.chooseTreeLimit()
+        this.#leases.reconfigured()
         if (effect.isProven) this.#useConfig(effect.membership)
         return
       case 'acked':
@@ -578,7 +585,22 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   }
 
   async #askOracle(token: number): Promise<void> {
-    this.#input({ on: 'oracle', token, mayLeadAlone: await this.#options.askOracle() })
+    const askedAtMs = this.#options.clock.monotonicMs()
+    const mayLeadAlone = await this.#options.askOracle()
+    this.#pipeline.turn(() => {
+      this.#input({ on: 'oracle', token, mayLeadAlone })
+      if (mayLeadAlone && !this.#isStopped) this.#leases.confirmedByOracle(askedAtMs)
+    })
+  }
+
+  #withNotes(link: LinkId, packets: readonly QuorumPacket[]): readonly QuorumPacket[] {
+    if (!packets.some(concernsLeases)) return packets
+    return packets.map(sent => {
+      if (!concernsLeases(sent)) return sent
+      const noted = this.#leases.sending(link, sent)
+      const isPing = sent.type === PacketType.ping
+      return isPing ? withNotes(noted, this.shared.notesForLearner(link)) : noted
+    })
   }
 
   #send(link: LinkId, sent: QuorumPacket): void {
@@ -618,62 +640,21 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     this.#metrics.became(role)
     this.shared.became(role)
     this.#comparison = undefined
-    this.#readOnly?.cancel()
-    if (role === 'looking') {
-      this.#awaitReadOnly()
-      this.#endReadOnly(why)
-      loseRole(this.#pipeline, 'this member has lost its role')
-      this.#options.onLooking()
-    } else {
-      if (this.#pipeline.isServing) abandon(this.#pipeline, 'this member is in a quorum again')
-      this.isExact = false
-    }
+    this.#clients.become(role, why)
+    this.#leases.became(role)
+    if (role !== 'looking') this.isExact = false
     network.listen(role === 'leading' ? 'quorum' : undefined)
   }
 
-  #endReadOnly(why: string): void {
-    if (this.#pipeline.isServing && this.#pipeline.role === 'readOnly') abandon(this.#pipeline, why)
-  }
-
-  #awaitReadOnly(): void {
-    const { timers, log } = this.#options
-    const { features, tickTimeMs } = this.#pipeline.config
-    if (!features.readOnlyMode) return
-    this.#readOnly = timers.after(Math.max(READ_ONLY_GRACE_MS, tickTimeMs), () => {
-      const { role, phase, lastLogged, question } = this.#peer.describe()
-      if (role !== 'looking' || phase !== 'looking' || lastLogged < 0n) return
-      // The ensemble shows another tree.
-      if (question !== undefined && question.kind !== 'data is lost') return
-      const pipeline = this.#pipeline
-      abandon(pipeline, 'serving read-only from now on')
-      assume(pipeline, 'readOnly')
-      startServing(pipeline)
-      log.warn('serving read-only, no quorum', { zxid: hex(pipeline.database.lastZxid) })
-      this.#options.onServe('readOnly')
-    })
-  }
-
-  #serve({ role, epoch, isHistoryWhole }: Extract<Effect, { do: 'serve' }>): void {
-    const pipeline = this.#pipeline
-    const name: RoleName = role === 'leading' ? 'leader' : 'learner'
+  #serve(effect: Extract<Effect, { do: 'serve' }>): void {
     this.isExact = true
-    assume(pipeline, name, { epoch, isHistoryWhole })
-    useConfig(pipeline, this.#peer.describe().committedConfig, role === 'observing')
-    const takesClients = name !== 'leader' || pipeline.config.client.leaderServes
-    if (!takesClients)
-      abandon(pipeline, 'this member leads, and accepts no clients (leaderServes=no)')
-    if (name === 'leader') {
-      pipeline.lastProposed = (this.#peer.nextZxid - 1n) as Zxid
-      adoptSessions(pipeline)
-    }
-    if (takesClients) startServing(pipeline)
+    if (effect.role === 'leading') this.#leases.established()
     this.#metrics.served()
-    if (role === 'following' && this.#options.zab.hasObserverMasters) {
+    if (effect.role === 'following' && this.#options.zab.hasObserverMasters) {
       this.#options.network.listen('observerMaster')
     }
-    this.#options.log.info('serving', { role, epoch, zxid: hex(pipeline.database.lastZxid) })
     this.onChange()
-    this.#options.onServe(name)
+    this.#clients.serve(effect)
   }
 
   #useConfig(membership: Membership): void {

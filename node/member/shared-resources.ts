@@ -4,8 +4,7 @@
  */
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { encodePingNotes, type PingNotes } from '../../lib/wire/records/ping-notes.ts'
-import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
 import type { MemoryLimits, TreeLimit } from '../pipeline/limits/memory.ts'
 import type { SnapshotTurn } from '../storage/snapshot-keeper.ts'
 import type { LinkId } from '../zab/inputs.ts'
@@ -90,13 +89,6 @@ export class SharedResources implements SnapshotTurn {
     }
   }
 
-  /** The packets for a learner, with the notes on each ping among them. */
-  withNotes(link: LinkId, packets: readonly QuorumPacket[]): readonly QuorumPacket[] {
-    if (!packets.some(isPing)) return packets
-    const authinfo = encodePingNotes(this.notesForLearner(link))
-    return packets.map(sent => (isPing(sent) ? { ...sent, authinfo } : sent))
-  }
-
   /** Acts on the leader's newest ping, and returns the notes for the answer. */
   notesForLeader(link: LinkId): PingNotes {
     const memory = this.#options.memory()
@@ -143,8 +135,4 @@ export class SharedResources implements SnapshotTurn {
     this.#isGranted = true
     this.#options.onTurn()
   }
-}
-
-function isPing({ type }: QuorumPacket): boolean {
-  return type === PacketType.ping
 }

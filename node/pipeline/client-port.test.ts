@@ -160,17 +160,14 @@ test('when a session expires, its writes in flight are applied, and later ones a
   client.create('/before', null, 1)
   watcher.read(OpCode.exists, '/before', true)
   member.advance(6001)
+  assert.ok(!client.isOpen, 'the client is told before its znodes are deleted')
   client.create('/after', null, 0)
   client.read(OpCode.exists, '/before')
   const late = member.open()
   late.reattach(client.session!)
   assert.equal(late.session, 0n)
   while (member.undelivered > 0) member.durable(1)
-  assert.deepEqual(
-    client.replies.map(({ xid, err }) => [xid, err]),
-    [[1, ErrorCode.ok]],
-  )
-  assert.ok(!client.isOpen)
+  assert.deepEqual(client.replies, [])
   assert.equal(member.database.tree.find('/after'), -1)
   assert.equal(member.database.tree.find('/before'), -1)
   assert.deepEqual(

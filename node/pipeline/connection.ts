@@ -5,7 +5,7 @@ import { FrameCutter, type FrameHandler } from '../../lib/wire/frame.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { type Acl, type Id, OPEN_ACL } from '../../lib/wire/records/data.ts'
-import type { Writer } from '../../lib/wire/writer.ts'
+import { Writer } from '../../lib/wire/writer.ts'
 import { mayAccess } from '../auth/acl.ts'
 import type { Schemes } from '../auth/schemes.ts'
 import type { Config } from '../config/config.ts'
@@ -28,6 +28,8 @@ export interface Transport {
   end(): void
   /** Closes immediately. */
   destroy(): void
+  /** As `destroy`, with a TCP reset if there is a socket. */
+  reset?(): void
 }
 
 export interface Remote {
@@ -54,6 +56,11 @@ export interface ConnectionOwner {
     /** The connection has output: it is flushed when the turn ends. */
     readonly borrow: (connection: Connection) => Writer
     readonly giveBack: (writer: Writer) => void
+  }
+  /** See `SendGate`. */
+  readonly gate: {
+    isOpen(connection: Connection): boolean
+    tryOpen(connection: Connection, hasReply: boolean): boolean
   }
   readonly schemes: Schemes
   readonly ranking: Ranking
@@ -154,7 +161,16 @@ export class Connection implements Watcher, FrameHandler {
   heardAtMs: number
   /** When its last bytes arrived; they may have waited while other clients were served. */
   cameAtMs: number
+  /** Monotonic: when this connection last restarted the timeout of its session. */
+  touchedAtMs = 0
+  /** Set while a learner must not send before its leader has confirmed the session. */
+  doubt: { isAsked: boolean } | undefined = undefined
   output: Writer | undefined = undefined
+  /** The part of `output` that is notifications. */
+  #eventBytes = 0
+  /** Earlier output that waits at the gate. */
+  #withheld: Writer | undefined = undefined
+  #withholdsReply = false
   /** The longest output that was handed over at once. */
   longestOutputBytes = 0
   /** Output that its socket had not taken at the last check. */
@@ -296,6 +312,7 @@ export class Connection implements Watcher, FrameHandler {
   notify(frame: Uint8Array, length: number): void {
     if (!this.isOpen || this.isDropped) return
     const out = this.out().raw(frame, 0, length)
+    this.#eventBytes += length
     this.stats.sent++
     this.#owner.ranking.counts?.event(this, frame, length)
     // One transaction may cause thousands of events for thousands of clients. Sending them early
@@ -312,11 +329,52 @@ export class Connection implements Watcher, FrameHandler {
     return this.#owner.limits.sessions.watchRefusal(this, watches, path, wanted, isRestored)
   }
 
-  /** Sends the pending output, once per turn. */
+  get withheldBytes(): number {
+    return this.#withheld?.length ?? 0
+  }
+
+  get withholdsReply(): boolean {
+    return this.#withholdsReply
+  }
+
+  /** The gate may have opened: withheld output is offered again when the turn ends. */
+  retryOutput(): void {
+    if (this.#withheld !== undefined) this.out()
+  }
+
+  /** Sends the pending output, once per turn, or withholds it. */
   flush(): void {
     const { output } = this
     if (output === undefined) return
+    const { gate, limits, outputs } = this.#owner
+    const hasReply = output.length > this.#eventBytes
     this.output = undefined
+    this.#eventBytes = 0
+    if (this.#withheld === undefined && (gate.isOpen(this) || !this.isOpen || this.isDropped)) {
+      this.#send(output)
+      return
+    }
+    // A copy, because a borrowed buffer may be far larger than its content.
+    this.#withheld ??= new Writer(output.length)
+    this.#withheld.raw(output.bytes, 0, output.length)
+    this.#withholdsReply ||= hasReply
+    outputs.giveBack(output)
+    if (gate.tryOpen(this, this.#withholdsReply)) this.#sendWithheld()
+    else limits.unread.count(this)
+  }
+
+  #sendWithheld(): void {
+    const withheld = this.#withheld
+    this.#discardWithheld()
+    if (withheld !== undefined) this.#send(withheld)
+  }
+
+  #discardWithheld(): void {
+    this.#withheld = undefined
+    this.#withholdsReply = false
+  }
+
+  #send(output: Writer): void {
     if (output.length > this.longestOutputBytes) this.longestOutputBytes = output.length
     const reusable =
       output.length === 0 ||
@@ -330,7 +388,8 @@ export class Connection implements Watcher, FrameHandler {
 
   /** Output that its socket has not taken yet. */
   queuedBytes(): number {
-    return this.isDropped || this.phase === Phase.closed ? 0 : this.transport.queuedBytes()
+    if (this.isDropped || this.phase === Phase.closed) return 0
+    return this.transport.queuedBytes() + this.withheldBytes
   }
 
   /**
@@ -339,6 +398,7 @@ export class Connection implements Watcher, FrameHandler {
    */
   drop(): void {
     this.isDropped = true
+    this.#discardWithheld()
     this.transport.destroy()
   }
 
@@ -346,6 +406,8 @@ export class Connection implements Watcher, FrameHandler {
   endAfterFlush(reason: string): void {
     if (!this.isOpen) return
     this.flush()
+    // The end of the connection follows at once, so the client cannot rely on these bytes.
+    this.#sendWithheld()
     this.phase = Phase.ending
     this.#cutter.close()
     this.transport.end()
@@ -358,6 +420,15 @@ export class Connection implements Watcher, FrameHandler {
   }
 
   /**
+   * As `close`, for a client that must learn of it now. An orderly close would wait behind data
+   * whose acknowledgements are lost.
+   */
+  reset(reason: string): void {
+    if (this.isOpen) this.transport.reset?.()
+    this.close(reason)
+  }
+
+  /**
    * As `close`, but logs a warning: the client is told no reason and will retry the same request.
    */
   refuse(reason: string): void {
@@ -367,6 +438,7 @@ export class Connection implements Watcher, FrameHandler {
   #destroy(reason: string, isRefused: boolean): void {
     if (!this.isOpen) return
     this.phase = Phase.closed
+    this.#discardWithheld()
     this.#cutter.close()
     this.transport.destroy()
     this.#owner.closed(this, reason, isRefused)

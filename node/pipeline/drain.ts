@@ -88,7 +88,7 @@ export class Drain {
   #isOwedNothing(connection: Connection): boolean {
     const { phase, waiting, isSuspended } = connection
     if (phase === Phase.attaching || waiting.length > 0 || isSuspended) return false
-    return !this.#pipeline.limits.heldBack.has(connection)
+    return !connection.withholdsReply && !this.#pipeline.limits.heldBack.has(connection)
   }
 
   /** The connection's pending replies have left. This may be the moment to end it. */

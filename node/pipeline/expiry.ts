@@ -1,12 +1,16 @@
 /** Expires sessions, and starts and stops the regular work of a role (client.md "Sessions"). */
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
+import { expiryMarginMs } from '../sessions/lease-times.ts'
 import { ENDING_TIMEOUT_MS, type Session } from '../sessions/tracker.ts'
 import { isTtlMarker } from '../tree/owner.ts'
 import type { Pipeline, RoleName } from './pipeline.ts'
 import { proposeCloseSession } from './prepare.ts'
 import { Reaper } from './reaper.ts'
 import { SessionCloser } from './session-closer.ts'
+
+/** While a session is about to expire, it is checked this often within the margin. */
+const CHECKS_PER_MARGIN = 4
 
 /** Regular work while a role lasts: expiring sessions and reaping containers. */
 export class RoleDuties {
@@ -75,7 +79,7 @@ export function adoptSessions(pipeline: Pipeline): void {
   for (const [id, timeoutMs] of database.sessions) {
     // A session whose client stayed connected is known, with the time-out of that connection.
     if (timeoutMs === ENDING_TIMEOUT_MS) tracker.add(id, timeoutMs, nowMs).isClosing = true
-    else if (tracker.get(id) === undefined) tracker.add(id, timeoutMs, nowMs)
+    else (tracker.get(id) ?? tracker.add(id, timeoutMs, nowMs)).isInherited = true
   }
   let hasTtl = false
   for (const owner of database.tree.ephemerals.owners()) {
@@ -98,19 +102,44 @@ export function adoptSessions(pipeline: Pipeline): void {
 
 /** Closes expired sessions; returns the milliseconds until the next check. */
 export function expireSessions(pipeline: Pipeline): number {
-  const { ports, role } = pipeline
+  const { config, ports, role } = pipeline
   const { global, local } = pipeline.sessions
   const nowMs = ports.clock.monotonicMs()
+  const marginMs = expiryMarginMs(config.tickTimeMs)
+  const mayExpire = (session: Session): boolean => {
+    if (session.isClosing) return true
+    if (nowMs < session.heardAtMs + session.timeoutMs + marginMs) return false
+    return ports.ensemble?.mayExpire(session, nowMs) ?? true
+  }
+  const silent = global.dueBy(nowMs + config.tickTimeMs)
   // A learner leaves global sessions to its leader.
-  const isDecided = role !== 'learner'
-  const due = [...(isDecided ? global.expire(nowMs) : []), ...local.expire(nowMs)]
-  if (due.length > 0) {
+  const due = [
+    ...(role === 'learner' ? [] : global.expire(nowMs, mayExpire)),
+    ...local.expire(nowMs),
+  ]
+  if (silent.length + due.length > 0) {
     pipeline.turn(() => {
+      for (const session of silent) disconnectSilent(pipeline, session, nowMs, marginMs)
       for (const session of due) expire(pipeline, session)
     })
   }
-  const localMs = local.untilNextMs(nowMs)
-  return isDecided ? Math.min(global.untilNextMs(nowMs), localMs) : localMs
+  const nextMs = local.untilNextMs(nowMs)
+  return silent.length === 0 ? nextMs : Math.min(nextMs, marginMs / CHECKS_PER_MARGIN)
+}
+
+/**
+ * Tells a client whose requests do not arrive, before its session expires. That happens as late as
+ * possible, because the client may only pause. A learner does not know the leader's buckets.
+ */
+function disconnectSilent(
+  { role, sessions }: Pipeline,
+  { expiresAtMs, heardAtMs, id, timeoutMs }: Session,
+  nowMs: number,
+  marginMs: number,
+): void {
+  if (nowMs < heardAtMs + timeoutMs) return
+  if (role !== 'learner' && nowMs < expiresAtMs - marginMs) return
+  sessions.attached.get(id)?.reset('no request within the session timeout')
 }
 
 function expire(pipeline: Pipeline, { id, timeoutMs, isLocal }: Session): void {

@@ -33,6 +33,7 @@ export function handleConnect(pipeline: Pipeline, connection: Connection, reader
   }
   connection.hasReadOnlyByte = request.readOnly !== undefined
   connection.phase = Phase.attaching
+  connection.touchedAtMs = pipeline.time.nowMs
   const timeoutMs = negotiate(pipeline, request.timeOut)
   if (request.sessionId === 0n) {
     const { limits } = pipeline
@@ -76,7 +77,7 @@ function refusalOf(
   { listener }: Connection,
   request: ConnectRequest,
 ): string | undefined {
-  if (!pipeline.isServing) {
+  if (!pipeline.isServing || !pipeline.gate.hasLease) {
     pipeline.metrics.cnxn_closed_without_zk_server_running.value++
     return 'not serving'
   }

@@ -72,12 +72,12 @@ function onRequest(pipeline: Pipeline, link: number, packet: QuorumPacket): void
 }
 
 function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): void {
-  pipeline.metrics.revalidate_count.value++
-  const { session: id, timeoutMs } = readRevalidate(packet.data ?? NOTHING)
+  const { session: id, timeoutMs, isMove } = readRevalidate(packet.data ?? NOTHING)
+  if (isMove) pipeline.metrics.revalidate_count.value++
   const session = pipeline.sessions.global.get(id)
   const isValid = session !== undefined && !session.isClosing
-  if (isValid) {
-    pipeline.sessions.global.add(id, timeoutMs, pipeline.time.nowMs)
+  if (isValid) pipeline.sessions.global.add(id, timeoutMs, pipeline.time.nowMs).heardOn(link)
+  if (isValid && isMove) {
     session.owner = link
     // The session is now at the learner, so a connection of it here is stale.
     pipeline.sessions.attached.get(id)?.close('its session has moved to another member')
@@ -91,7 +91,7 @@ function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): v
 }
 
 /** Sessions that a learner has heard from. An observer master passes them on to the leader. */
-export function onTouches(pipeline: Pipeline, touches: Uint8Array): void {
+export function onTouches(pipeline: Pipeline, link: number, touches: Uint8Array): void {
   try {
     const isLeader = pipeline.role === 'leader'
     for (const { session: id, timeoutMs } of readTouches(touches)) {
@@ -99,6 +99,7 @@ export function onTouches(pipeline: Pipeline, touches: Uint8Array): void {
       if (session !== undefined) {
         // The client may have negotiated another time-out since the session was created.
         session.timeoutMs = timeoutMs
+        session.heardOn(link)
         pipeline.sessions.global.touch(session, pipeline.time.nowMs)
       } else if (!isLeader) pipeline.sentToLeader.relayTouch(id, timeoutMs)
     }

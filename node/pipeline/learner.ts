@@ -8,6 +8,7 @@ import { intAt, JuteError, Reader } from '../../lib/wire/reader.ts'
 import type { Id } from '../../lib/wire/records/data.ts'
 import {
   encodeForwardedRequest,
+  encodeRevalidate,
   PacketType,
   type QuorumPacket,
   readRevalidated,
@@ -42,7 +43,10 @@ function onRevalidated(pipeline: Pipeline, packet: QuorumPacket): void {
     throw error
   }
   const open = pipeline.sentToLeader.takeRevalidation(answer.session)
-  if (open?.connection.phase !== Phase.attaching) return
+  if (open === undefined) return
+  // Otherwise the commit that ends the session closes an attached connection.
+  if (answer.isValid) pipeline.gate.confirmed(open.connection, open.doubt)
+  if (open.connection.phase !== Phase.attaching) return
   if (!answer.isValid) {
     refuseSession(pipeline, open.connection, open.id, 'the leader does not know it')
     return
@@ -149,8 +153,23 @@ export function claimSession(
   id: SessionId,
   timeoutMs: number,
 ): void {
-  pipeline.sentToLeader.revalidating({ connection, id, timeoutMs })
-  const data = new Writer(12).long(id).int(timeoutMs).copy()
+  sendRevalidate(pipeline, connection, id, timeoutMs, true)
+}
+
+/** Only asks: the client may have left this connection, and must keep its newer one. */
+export function confirmSession(pipeline: Pipeline, connection: Connection, session: Session): void {
+  sendRevalidate(pipeline, connection, session.id, session.timeoutMs, false)
+}
+
+function sendRevalidate(
+  pipeline: Pipeline,
+  connection: Connection,
+  id: SessionId,
+  timeoutMs: number,
+  isMove: boolean,
+): void {
+  pipeline.sentToLeader.revalidating({ connection, id, timeoutMs, doubt: connection.doubt })
+  const data = encodeRevalidate({ session: id, timeoutMs, isMove })
   const packet = { type: PacketType.revalidate, zxid: UNUSED_ZXID, data, authinfo: null }
   pipeline.ports.ensemble?.forward(packet)
 }

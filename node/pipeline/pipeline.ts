@@ -29,6 +29,7 @@ import { SlowRequests } from './observe/slow-requests.ts'
 import type { WriteOperation } from './ops/operation.ts'
 import type { PipelinePorts, Proposals } from './ports.ts'
 import type { OpenSyncOf, WriteRequest } from './request.ts'
+import { SendGate } from './send-gate.ts'
 import { SentToLeader } from './sent-to-leader.ts'
 import { Sessions } from './sessions.ts'
 import { Traffic } from './traffic.ts'
@@ -85,6 +86,8 @@ export interface Stages {
     length: number,
     bytes: Uint8Array,
   ) => boolean
+  /** Asks the leader whether a session lives, without moving it. */
+  readonly confirm: (pipeline: Pipeline, connection: Connection, session: Session) => void
   /** A turn ends: resumes connections that need not be held back any more. */
   readonly release: (pipeline: Pipeline) => void
 }
@@ -123,6 +126,9 @@ export class Pipeline implements ConnectionOwner {
   readonly digests: DigestLog = new DigestLog()
   readonly sessions: Sessions
   readonly connections: Set<Connection> = new Set()
+  readonly gate: SendGate
+  /** The gate has a question for the leader that has not left yet. */
+  #hasAsked = false
   /** Back-pressure. */
   readonly limits: Limits
   readonly memory: MemoryLimits
@@ -178,6 +184,7 @@ export class Pipeline implements ConnectionOwner {
     this.audit = ports.audit ?? NO_AUDIT
     this.time = new TurnTime(ports.clock)
     this.sessions = new Sessions(config, ports.clock)
+    this.gate = new SendGate(this)
     const shares = memoryShares(config, ports.memoryBytes)
     this.memory = new MemoryLimits(shares, () => this.database)
     this.limits = new Limits(config, ports, this.memory, metrics, () => this.turn(() => {}))
@@ -271,6 +278,8 @@ export class Pipeline implements ConnectionOwner {
       this.proposals.flush()
       if (!this.#flushConnections()) break
     }
+    if (this.#hasAsked) this.proposals.flush()
+    this.#hasAsked = false
     this.checkDigest()
     this.time.end()
     this.compactIfDue()
@@ -315,6 +324,23 @@ export class Pipeline implements ConnectionOwner {
     return connection
   }
 
+  /** Restarts the timeout of a connection's session. A learner tells its leader. */
+  touch(connection: Connection, session: Session): void {
+    const { global, local } = this.sessions
+    this.gate.touched(connection, session)
+    if (session.isLocal) {
+      local.touch(session, this.time.nowMs)
+      return
+    }
+    global.touch(session, this.time.nowMs)
+    if (!session.isTouched && this.role === 'learner') this.sentToLeader.touch(session)
+  }
+
+  askLeader(connection: Connection, session: Session): void {
+    this.#hasAsked = true
+    this.#stages.confirm(this, connection, session)
+  }
+
   onFrame(connection: Connection, bytes: Uint8Array, start: number, end: number): boolean {
     return this.#stages.frame(this, connection, bytes, start, end)
   }
@@ -334,6 +360,7 @@ export class Pipeline implements ConnectionOwner {
       attached.delete(session.id)
     }
     this.sentToLeader.forget(connection)
+    this.gate.forget(connection)
     if (session !== undefined && this.role === 'learner' && !attached.has(session.id)) {
       global.remove(session.id)
     }

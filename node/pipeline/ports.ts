@@ -4,6 +4,7 @@ import type { Clock, Log, Random, Timers } from '../../lib/base/ports.ts'
 import type { Pieces, Slices } from '../../lib/base/slices.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import type { Session } from '../sessions/tracker.ts'
 import type { WriteRequest } from './request.ts'
 import type { EnsembleState } from './write-checks.ts'
 
@@ -26,6 +27,8 @@ export interface EnsemblePort {
   forward(packet: QuorumPacket): void
   /** What a reconfig needs to know. */
   state(): EnsembleState
+  /** Leader: whether no learner can still serve the client of this silent session. */
+  mayExpire(session: Session, nowMs: number): boolean
   /** Leader: an answer to a learner. */
   answer(link: number, packet: QuorumPacket): void
   /** Leader: a sync of its own client (no link) or of a learner's client. */

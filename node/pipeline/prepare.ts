@@ -167,6 +167,7 @@ export function proposeForwardedSession(
 ): void {
   const session = pipeline.sessions.global.add(requester.sessionId, timeoutMs, pipeline.time.nowMs)
   session.owner = requester.owner
+  session.heardOn(requester.owner)
   propose(pipeline, undefined, requester, 0, OpCode.createSession, createSession, timeoutMs)
 }
 

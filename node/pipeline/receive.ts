@@ -5,7 +5,6 @@
 import { failInvariant } from '../../lib/base/invariant.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import type { Session } from '../sessions/tracker.ts'
 import { handleAuth, handleSasl, missingAuth } from './auth-requests.ts'
 import { type Connection, Phase } from './connection.ts'
 import { checkEagerly } from './eager-acl.ts'
@@ -78,7 +77,8 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
     connection.refuse(`a request of ${sizeBytes} bytes while many large ones are on their way`)
     return false
   }
-  touch(pipeline, session)
+  pipeline.touch(connection, session)
+  connection.retryOutput()
   if (limits.sessions.hasRate && isRefusedForRate(pipeline, connection, operation, xid, type)) {
     limits.shares.charge(connection, false, pipeline.time)
     return limits.mayRead(connection)
@@ -107,16 +107,6 @@ function isRefusedForRate(
   pipeline.ranking.counts?.request(connection, type, route === 'write', bytes, position, end, 0)
   answerInTurn(pipeline, connection, xid, err)
   return true
-}
-
-/** The member has heard from the session; a learner tells its leader. */
-function touch({ role, sentToLeader, sessions, time }: Pipeline, session: Session): void {
-  if (session.isLocal) {
-    sessions.local.touch(session, time.nowMs)
-    return
-  }
-  sessions.global.touch(session, time.nowMs)
-  if (!session.isTouched && role === 'learner') sentToLeader.touch(session)
 }
 
 /** Executes a request that was admitted before and had to wait; `bytes` is its whole frame. */

@@ -26,7 +26,13 @@ function clientOf(standaloneEnabled: boolean): TestClient {
   const committed = parseMembership(MEMBERS, false)
   const state = { committed, lastSeen: committed, synced: new Set([1, 2]) }
   const nothing = (): void => {}
-  const calls = { forward: nothing, answer: nothing, sync: nothing, onWrongTree: nothing }
+  const calls = {
+    forward: nothing,
+    answer: nothing,
+    sync: nothing,
+    mayExpire: () => true,
+    onWrongTree: nothing,
+  }
   const ensemble = { ...calls, state: () => state }
   const config = { reconfigEnabled: true, standaloneEnabled }
   return new TestMember({ config, serverId: 1, ports: { ensemble } }).connect()

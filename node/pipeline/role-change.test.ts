@@ -147,6 +147,7 @@ interface Learner {
 function learner(config: Keys = {}): Learner {
   const forwarded: (readonly [number, number])[] = []
   const ensemble: EnsemblePort = {
+    mayExpire: () => true,
     onWrongTree: () => undefined,
     forward: ({ type, data }) => {
       if (type !== PacketType.request) return

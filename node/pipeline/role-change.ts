@@ -11,6 +11,7 @@
  * connection ends.
  */
 import { failInvariant, invariant } from '../../lib/base/invariant.ts'
+import { readTimeoutMs } from '../sessions/lease-times.ts'
 import { LOCAL_OWNER, type Session } from '../sessions/tracker.ts'
 import type { Database } from '../tree/database.ts'
 import { type Connection, Phase } from './connection.ts'
@@ -20,9 +21,6 @@ import { executeFrame } from './receive.ts'
 import { answerInTurn } from './replies.ts'
 import type { Waiting } from './request.ts'
 import { oldestForwarded } from './sent-to-leader.ts'
-
-/** Share of the session time-out after which clients leave a silent member. */
-const CLIENT_READ_TIMEOUT_SHARE: number = 2 / 3
 
 /** An established role, and what it means for earlier requests. */
 export interface EstablishedEpoch {
@@ -103,6 +101,8 @@ export function assume(pipeline: Pipeline, role: RoleName, established?: Establi
     if (trouble !== undefined) connection.close(trouble)
     else if (connection.session !== undefined) {
       keep(pipeline, connection.session, nowMs)
+      // The leader does not know yet that the session is here.
+      pipeline.gate.doubt(connection)
       if (established?.epoch === lastRole.askedIn)
         claim(pipeline, connection, connection.session, nowMs)
     }
@@ -142,7 +142,7 @@ function troubleOf(
   const isDecided = established?.isHistoryWhole === true && established.epoch > lastRole.askedIn
   if (!isDecided) return 'the outcome of its requests is unknown'
   const silentMs = nowMs - loss.atMs
-  return silentMs < session.timeoutMs * CLIENT_READ_TIMEOUT_SHARE
+  return silentMs < readTimeoutMs(session.timeoutMs)
     ? undefined
     : 'its client has given this member up'
 }
@@ -183,7 +183,7 @@ function claim(
   nowMs: number,
 ): void {
   const silentMs = nowMs - connection.heardAtMs
-  if (pipeline.role !== 'learner' || silentMs >= timeoutMs * CLIENT_READ_TIMEOUT_SHARE) return
+  if (pipeline.role !== 'learner' || silentMs >= readTimeoutMs(timeoutMs)) return
   claimSession(pipeline, connection, id, timeoutMs)
 }
 

@@ -31,7 +31,7 @@ test('thousands of clients may reconnect at once, and each gets the right reply'
   const sent = new SentToLeader()
   const all = connections()
   const open = all.map((connection, i): Revalidation => {
-    return { connection, id: idOf(Math.floor(i / 2)), timeoutMs: 1 }
+    return { connection, id: idOf(Math.floor(i / 2)), doubt: undefined, timeoutMs: 1 }
   })
   const before = process.cpuUsage()
   for (const one of open) {

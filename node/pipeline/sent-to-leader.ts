@@ -12,6 +12,8 @@ export interface Revalidation {
   readonly connection: Connection
   readonly id: SessionId
   readonly timeoutMs: number
+  /** That of the connection when the question was sent. */
+  readonly doubt: Connection['doubt']
 }
 
 /** What a learner has sent to its leader and has no answer to yet. */

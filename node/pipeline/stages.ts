@@ -7,7 +7,14 @@
 import { onBadLength } from './four-letter-words.ts'
 import { reattachHere } from './handshake.ts'
 import { syncOnLeader } from './leader.ts'
-import { forwardSession, forwardSync, forwardUpgrade, forwardWrite, revalidate } from './learner.ts'
+import {
+  confirmSession,
+  forwardSession,
+  forwardSync,
+  forwardUpgrade,
+  forwardWrite,
+  revalidate,
+} from './learner.ts'
 import { release } from './limits/release.ts'
 import type { RoleName, RoleStages, Stages } from './pipeline.ts'
 import { prepareWrite, proposeSession, proposeUpgrade } from './prepare.ts'
@@ -50,5 +57,6 @@ export const STAGES: Stages = {
   frame: onFrame,
   badLength: onBadLength,
   roles: ROLES,
+  confirm: confirmSession,
   release,
 }

@@ -1,6 +1,8 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
 
+const NO_LINKS: readonly number[] = []
+
 /**
  * A session that this member keeps alive. Its connection refers to it, which saves a look-up per
  * request.
@@ -29,10 +31,26 @@ export class Session {
   isTouched = false
   /** The bucket of the session: a monotonic time in milliseconds, a multiple of the tick. */
   expiresAtMs = 0
+  /** Monotonic: when its timeout last restarted here. */
+  heardAtMs = 0
+  /**
+   * Leader: the links of all learners that may serve its client. `owner` is not enough, because a
+   * delayed packet may name a member that the client has left.
+   */
+  links: readonly number[] = NO_LINKS
+  /** Leader: it does not expire before this time, because a lost learner may have served it. */
+  keptUntilMs = 0
+  /** Leader: it is older than the epoch, so a member may serve it under an earlier lease. */
+  isInherited = false
 
   constructor(id: SessionId, timeoutMs: number) {
     this.id = id
     this.timeoutMs = timeoutMs
+  }
+
+  /** Leader: the learner on this link has heard from the client. */
+  heardOn(link: number): void {
+    if (!this.links.includes(link)) this.links = [...this.links, link]
   }
 }
 
@@ -60,7 +78,7 @@ export class SessionTracker {
   readonly #tickMs: number
   readonly #sessions = new Map<SessionId, Session>()
   readonly #buckets = new Map<number, Set<Session>>()
-  /** Earlier buckets have expired. */
+  /** Earlier buckets are due. */
   #nextBucketMs: number
 
   constructor(tickMs: number, nowMs: number) {
@@ -75,6 +93,10 @@ export class SessionTracker {
 
   get(id: SessionId): Session | undefined {
     return this.#sessions.get(id)
+  }
+
+  all(): Iterable<Session> {
+    return this.#sessions.values()
   }
 
   /** Tracks a session from now on; a known one is touched with the new time-out. */
@@ -95,12 +117,13 @@ export class SessionTracker {
     this.#sessions.set(session.id, session)
     session.isGone = false
     session.expiresAtMs = 0
+    session.links = NO_LINKS
     this.touch(session, nowMs)
   }
 
   /** The client was heard from. Cheap if the session stays in its bucket. */
   touch(session: Session, nowMs: number): void {
-    // Never use a bucket that has expired: a session in it would live for ever.
+    session.heardAtMs = nowMs
     const bucketMs = Math.max(this.#nextBucketMs, this.#roundUp(nowMs + session.timeoutMs))
     if (bucketMs === session.expiresAtMs || session.isClosing) return
     this.#leaveBucket(session)
@@ -118,22 +141,27 @@ export class SessionTracker {
     session.isGone = true
   }
 
-  /** Sessions that have expired. Each is marked as closing and returned once. */
-  expire(nowMs: number): Session[] {
-    const due: Session[] = []
-    for (; this.#nextBucketMs <= nowMs; this.#nextBucketMs += this.#tickMs) {
-      const bucket = this.#buckets.get(this.#nextBucketMs)
-      if (bucket === undefined) continue
-      this.#buckets.delete(this.#nextBucketMs)
-      for (const session of bucket) {
-        session.isClosing = true
-        due.push(session)
-      }
+  /**
+   * Sessions that have expired. Each is marked as closing and returned once. One that `mayExpire`
+   * refuses stays due.
+   */
+  expire(nowMs: number, mayExpire: (session: Session) => boolean = () => true): Session[] {
+    this.#nextBucketMs = Math.max(this.#nextBucketMs, this.#roundUp(nowMs))
+    const expired = this.dueBy(nowMs).filter(mayExpire)
+    for (const session of expired) {
+      session.isClosing = true
+      this.#leaveBucket(session)
     }
-    return due
+    return expired
   }
 
-  /** Milliseconds until `expire` may return sessions. */
+  /** The sessions of all buckets up to this time, oldest first. */
+  dueBy(timeMs: number): Session[] {
+    const due = [...this.#buckets].filter(([bucketMs]) => bucketMs <= timeMs)
+    return due.sort(([a], [b]) => a - b).flatMap(([, sessions]) => [...sessions])
+  }
+
+  /** Milliseconds until the next bucket is due. */
   untilNextMs(nowMs: number): number {
     return Math.max(1, this.#nextBucketMs - nowMs)
   }

@@ -192,7 +192,12 @@ export type Effect =
    * Sessions that a learner has heard from (data of its PING reply). A follower that is an observer
    * master adds them to those that it has heard from itself.
    */
-  | { readonly do: 'touch'; readonly from: PeerId; readonly touches: Uint8Array }
+  | {
+      readonly do: 'touch'
+      readonly link: LinkId
+      readonly from: PeerId
+      readonly touches: Uint8Array
+    }
   /** Leader: a `sync` input is answered. */
   | { readonly do: 'synced'; readonly token: number }
   /** Learner: answer PING with this zxid and the sessions heard from, then forget those. */

@@ -222,7 +222,12 @@ export class Leader {
         handle.pingAnswered()
         handle.hasRoom = !isShortOfRoom(received)
         if (received.data !== null && received.data.length > 0) {
-          this.#core.emit({ do: 'touch', from: handle.id, touches: received.data })
+          this.#core.emit({
+            do: 'touch',
+            link: handle.link,
+            from: handle.id,
+            touches: received.data,
+          })
         }
         this.#syncs.onPingAnswer(this.lastProposed)
         return

@@ -131,7 +131,8 @@ export class ObserverMaster {
     const data = request.data ?? new Uint8Array(0)
     if (request.type === PacketType.revalidate) {
       this.#revalidations.push(origin)
-      this.#routes.attached(readRevalidate(data).session, origin)
+      const { session, isMove } = readRevalidate(data)
+      if (isMove) this.#routes.attached(session, origin)
     } else {
       const { session, opcode } = readForwardedRequest(new Reader(data))
       if (opcode === OpCode.sync) {
@@ -219,7 +220,12 @@ export class ObserverMaster {
         return
       case PacketType.ping:
         if (received.data !== null && received.data.length > 0) {
-          this.#core.emit({ do: 'touch', from: handle.id, touches: received.data })
+          this.#core.emit({
+            do: 'touch',
+            link: handle.link,
+            from: handle.id,
+            touches: received.data,
+          })
         }
         return
       case PacketType.request:

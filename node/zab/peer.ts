@@ -32,6 +32,7 @@ import { Learner } from './learner.ts'
 import type { LearnerPhase } from './learner-phase.ts'
 import { parseConfig } from './members.ts'
 import type { ZabOptions } from './options.ts'
+import { isQuorumOfAll } from './quorum.ts'
 import { planRecovery } from './recovery.ts'
 import type { Question } from './survey.ts'
 import { type Disks, replaces } from './verdict.ts'
@@ -131,6 +132,11 @@ export class Peer {
   /** Whether `propose` will be accepted. */
   get canPropose(): boolean {
     return this.#active instanceof Leader && this.#active.phase === 'established'
+  }
+
+  /** Whether these voters are a quorum in every configuration that counts. */
+  isQuorum(has: (id: PeerId) => boolean): boolean {
+    return isQuorumOfAll(this.#core.members.rules, has)
   }
 
   /** Returns all effects of `input`, in order. */

@@ -1,9 +1,11 @@
 /**
  * Numbers that zkcluster members tell each other in the `authinfo` of a PING (quorum.md
  * "Extensions of zkcluster"). Apache's leader ignores that field, and its learners send it back as
- * it came. So the two directions use different names.
+ * it came. So the two directions use different names. The first lease of a link uses notes on
+ * FOLLOWERINFO or OBSERVERINFO, and on UPTODATE.
  */
 import type { Id } from './data.ts'
+import type { QuorumPacket } from './quorum.ts'
 
 const SCHEME = 'zkcluster'
 
@@ -16,20 +18,45 @@ export interface PingNotes {
   readonly 'tree-room'?: number
   /** Learner: it waits for its turn to write a snapshot, or writes one; 0: neither. */
   readonly 'snapshot-ticket'?: number
+  /** Leader: the learner's lease ends at this time of the learner's `clock`. */
+  readonly 'lease-end'?: number
+  /** Learner: its monotonic clock, in milliseconds. */
+  readonly clock?: number
+  /** Learner: for how many milliseconds members without a server line may hold leases of it. */
+  readonly 'unlisted-lease'?: number
+  /** Observer master: the age of the oldest report of its observers, in milliseconds. */
+  readonly 'observer-lag'?: number
+  /** Observer master: it has lost an observer, whose lease lasts for so many milliseconds. */
+  readonly 'lost-lease'?: number
+  /** Observer master: the observers that have joined it since its last report, a note for each. */
+  readonly joined?: readonly number[]
 }
 
-const NOTE = /^(tree-limit|snapshot-turn|tree-room|snapshot-ticket)=(\d{1,15})$/
+const NOTE =
+  /^(tree-limit|snapshot-turn|tree-room|snapshot-ticket|lease-end|clock|unlisted-lease|observer-lag|lost-lease|joined)=(\d{1,15})$/
 
 export function encodePingNotes(notes: PingNotes): Id[] {
-  return Object.entries(notes).map(([name, value]) => ({ scheme: SCHEME, id: `${name}=${value}` }))
+  const ids: Id[] = []
+  for (const [name, value] of Object.entries<number | readonly number[]>({ ...notes })) {
+    const values = typeof value === 'number' ? [value] : value
+    for (const each of values) ids.push({ scheme: SCHEME, id: `${name}=${each}` })
+  }
+  return ids
+}
+
+/** The packet with these notes after those that it has. */
+export function withNotes(packet: QuorumPacket, notes: PingNotes): QuorumPacket {
+  return { ...packet, authinfo: [...(packet.authinfo ?? []), ...encodePingNotes(notes)] }
 }
 
 /** Ignores what it does not know. */
 export function readPingNotes(authinfo: readonly Id[] | null): PingNotes {
   const notes: Record<string, number> = {}
+  const joined: number[] = []
   for (const { scheme, id } of authinfo ?? []) {
     const [, name, value] = (scheme === SCHEME && NOTE.exec(id)) || []
-    if (name !== undefined) notes[name] = Number(value)
+    if (name === 'joined') joined.push(Number(value))
+    else if (name !== undefined) notes[name] = Number(value)
   }
-  return notes
+  return joined.length === 0 ? notes : { ...notes, joined }
 }

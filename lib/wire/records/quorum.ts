@@ -224,10 +224,23 @@ export function encodeTouches(touches: readonly SessionTouch[]): Uint8Array {
   return writer.copy()
 }
 
-/** Data of REVALIDATE from a learner to the leader. Throws JuteError. */
-export function readRevalidate(data: Uint8Array): SessionTouch {
+/** Data of REVALIDATE from a learner to the leader. */
+interface Revalidate extends SessionTouch {
+  /** False: the session does not move to the learner. Only a leader that grants leases reads it. */
+  readonly isMove: boolean
+}
+
+export function encodeRevalidate({ session, timeoutMs, isMove }: Revalidate): Uint8Array {
+  const writer = new Writer(13).long(session).int(timeoutMs)
+  if (!isMove) writer.boolean(false)
+  return writer.copy()
+}
+
+/** Throws JuteError. */
+export function readRevalidate(data: Uint8Array): Revalidate {
   const reader = new Reader(data)
-  return { session: sessionId(reader.long()), timeoutMs: reader.int() }
+  const [session, timeoutMs] = [sessionId(reader.long()), reader.int()]
+  return { session, timeoutMs, isMove: reader.remaining === 0 || reader.boolean() }
 }
 
 /** Data of the leader's answer to REVALIDATE. */

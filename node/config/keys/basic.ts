@@ -72,6 +72,12 @@ export class SessionKeys {
   localEnabled: Key<boolean> = zooCfg('localSessionsEnabled', booleanValue(false))
   /** A local session becomes global when it creates an ephemeral node. */
   localUpgradingEnabled: Key<boolean> = zooCfg('localSessionsUpgradingEnabled', booleanValue(false))
+  /**
+   * Notifications for a client that has sent nothing for a third of its timeout wait for its next
+   * request. `false` suits clients that ping less often, but a client whose requests are lost may
+   * then be told too late that it is disconnected.
+   */
+  holdsNotifications: Key<boolean> = property('session.holdNotifications', booleanValue(true))
   /** The transaction that closes a session lists the ephemeral nodes it deletes. */
   closeSessionTxn: Key<boolean> = property('closeSessionTxn.enabled', booleanValue(true))
 }

@@ -95,12 +95,14 @@ export class ClientListener {
 
   #receiver(member: Server, options: ClientListenerOptions): (socket: Socket) => void {
     const listener: Listener = { secure: false }
-    const onPlain = (socket: Socket): void => this.#take(member, listener, socket)
+    const onPlain = (socket: Socket): void => this.#take(member, listener, socket, socket)
     if (options.tls === undefined) return onPlain
     const secure: Listener = { secure: true }
+    // Only the TCP socket below a TLS socket can send a reset.
+    const below = new Map<string, Socket>()
     const take = options.tls({
       onPlain: options.isPlaintextAllowed === true ? onPlain : undefined,
-      onSecure: socket => this.#take(member, secure, socket),
+      onSecure: socket => this.#take(member, secure, socket, below.get(endsOf(socket))),
       mayBegin: socket => member.beginHandshake(secure, addressOf(socket)),
       onEnd: isAccepted => member.endHandshake(isAccepted),
     })
@@ -114,18 +116,23 @@ export class ClientListener {
         return
       }
       connections.enteredFrom(port, address)
-      socket.once('close', () => connections.leftFrom(port, address))
+      const ends = endsOf(socket)
+      below.set(ends, socket)
+      socket.once('close', () => {
+        if (below.get(ends) === socket) below.delete(ends)
+        connections.leftFrom(port, address)
+      })
       take(socket)
     }
   }
 
-  #take(member: Server, listener: Listener, socket: Socket): void {
+  #take(member: Server, listener: Listener, socket: Socket, tcp: Socket | undefined): void {
     const remote = {
       address: addressOf(socket),
       port: socket.remotePort ?? 0,
       subject: peerSubject(socket),
     }
-    if (!serveClient(member, listener, socket, remote, this.#turn)) return
+    if (!serveClient(member, listener, socket, remote, this.#turn, tcp)) return
     this.#sockets.add(socket)
     socket.prependOnceListener('close', () => this.#sockets.delete(socket))
   }
@@ -138,9 +145,10 @@ export function serveClient(
   socket: Duplex,
   remote: Remote,
   turn: ReadTurn,
+  tcp?: Socket,
 ): boolean {
   const { pipeline } = member
-  const connection = member.accept(new SocketTransport(socket), remote, listener)
+  const connection = member.accept(new SocketTransport(socket, tcp), remote, listener)
   if (connection === undefined) {
     socket.destroy()
     return false
@@ -162,6 +170,10 @@ export function serveClient(
     pipeline.limits.unread.forget(connection)
   })
   return true
+}
+
+function endsOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${remoteAddress} ${remotePort}`
 }
 
 function addressOf(socket: Socket): string {

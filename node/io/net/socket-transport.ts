@@ -1,4 +1,5 @@
 /** Sends data to a client over a socket or another stream. */
+import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Transport } from '../../pipeline/connection.ts'
 
@@ -12,10 +13,13 @@ const GATHERED_BYTES = 16 << 10
 
 export class SocketTransport implements Transport {
   readonly #socket: Duplex
+  readonly #tcp: Socket | undefined
   #gathered: Buffer | undefined
   #gatheredBytes = 0
 
-  constructor(socket: Duplex) {
+  /** `tcp`: the TCP connection that carries the stream, if it carries nothing else. */
+  constructor(socket: Duplex, tcp?: Socket) {
+    this.#tcp = tcp
     this.#socket = socket
     socket.on('drain', () => this.#passOn())
   }
@@ -67,6 +71,11 @@ export class SocketTransport implements Transport {
     this.#gathered = undefined
     this.#gatheredBytes = 0
     this.#socket.destroy()
+  }
+
+  reset(): void {
+    if (this.#tcp?.writable === true) this.#tcp.resetAndDestroy()
+    this.destroy()
   }
 
   #gather(bytes: Uint8Array, length: number): void {

@@ -9,18 +9,23 @@ export const UNREAD_REPLIES_MAX_BYTES: number = 64 << 20
 /** Part of the memory for output that clients have not read yet. */
 const UNREAD_PART = 1 / 8
 
-/** A client that does not read its replies gets no further ones. */
+/**
+ * A client that does not read its replies gets no further ones. Withheld notifications do not count,
+ * because they wait for its next request.
+ */
 export function isUnread(connection: Connection): boolean {
-  return unsentBytes(connection) > UNREAD_REPLIES_PAUSE_BYTES
+  const eventBytes = connection.withholdsReply ? 0 : connection.withheldBytes
+  return unsentBytes(connection) - eventBytes > UNREAD_REPLIES_PAUSE_BYTES
 }
 
 function unsentBytes(connection: Connection): number {
-  return (connection.output?.length ?? 0) + connection.transport.queuedBytes()
+  const { output, transport, withheldBytes } = connection
+  return (output?.length ?? 0) + withheldBytes + transport.queuedBytes()
 }
 
 /** Sends large output early, and disconnects a client with too much unread output. */
 export function limitUnread(connection: Connection): void {
-  if (!isUnread(connection)) return
+  if (unsentBytes(connection) <= UNREAD_REPLIES_PAUSE_BYTES) return
   connection.flush()
   const unsent = unsentBytes(connection)
   // A single reply may exceed the limit, and more output may follow it.

@@ -75,6 +75,7 @@ export class TestEnsemble {
     const mustLead = (): void => invariant(own === this.#leading, 'only a leader does that')
     return {
       onWrongTree: () => invariant(false, 'all members have the same tree'),
+      mayExpire: () => true,
       forward: packet => {
         invariant(own !== this.#leading, 'a leader forwards nothing')
         this.#toLeader[own]!.push({ is: 'packet', packet })
@@ -145,7 +146,7 @@ export class TestEnsemble {
     for (const what of this.#toLeader[link]!.splice(0, count)) {
       pipeline.turn(() => {
         if (what.is === 'packet') onForwarded(pipeline, this.#linkIds[link]!, what.packet)
-        else onTouches(pipeline, what.data)
+        else onTouches(pipeline, this.#linkIds[link]!, what.data)
       })
     }
   }

@@ -1,0 +1,212 @@
+/**
+ * Decides whether a member of an ensemble serves its clients, lets them wait or disconnects them,
+ * as its role and its lease change (docs/internals/member.md).
+ */
+import type { Alarm, Timers } from '../../lib/base/ports.ts'
+import { hex, type Zxid } from '../../lib/wire/ids.ts'
+import { Phase } from '../pipeline/connection.ts'
+import { adoptSessions } from '../pipeline/expiry.ts'
+import type { Pipeline, RoleName } from '../pipeline/pipeline.ts'
+import { abandon, assume, loseRole, startServing, suspend } from '../pipeline/role-change.ts'
+import type { Effect, Role } from '../zab/effects.ts'
+import type { Peer } from '../zab/peer.ts'
+import { useConfig } from './config-in-force.ts'
+import type { Leases } from './leases.ts'
+
+/** How long a voter looks for a quorum before it serves read-only (client.md "Read-only mode"). */
+const READ_ONLY_GRACE_MS = 2000
+/** Clients wait this long for an election. One that can succeed takes a fifth of it. */
+const ELECTION_WAIT_MS = 1000
+/** Clients wait this long for the next role, with hand-over, elections and synchronisation. */
+const ROLE_WAIT_MS = 4000
+/** Clients wait this long for a new lease. After a pause of the process it may come at once. */
+const LEASE_WAIT_TICKS = 0.25
+
+export interface ServiceEvents {
+  /**
+   * The role is established: clients may connect, and a leader begins to expire sessions and reap
+   * containers.
+   */
+  readonly onServe: (role: RoleName) => void
+  /** The role has ended. */
+  readonly onLooking: () => void
+}
+
+type State =
+  | 'serving'
+  /** The role has ended, and the clients that are connected go on until the lease ends. */
+  | 'lingering'
+  | 'suspended'
+
+/** What the member waits for. `leaseEnd` and `readOnly` do not keep clients waiting. */
+type Wait = 'election' | 'role' | 'lease' | 'leaseEnd' | 'readOnly'
+
+export class ClientService {
+  readonly #pipeline: Pipeline
+  readonly #peer: Peer
+  readonly #leases: Leases
+  readonly #timers: Timers
+  readonly #events: ServiceEvents
+  readonly #alarms = new Map<Wait, Alarm>()
+  #state: State = 'suspended'
+
+  constructor(
+    pipeline: Pipeline,
+    peer: Peer,
+    leases: Leases,
+    { timers, ...events }: ServiceEvents & { readonly timers: Timers },
+  ) {
+    this.#pipeline = pipeline
+    this.#peer = peer
+    this.#leases = leases
+    this.#timers = timers
+    this.#events = events
+  }
+
+  /** A role begins, or ends with `looking`. */
+  become(role: Role, why: string): void {
+    this.#cancel('readOnly')
+    if (role !== 'looking') {
+      if (this.#state === 'lingering') this.#suspend()
+      if (this.#pipeline.isServing) abandon(this.#pipeline, 'this member is in a quorum again')
+      this.#cancel('election', 'lease', 'leaseEnd')
+      return
+    }
+    this.#awaitReadOnly()
+    this.endReadOnly(why)
+    if (this.#state === 'serving' && this.#leases.isRunningOut) {
+      // A learner leaves an unreachable leader before syncLimit. Its clients must not lose by that:
+      // the network may return, and no other member may serve yet.
+      this.#state = 'lingering'
+      this.#pipeline.isServing = false
+    } else if (this.#state !== 'lingering') {
+      this.#suspend()
+      this.#wait('election', ELECTION_WAIT_MS, () => this.#disconnect('there is no leader'))
+    }
+  }
+
+  /** The leader is about to hand over. */
+  stopProposing(): void {
+    suspend(this.#pipeline)
+    this.#awaitRole()
+  }
+
+  serve({ role, epoch, isHistoryWhole }: Extract<Effect, { do: 'serve' }>): void {
+    const pipeline = this.#pipeline
+    const name: RoleName = role === 'leading' ? 'leader' : 'learner'
+    this.#cancel('role')
+    this.#state = 'serving'
+    assume(pipeline, name, { epoch, isHistoryWhole })
+    useConfig(pipeline, this.#peer.describe().committedConfig, role === 'observing')
+    const takesClients = name !== 'leader' || pipeline.config.client.leaderServes
+    if (!takesClients)
+      abandon(pipeline, 'this member leads, and accepts no clients (leaderServes=no)')
+    if (name === 'leader') {
+      pipeline.lastProposed = (this.#peer.nextZxid - 1n) as Zxid
+      adoptSessions(pipeline)
+    }
+    this.onLeaseChange()
+    if (takesClients) startServing(pipeline)
+    pipeline.ports.log.info('serving', { role, epoch, zxid: hex(pipeline.database.lastZxid) })
+    this.#events.onServe(name)
+  }
+
+  /** A learner gets its lease before it serves, and must not use it until then. */
+  onLeaseChange(): void {
+    const { endMs, isGranted } = this.#leases
+    if (this.#state === 'suspended') {
+      this.#pipeline.gate.close()
+      return
+    }
+    this.#pipeline.gate.openUntil(endMs, isGranted)
+    this.#checkLease()
+  }
+
+  endReadOnly(why: string): void {
+    if (this.#pipeline.isServing && this.#pipeline.role === 'readOnly') abandon(this.#pipeline, why)
+  }
+
+  stop(): void {
+    this.#cancel(...this.#alarms.keys())
+  }
+
+  #suspend(): void {
+    this.#state = 'suspended'
+    loseRole(this.#pipeline, 'this member has lost its role')
+    this.#events.onLooking()
+    this.#awaitRole()
+  }
+
+  #awaitRole(): void {
+    this.#wait('role', ROLE_WAIT_MS, () => this.#disconnect('the change of leader takes too long'))
+  }
+
+  #checkLease(): void {
+    const leftMs = this.#leases.endMs - this.#pipeline.time.nowMs
+    const reason = 'no leader with a quorum has renewed the lease of this member'
+    if (leftMs > 0) {
+      this.#cancel('lease')
+      if (Number.isFinite(leftMs))
+        this.#wait('leaseEnd', Math.ceil(leftMs), () => this.#checkLease())
+    } else if (this.#state === 'lingering') {
+      this.#disconnect(reason)
+      this.#suspend()
+    } else {
+      // A learner is about to leave a silent leader, and its clients can stay for that election.
+      const ticks = LEASE_WAIT_TICKS + (this.#leases.isLeaderSilent ? 0.5 : 0)
+      const waitMs = ticks * this.#pipeline.config.tickTimeMs
+      this.#wait('lease', waitMs, () => this.#disconnect(reason))
+    }
+  }
+
+  /** Silence is not enough, because some clients do not notice it. */
+  #disconnect(reason: string): void {
+    const { connections, ports } = this.#pipeline
+    const clients = [...connections].filter(({ phase }) => phase !== Phase.fresh)
+    if (clients.length > 0)
+      ports.log.warn('disconnects its clients', { reason, count: clients.length })
+    for (const connection of clients) connection.reset(reason)
+  }
+
+  #awaitReadOnly(): void {
+    const pipeline = this.#pipeline
+    const { features, tickTimeMs } = pipeline.config
+    if (!features.readOnlyMode) return
+    this.#wait('readOnly', Math.max(READ_ONLY_GRACE_MS, tickTimeMs), () => {
+      const { role, phase, lastLogged, question } = this.#peer.describe()
+      if (role !== 'looking' || phase !== 'looking' || lastLogged < 0n) return
+      // The ensemble shows another tree.
+      if (question !== undefined && question.kind !== 'data is lost') return
+      if (this.#state === 'lingering') {
+        this.#awaitReadOnly()
+        return
+      }
+      this.stop()
+      abandon(pipeline, 'serving read-only from now on')
+      assume(pipeline, 'readOnly')
+      // Clients are told that this member is read-only, and rely on no session meanwhile.
+      pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false)
+      startServing(pipeline)
+      const zxid = hex(pipeline.database.lastZxid)
+      pipeline.ports.log.warn('serving read-only, no quorum', { zxid })
+      this.#events.onServe('readOnly')
+    })
+  }
+
+  /** A wait that has begun keeps its end. */
+  #wait(name: Wait, ms: number, onEnd: () => void): void {
+    if (this.#alarms.has(name)) return
+    const alarm = this.#timers.after(ms, () => {
+      this.#alarms.delete(name)
+      this.#pipeline.turn(onEnd)
+    })
+    this.#alarms.set(name, alarm)
+  }
+
+  #cancel(...names: readonly Wait[]): void {
+    for (const name of names) {
+      this.#alarms.get(name)?.cancel()
+      this.#alarms.delete(name)
+    }
+  }
+}
