@@ -24,6 +24,8 @@ export interface EnsembleOptions {
   readonly voters: number
   readonly observers: number
   readonly clients: number
+  /** The session timeouts of the clients, in turn. */
+  readonly timeoutsMs?: readonly number[] | undefined
   /** Member 1 behaves like one of Apache's. */
   readonly hasApache?: boolean
   /** Lines of zoo.cfg. */
@@ -47,7 +49,7 @@ export class Ensemble implements Witness {
   readonly seen: Machine[]
   readonly clients: readonly Client[]
   readonly workload: Workload
-  readonly properties: readonly Property[] = allProperties()
+  readonly properties: readonly Property[] = allProperties(() => this.clients)
   /** Copies of disks that a fault made, and may bring back. */
   readonly backups: Volume[] = []
   /** The disk of a member of another ensemble. */
@@ -83,8 +85,9 @@ export class Ensemble implements Witness {
       }
     }
     this.clients = Array.from({ length: options.clients }, (_, i) => {
-      const reached = areAtHome ? [this.machines[i]!] : this.machines
-      return new Client(i, this.world, reached, this, () => this.#known)
+      const reached = areAtHome ? [this.machines[i % ids.length]!] : this.machines
+      const timeoutMs = options.timeoutsMs?.[i % options.timeoutsMs.length]
+      return new Client(i, this.world, reached, this, () => this.#known, timeoutMs)
     })
     this.workload = new Workload(this.world, this.clients)
   }

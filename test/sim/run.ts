@@ -1,6 +1,7 @@
 /** One seed: it decides the size of the ensemble, its settings, its load and its faults. */
 import { administer } from './administrator/administer.ts'
 import { PROCEDURES, type Procedure } from './administrator/procedures.ts'
+import { TIMEOUT_MS } from './clients/client.ts'
 import { Ensemble, type EnsembleOptions, type Soon } from './ensemble.ts'
 import type { Fault } from './faults/fault.ts'
 import { FAULTS } from './faults/table.ts'
@@ -51,6 +52,7 @@ export function planOf(seed: number, isTracing: boolean): Plan {
         everyMs: fault.everyMs * speed,
       })),
     procedure: mayHarm && random.chance(25) ? random.pick(PROCEDURES) : undefined,
+    timeoutsMs: [TIMEOUT_MS, ...[0, 1, 2].map(() => random.pick([400, 600, 1000, TIMEOUT_MS]))],
   }
 }
 

@@ -1,8 +1,10 @@
 /**
  * A client of the ensemble. It speaks the protocol in frames, has one session at a time, moves it
- * from member to member, and reports every answer.
+ * from member to member, and reports every answer. It keeps time as the Java client does: it pings
+ * a third of the timeout after its last request, and leaves two thirds after the last frame.
  */
 
+import type { Alarm } from '../../../lib/base/ports.ts'
 import { AnswerFrames, RequestFrames, type Write } from '../../../lib/wire/client-frames.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { EventType, OpCode, Xid } from '../../../lib/wire/opcodes.ts'
@@ -18,7 +20,9 @@ import { operationOf, type Request, readReply } from './requests.ts'
 import { type ClientEnd, Socket } from './socket.ts'
 
 export const TIMEOUT_MS = 2000
-const RETRY_MS_BELOW = 200
+/** The Java client reports a lost connection a twentieth of the default tick later. */
+const REPORT_MS = 10
+const RETRY_MS_BELOW = 100
 const NO_PASSWORD: Uint8Array = new Uint8Array(16)
 
 interface Pending {
@@ -29,6 +33,11 @@ interface Pending {
 
 export class Client implements ClientEnd {
   readonly id: number
+  readonly timeoutMs: number
+  /** False: only a closed connection tells it, like kazoo while it sends. */
+  noticesSilence = true
+  /** False: it reaches no member with a new connection. */
+  canConnect = true
   /** 0: no session at present. */
   session = 0n
   /** The newest zxid that a member has shown. */
@@ -51,6 +60,11 @@ export class Client implements ClientEnd {
   #pending: Pending[] = []
   #xid = 0
   #heardAtMs = 0
+  #sentAtMs = 0
+  #lostAtMs = Number.NEGATIVE_INFINITY
+  #alarm: Alarm | undefined = undefined
+  /** The session that it has asked to close. */
+  #givenUp = 0n
   #isClosing = false
   /** Apache's leaders answer a sync without asking a quorum (ZOOKEEPER-1675). */
   #isSyncConfirmed = true
@@ -63,18 +77,30 @@ export class Client implements ClientEnd {
     machines: readonly Machine[],
     witness: Witness,
     known: () => bigint,
+    timeoutMs: number = TIMEOUT_MS,
   ) {
+    this.timeoutMs = timeoutMs
     this.id = id
     this.#world = world
     this.#machines = machines
     this.#witness = witness
     this.#known = known
     this.#connect()
-    this.#beat()
   }
 
   get socket(): Socket | undefined {
     return this.#socket
+  }
+
+  /** The member of its present or last connection. */
+  get machine(): Machine | undefined {
+    return this.#machine
+  }
+
+  /** Whether its application has no reason to doubt that it holds its locks. */
+  get reliesOnSession(): boolean {
+    if (this.session === this.#givenUp) return false
+    return this.isConnected || this.#world.nowMs < this.#lostAtMs + REPORT_MS
   }
 
   /** Questions without an answer. */
@@ -120,6 +146,7 @@ export class Client implements ClientEnd {
   closeSession(): void {
     if (!this.isConnected || this.#isClosing) return
     this.#isClosing = true
+    this.#givenUp = this.session
     this.#world.trace(`client ${this.id} closes session ${this.session}`)
     this.#send(++this.#xid, OpCode.closeSession)
   }
@@ -150,7 +177,8 @@ export class Client implements ClientEnd {
   // -------------------------------------------------------------------------------------- parts
 
   #connect(): void {
-    const machine = this.#world.random.pick(this.#machines)
+    const others = this.#machines.filter(each => each !== this.#machine)
+    const machine = this.#world.random.pick(others.length > 0 ? others : this.#machines)
     this.#machine = machine
     this.#isSyncConfirmed = !machine.isApache
     this.#heardAtMs = this.#world.nowMs
@@ -159,18 +187,23 @@ export class Client implements ClientEnd {
       answered: (xid, zxid, err, reader) => this.#answered(xid, zxid, err, reader),
     })
     this.#socket = new Socket(this.#world, machine, this)
+    if (!this.canConnect) this.#socket.silence()
     this.#requests.connect({
       lastZxidSeen: this.seen,
-      timeOut: TIMEOUT_MS,
+      timeOut: this.timeoutMs,
       sessionId: this.session,
       passwd: this.#password,
     })
     this.#socket.write(this.#requests.take())
+    this.#sentAtMs = this.#world.nowMs
+    this.#keepTime()
   }
 
   #disconnected(): void {
     const pending = this.#pending
     this.#pending = []
+    this.#alarm?.cancel()
+    if (this.isConnected) this.#lostAtMs = this.#world.nowMs
     this.isConnected = false
     this.#isClosing = false
     this.#isSuper = false
@@ -183,18 +216,24 @@ export class Client implements ClientEnd {
   }
 
   /** Pings the member, and leaves it when it is silent. */
-  #beat(): void {
-    this.#world.after(TIMEOUT_MS / 3, () => {
-      const silentMs = this.#world.nowMs - this.#heardAtMs
-      if (silentMs > (TIMEOUT_MS * 2) / 3 && this.#socket !== undefined) {
-        this.#socket.close()
-        this.#disconnected()
-      } else if (this.isConnected) this.#send(Xid.ping, OpCode.ping)
-      this.#beat()
-    })
+  #keepTime(): void {
+    const { nowMs } = this.#world
+    const thirdMs = this.timeoutMs / 3
+    const waitsForEver = this.isConnected && !this.noticesSilence
+    const leaveAtMs = waitsForEver ? Number.POSITIVE_INFINITY : this.#heardAtMs + 2 * thirdMs
+    this.#alarm?.cancel()
+    if (nowMs >= leaveAtMs) {
+      this.#socket?.close()
+      this.#disconnected()
+      return
+    }
+    if (this.isConnected && nowMs >= this.#sentAtMs + thirdMs) this.#send(Xid.ping, OpCode.ping)
+    const nextMs = Math.min(leaveAtMs, this.isConnected ? this.#sentAtMs + thirdMs : leaveAtMs)
+    this.#alarm = this.#world.after(Math.ceil(nextMs - nowMs), () => this.#keepTime())
   }
 
   #send(xid: number, type: number, write?: Write): void {
+    this.#sentAtMs = this.#world.nowMs
     this.#socket?.write(this.#requests.request(xid, type, write).take())
   }
 
@@ -225,6 +264,7 @@ export class Client implements ClientEnd {
     if (!this.isConnected) this.#forgetWatches()
     this.session = sessionId
     this.#password = passwd ?? NO_PASSWORD
+    this.#keepTime()
     const data = [...this.#dataWatches.keys()]
     const child = [...this.#childWatches.keys()]
     if (data.length + child.length === 0) return

@@ -29,6 +29,7 @@ export class Socket implements Transport {
   #isPaused = false
   #isSilent = false
   #isClosed = false
+  #isCloseLost = false
   /** When the newest bytes of each direction arrive. */
   #serverAtMs = 0
   #clientAtMs = 0
@@ -69,6 +70,16 @@ export class Socket implements Transport {
     this.#isSilent = true
   }
 
+  /** What the client sends from now on arrives after this time at the earliest. Replies pass. */
+  stallRequests(ms: number): void {
+    this.#serverAtMs = Math.max(this.#serverAtMs, this.#world.nowMs + ms)
+  }
+
+  /** Bytes pass, but the client does not learn that the member has closed the connection. */
+  loseClose(): void {
+    this.#isCloseLost = true
+  }
+
   // --------------------------------------------------------------------------------- Transport
 
   send(bytes: Uint8Array, length: number): boolean {
@@ -94,7 +105,7 @@ export class Socket implements Transport {
   }
 
   end(): void {
-    this.#after('client', () => this.#closed())
+    if (!this.#isCloseLost) this.#after('client', () => this.#closed())
   }
 
   destroy(): void {

@@ -76,6 +76,23 @@ const silentClient: Fault = {
   strike: ({ clients }, random) => random.pick(clients).socket?.silence(),
 }
 
+/** Notifications still arrive. Some requests come just before the session would expire. */
+const stalledRequests: Fault = {
+  name: 'stalled requests',
+  everyMs: 1500,
+  strike: ({ clients }, random) => {
+    const { socket, timeoutMs } = random.pick(clients)
+    socket?.stallRequests(random.int(timeoutMs * 1.5))
+  },
+}
+
+/** The worst moment for a cut between a client and its member is that of the close. */
+const lostClose: Fault = {
+  name: 'lost close',
+  everyMs: 500,
+  strike: ({ clients }, random) => random.pick(clients).socket?.loseClose(),
+}
+
 export const LINK_FAULTS: readonly Fault[] = [
   partition,
   partialPartition,
@@ -85,4 +102,6 @@ export const LINK_FAULTS: readonly Fault[] = [
   oldVote,
   clientReset,
   silentClient,
+  stalledRequests,
+  lostClose,
 ]

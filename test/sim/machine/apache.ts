@@ -1,8 +1,8 @@
 /**
  * Makes a member of ours behave like one of Apache towards the others, by changing what it sends
  * and receives. It has none of our features: no identity of its ensemble, no comparison of
- * histories, an ack and a commit for each proposal. As a leader it chooses DIFF, TRUNC or SNAP by
- * zxids alone. (`Machine` removes our notes from its disk.)
+ * histories, no leases, an ack and a commit for each proposal. As a leader it chooses DIFF, TRUNC or
+ * SNAP by zxids alone. (`Machine` removes our notes from its disk.)
  */
 import { encodeNotification, readNotification } from '../../../lib/wire/notification.ts'
 import {
@@ -22,7 +22,8 @@ export function plainVote(content: Uint8Array): Uint8Array {
 }
 
 /** The packet as Apache would send it; undefined: it sends none. */
-export function sentByApache(packet: QuorumPacket): QuorumPacket | undefined {
+export function sentByApache(sent: QuorumPacket): QuorumPacket | undefined {
+  const packet = withoutLease(sent)
   const { data, type } = packet
   if (type === PacketType.ancestry) return undefined
   if (type === PacketType.leaderInfo) return { ...packet, data: encodeLeaderInfo(0) }
@@ -35,7 +36,8 @@ export function sentByApache(packet: QuorumPacket): QuorumPacket | undefined {
  * The packet as Apache understands it. Our leader would replace the history of a learner that reads
  * no ANCESTRY (node/zab/leader-sync.ts). Apache's trusts it.
  */
-export function readByApache(packet: QuorumPacket): QuorumPacket {
+export function readByApache(received: QuorumPacket): QuorumPacket {
+  const packet = withoutLease(received)
   const { data, type } = packet
   if (type === PacketType.leaderInfo) return { ...packet, data: encodeLeaderInfo(0) }
   if (!isInfo(type) || data === null) return packet
@@ -49,6 +51,11 @@ export function readByApache(packet: QuorumPacket): QuorumPacket {
     processId: 0n,
   }
   return { ...packet, data: encodeLearnerInfo(info) }
+}
+
+/** A learner that tells no clock gets no lease. */
+function withoutLease(packet: QuorumPacket): QuorumPacket {
+  return isInfo(packet.type) ? { ...packet, authinfo: null } : packet
 }
 
 function isInfo(type: number): boolean {

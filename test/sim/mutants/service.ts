@@ -24,14 +24,14 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'followers let sessions expire by their own clocks',
     file: 'node/pipeline/expiry.ts',
-    find: "const isDecided = role !== 'learner'",
-    replace: 'const isDecided = true',
+    find: "role === 'learner' ? [] : global.expire(nowMs, mayExpire)",
+    replace: 'global.expire(nowMs + marginMs)',
   },
   {
     name: 'sessions expire after half of their time-out',
     file: 'node/sessions/tracker.ts',
-    find: 'this.#roundUp(nowMs + session.timeoutMs)',
-    replace: 'this.#roundUp(nowMs + session.timeoutMs / 2)',
+    find: 'session.heardAtMs = nowMs',
+    replace: 'session.heardAtMs = nowMs -= session.timeoutMs / 2',
   },
   {
     name: 'a learner keeps a session that has ended',
@@ -42,7 +42,7 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'a new leader lets no session expire',
     file: 'node/pipeline/expiry.ts',
-    find: 'if (tracker.get(id) === undefined) tracker.add(id, timeoutMs, nowMs)',
+    find: '(tracker.get(id) ?? tracker.add(id, timeoutMs, nowMs)).isInherited = true',
     replace: '{}',
   },
   {

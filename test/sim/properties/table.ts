@@ -1,4 +1,5 @@
 /** All properties. Each ensemble gets its own. */
+import type { Client } from '../clients/client.ts'
 import { Access } from './access.ts'
 import { Conduct } from './conduct.ts'
 import { Ephemerals } from './ephemerals.ts'
@@ -19,11 +20,12 @@ import { Refusals } from './refusals.ts'
 import { Registers } from './registers.ts'
 import { SessionOrder } from './session-order.ts'
 import { TimeOuts } from './time-outs.ts'
+import { ToldFirst } from './told-first.ts'
 import { Versions } from './versions.ts'
 import { WatchesFirst } from './watches.ts'
 import { WriteOrder } from './write-order.ts'
 
-export function allProperties(): readonly Property[] {
+export function allProperties(clients: () => readonly Client[]): readonly Property[] {
   return [
     new EqualTrees(),
     new OneLeader(),
@@ -35,6 +37,7 @@ export function allProperties(): readonly Property[] {
     new Numbered(),
     new Ephemerals(),
     new TimeOuts(),
+    new ToldFirst(clients),
     new OnDisks(),
     new Promises(),
     new LogsKept(),

@@ -5,7 +5,7 @@ export interface Scene {
   readonly name: string
   readonly size: Pick<
     EnsembleOptions,
-    'voters' | 'observers' | 'clients' | 'areAtHome' | 'hasApache'
+    'voters' | 'observers' | 'clients' | 'areAtHome' | 'hasApache' | 'timeoutsMs'
   >
   /** Lines of zoo.cfg. They replace those that the seed has chosen. */
   readonly settings?: readonly string[]

@@ -9,6 +9,7 @@ import { foreignDisk } from './foreign-disk.ts'
 import { IN_FLIGHT } from './in-flight.ts'
 import { JOINING } from './joining.ts'
 import { LEADERS } from './leaders.ts'
+import { LEASES } from './leases.ts'
 import { lostDisk } from './lost-disk.ts'
 import { lostMajority } from './lost-majority.ts'
 import { ORACLE } from './oracle.ts'
@@ -33,6 +34,7 @@ export const SCENES: readonly Scene[] = [
   twin,
   apacheLeads,
   ...LEADERS,
+  ...LEASES,
   ...DISKS,
   ...IN_FLIGHT,
   ...JOINING,

@@ -1,0 +1,214 @@
+/**
+ * Sessions in partitions. The property `told-first.ts` checks what clients believe. These scenes
+ * bring sessions to the edge of their expiry, and check that they end neither too soon nor too late.
+ */
+import { sessionId } from '../../../lib/wire/ids.ts'
+import type { Client } from '../clients/client.ts'
+import { REGISTERS } from '../clients/workload.ts'
+import type { Ensemble } from '../ensemble.ts'
+import type { Machine } from '../machine/machine.ts'
+import { Violation } from '../violation.ts'
+import type { Scene } from './scene.ts'
+import { anotherLeads, connected, leaderOf, others, scene, serve, within } from './stage.ts'
+
+const TICK_MS = 200
+const SYNC_LIMIT_MS = 5 * TICK_MS
+/** From the shortest timeout to half of the longest. Their number divides no size of an ensemble. */
+const TIMEOUTS_MS = [400, 400, 500, 600, 900, 1200, 2000]
+/** Every session that can expire has done so by then. */
+const LONG_MS = 4500
+
+function size(voters: number, observers: number, areAtHome: boolean): Scene['size'] {
+  const clients = 3 * (voters + observers)
+  return { voters, observers, clients, areAtHome, timeoutsMs: TIMEOUTS_MS }
+}
+
+function expect(holds: boolean, what: string): void {
+  if (!holds) throw new Violation('sessions in a partition', what)
+}
+
+function cutOff(ensemble: Ensemble, some: readonly Machine[], ways = ['in', 'out']): void {
+  for (const one of some) {
+    for (const other of others(ensemble, ...some)) {
+      if (ways.includes('out')) ensemble.net.cut(one.id, other.id)
+      if (ways.includes('in')) ensemble.net.cut(other.id, one.id)
+    }
+  }
+}
+
+function isAlive({ machines }: Ensemble, session: bigint): boolean {
+  return machines.some(({ serving }) => serving?.pipeline.database.sessions.has(sessionId(session)))
+}
+
+/** The client and its member hear nothing of each other, and the client reaches no other member. */
+function vanish(client: Client): void {
+  client.canConnect = false
+  client.socket?.silence()
+}
+
+async function calmDown(ensemble: Ensemble): Promise<void> {
+  for (const client of ensemble.clients) client.canConnect = true
+  ensemble.heal()
+  await serve(ensemble, ...ensemble.machines)
+  await connected(ensemble)
+  await ensemble.run(SYNC_LIMIT_MS + ensemble.world.random.int(SYNC_LIMIT_MS))
+}
+
+/** Each member in turn is cut off with its clients, which never learn of a close. */
+async function cutOffWithClients(ensemble: Ensemble): Promise<void> {
+  const { clients, machines, world } = ensemble
+  for (const machine of machines) {
+    await calmDown(ensemble)
+    for (const { socket } of clients) socket?.loseClose()
+    const company = machines.length > 5 ? [world.random.pick(machines)] : []
+    cutOff(ensemble, [machine, ...company], world.random.pick([['in', 'out'], ['in'], ['out']]))
+    await ensemble.run(LONG_MS)
+  }
+  await ensemble.rest()
+}
+
+/** The leader has had no report yet of the sessions that stayed on the follower. */
+async function cutOffAfterJoining(ensemble: Ensemble): Promise<void> {
+  for (let round = 0; round < 3; round++) {
+    await calmDown(ensemble)
+    for (const { socket } of ensemble.clients) socket?.loseClose()
+    const former = leaderOf(ensemble)
+    former.server?.ensemble?.handOver(undefined)
+    const leader = await anotherLeads(ensemble, former)
+    await serve(ensemble, ...ensemble.machines)
+    cutOff(ensemble, [others(ensemble, leader)[0]])
+    await ensemble.run(LONG_MS)
+  }
+}
+
+/** No configuration tells the next leader of the observer that still serves. */
+async function unlistedObserver(ensemble: Ensemble): Promise<void> {
+  const observer = ensemble.machines.at(-1)!
+  ensemble.clients[0]!.reconfigure(null, String(observer.id))
+  await ensemble.until('the observer has no server line', () =>
+    ensemble.machines.every(({ peer }) => peer?.committedConfig.members.length === 3),
+  )
+  await calmDown(ensemble)
+  await calmDown(ensemble)
+  cutOff(ensemble, [observer])
+  leaderOf(ensemble).server?.ensemble?.handOver(undefined)
+  await ensemble.run(LONG_MS)
+}
+
+async function requestsStall(ensemble: Ensemble): Promise<void> {
+  const { clients, world } = ensemble
+  const [writer, ...watchers] = clients as [Client, ...Client[]]
+  const path = REGISTERS[0]!
+  for (let round = 0; round < 12; round++) {
+    await calmDown(ensemble)
+    for (const client of watchers) {
+      client.ask({ kind: 'read', path, isWatched: true })
+      client.socket?.loseClose()
+      client.socket?.stallRequests(client.timeoutMs + world.random.between(-TICK_MS, TICK_MS))
+      client.canConnect = false
+    }
+    await ensemble.run(world.random.between(130, 700))
+    writer.ask({ kind: 'set', path, value: `stalled-${round}` })
+    // A learner answers a late request, and cannot report it any more.
+    if (round % 2 === 1) cutOff(ensemble, [others(ensemble, leaderOf(ensemble)).at(-1)!])
+    await ensemble.run(LONG_MS / 2)
+  }
+}
+
+async function silenceIsMissed(ensemble: Ensemble): Promise<void> {
+  const { clients, machines } = ensemble
+  for (const client of clients) client.noticesSilence = false
+  for (const machine of machines) {
+    await calmDown(ensemble)
+    cutOff(ensemble, [machine])
+    await ensemble.run(LONG_MS)
+  }
+  await calmDown(ensemble)
+  for (const client of clients) {
+    client.socket?.stallRequests(LONG_MS)
+    client.canConnect = false
+  }
+  await ensemble.run(LONG_MS)
+}
+
+async function clientsMove(ensemble: Ensemble): Promise<void> {
+  const { clients, machines } = ensemble
+  const sessions = clients.map(({ session }) => session)
+  for (const machine of machines) {
+    await calmDown(ensemble)
+    cutOff(ensemble, [machine])
+    await within(ensemble, SYNC_LIMIT_MS + 2 * TICK_MS, `the clients leave ${machine.id}`, () =>
+      clients.every(client => client.machine !== machine || !client.isConnected),
+    )
+    await ensemble.run(LONG_MS)
+    const lost = clients.filter(({ session }, i) => session !== sessions[i]).map(({ id }) => id)
+    expect(lost.length === 0, `clients ${lost.join(' ')} lost their sessions`)
+  }
+}
+
+/** Apache's clients do not notice a cut below syncLimit, although our learners leave sooner. */
+async function shortCut(ensemble: Ensemble): Promise<void> {
+  for (const follower of others(ensemble, leaderOf(ensemble))) {
+    await calmDown(ensemble)
+    const sockets = ensemble.clients.map(({ socket }) => socket)
+    cutOff(ensemble, [follower])
+    await ensemble.run(SYNC_LIMIT_MS - TICK_MS)
+    await calmDown(ensemble)
+    const isKept = ensemble.clients.every(({ socket }, i) => socket === sockets[i])
+    expect(isKept, 'a client lost its connection')
+  }
+}
+
+/** Apache needs the timeout, a tick, and half a tick for each member that passes a report on. */
+async function deadClients(ensemble: Ensemble): Promise<void> {
+  for (const isHandedOver of [false, true]) {
+    await calmDown(ensemble)
+    const { clients, world } = ensemble
+    for (const client of clients) vanish(client)
+    const leader = leaderOf(ensemble)
+    if (isHandedOver) {
+      leader.server?.ensemble?.handOver(undefined)
+      await anotherLeads(ensemble, leader)
+      await serve(ensemble, ...ensemble.machines)
+    }
+    const startMs = world.nowMs
+    for (const { id, session, timeoutMs } of clients.toSorted(
+      (a, b) => a.timeoutMs - b.timeoutMs,
+    )) {
+      const leftMs = startMs + timeoutMs + 2 * TICK_MS - world.nowMs
+      await within(ensemble, leftMs, `session of ${id} ends`, () => !isAlive(ensemble, session))
+    }
+  }
+}
+
+const DIRECT = ['observerMasterPort=0']
+const MASTERS = ['observerMasterPort=2889']
+
+export const LEASES: readonly Scene[] = [
+  scene('members are cut off with their clients', cutOffWithClients, {
+    size: size(5, 1, true),
+    settings: DIRECT,
+    seeds: 2,
+  }),
+  scene('observers and their masters are cut off with their clients', cutOffWithClients, {
+    size: size(3, 2, true),
+    settings: MASTERS,
+    seeds: 2,
+  }),
+  scene('a follower is cut off after joining', cutOffAfterJoining, { size: size(3, 0, true) }),
+  scene('an unlisted observer misses a hand-over', unlistedObserver, {
+    size: size(3, 1, true),
+    settings: DIRECT,
+  }),
+  scene('requests stall while notifications arrive', requestsStall, {
+    size: size(3, 1, true),
+    seeds: 2,
+  }),
+  scene('clients do not notice silence', silenceIsMissed, { size: size(3, 1, true), seeds: 2 }),
+  scene('clients move away from a cut', clientsMove, { size: size(3, 1, false), seeds: 2 }),
+  scene('clients stay through a short cut', shortCut, {
+    size: size(3, 0, true),
+    settings: ['forceSnapshotSync=false'],
+  }),
+  scene('sessions of dead clients end in time', deadClients, { size: size(3, 1, true) }),
+]
