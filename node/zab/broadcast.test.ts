@@ -3,10 +3,10 @@ import { test } from 'node:test'
 import { counterOf, makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { Broadcast } from './broadcast.ts'
 import { Core } from './core.ts'
-import { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { SyncRequests } from './sync-requests.ts'
 import { membership, reconfigTxn } from './testing/configs.ts'
+import { upToDateHandle } from './testing/handles.ts'
 import { sentDuring } from './testing/sent.ts'
 
 const at = (counter: number) => makeZxid(1, counter)
@@ -19,12 +19,7 @@ function leader() {
   const state = { lastLogged: zxid(0n), delivered: zxid(0n), acceptedEpoch: 1, currentEpoch: 1 }
   const options = { ...DEFAULT_ZAB_OPTIONS, me: 1, isReconfigEnabled: true }
   const core = new Core(options, { ...state, recent }, membership(5, 0), membership(5, 0))
-  const handles = new Map(
-    [2, 3, 4, 5].map(id => [
-      id,
-      Object.assign(new LearnerHandle(id, 10), { id, phase: 'upToDate' }),
-    ]),
-  )
+  const handles = new Map([2, 3, 4, 5].map(id => [id, upToDateHandle(id)]))
   const broadcast = new Broadcast(core, handles, new SyncRequests(core, handles), 1)
   broadcast.refresh()
   /** Returns the counter of the last commit. */

@@ -138,7 +138,7 @@ export class Broadcast {
   onAck(handle: LearnerHandle, zxid: Zxid): void {
     if (zxid > this.#lastProposed || counterOf(zxid) === 0) return
     this.#time(handle.id, handle.acked, zxid)
-    if (zxid > handle.acked) handle.acked = zxid
+    handle.proposalAcked(zxid)
     this.commit()
   }
 

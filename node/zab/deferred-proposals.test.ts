@@ -4,10 +4,11 @@ import { makeZxid, type PeerId, zxid } from '../../lib/wire/ids.ts'
 import { Broadcast } from './broadcast.ts'
 import { Core } from './core.ts'
 import { AlarmName } from './inputs.ts'
-import { LearnerHandle } from './learner-handle.ts'
+import type { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { SyncRequests } from './sync-requests.ts'
 import { membership, reconfigTxn } from './testing/configs.ts'
+import { upToDateHandle } from './testing/handles.ts'
 import { sentDuring } from './testing/sent.ts'
 
 /** Member 1 leads members 2 and 3. Link numbers equal member ids, and all disks are fast. */
@@ -32,9 +33,7 @@ class Stage {
   }
 
   join(id: PeerId): LearnerHandle {
-    const handle = new LearnerHandle(id, 10)
-    handle.id = id
-    handle.phase = 'upToDate'
+    const handle = upToDateHandle(id)
     this.handles.set(id, handle)
     return handle
   }

@@ -19,9 +19,15 @@ const BUSY_IN_FLIGHT = 8
 /** A choice of followers lasts for `deferAfterCommits` times this many commits. */
 const TERM_FACTOR = 32
 
+interface Follower {
+  readonly handle: LearnerHandle
+  /** How many of the latest commits it had acknowledged in time. */
+  commitsInTime: number
+}
+
 export class DeferredProposals {
   readonly #core: Core
-  #followers: readonly LearnerHandle[] = []
+  #followers: readonly Follower[] = []
   /** Links that get a proposal at once, and links that get it with its commit. */
   #asked: readonly LinkId[] = []
   #spared: readonly LinkId[] = []
@@ -44,7 +50,7 @@ export class DeferredProposals {
   follow(followers: readonly LearnerHandle[]): void {
     const links = followers.map(({ link }) => link)
     this.#spared = this.#spared.filter(link => links.includes(link))
-    this.#followers = followers
+    this.#followers = followers.map(handle => ({ handle, commitsInTime: 0 }))
     this.askAll()
   }
 
@@ -57,9 +63,9 @@ export class DeferredProposals {
       }
       this.#spared = []
     }
-    this.#asked = this.#followers.map(({ link }) => link)
+    this.#asked = this.#followers.map(({ handle }) => handle.link)
     this.#left = this.#core.options.deferAfterCommits
-    for (const handle of this.#followers) handle.commitsInTime = 0
+    for (const each of this.#followers) each.commitsInTime = 0
   }
 
   propose(entry: Entry): void {
@@ -88,7 +94,7 @@ export class DeferredProposals {
       return
     }
     const { delivered, undelivered } = this.#core.history
-    for (const handle of this.#followers) if (handle.acked >= delivered) handle.commitsInTime++
+    for (const each of this.#followers) if (each.handle.acked >= delivered) each.commitsInTime++
     if (isQuick && undelivered === 0 && this.#left <= 0 && this.#credit >= 0) this.#choose()
   }
 
@@ -104,9 +110,12 @@ export class DeferredProposals {
     if (options.deferAfterCommits === 0 || members.rules.length > 1) return
     const asked = new Set<PeerId>([me])
     const isQuorum = (): boolean => isQuorumOfAll(members.rules, id => asked.has(id))
-    for (const { id } of this.#followers.toSorted(byCommits)) if (!isQuorum()) asked.add(id)
+    for (const { handle } of this.#followers.toSorted(byCommits)) {
+      if (!isQuorum()) asked.add(handle.id)
+    }
+    const handles = this.#followers.map(({ handle }) => handle)
     const linksOf = (isAsked: boolean): readonly LinkId[] =>
-      this.#followers.filter(({ id }) => asked.has(id) === isAsked).map(({ link }) => link)
+      handles.filter(({ id }) => asked.has(id) === isAsked).map(({ link }) => link)
     this.#asked = linksOf(true)
     this.#spared = linksOf(false)
     this.#sentTo = history.last
@@ -138,6 +147,6 @@ export class DeferredProposals {
   }
 }
 
-function byCommits(one: LearnerHandle, other: LearnerHandle): number {
+function byCommits(one: Follower, other: Follower): number {
   return other.commitsInTime - one.commitsInTime
 }

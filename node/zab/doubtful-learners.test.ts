@@ -5,9 +5,10 @@ import { makeZxid, type Zxid } from '../../lib/wire/ids.ts'
 import { Feature, packetName } from '../../lib/wire/records/quorum.ts'
 import { Core } from './core.ts'
 import { LearnerSync } from './leader-sync.ts'
-import { LearnerHandle } from './learner-handle.ts'
+import type { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { membership } from './testing/configs.ts'
+import { promisedHandle } from './testing/handles.ts'
 import { emptyState } from './testing/state.ts'
 
 const ID = 2
@@ -37,10 +38,7 @@ class LeaderStub {
 
   /** The first two packets on a new link from the learner. */
   firstSent(last: Zxid, features: number = 0): readonly [string, LearnerHandle] {
-    const handle = new LearnerHandle(++this.#links, 10)
-    handle.id = ID
-    handle.lastLogged = last
-    handle.features = features
+    const handle = promisedHandle(ID, { link: ++this.#links, last, features })
     const effects = this.core.beginStep()
     this.#sync.begin(handle)
     const sent = effects.flatMap(effect => {
@@ -53,7 +51,7 @@ class LeaderStub {
   }
 
   acknowledge(handle: LearnerHandle): void {
-    handle.phase = 'synced'
+    handle.newLeaderAcked()
     this.#sync.onSynced(handle)
   }
 }

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid, NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
 import { Core } from './core.ts'
-import { handOver } from './hand-over.ts'
-import { LearnerHandle } from './learner-handle.ts'
+import { HandOver } from './hand-over.ts'
+import type { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { membership } from './testing/configs.ts'
+import { upToDateHandle } from './testing/handles.ts'
 import { emptyState } from './testing/state.ts'
 
 interface Given {
@@ -13,25 +14,34 @@ interface Given {
   readonly full?: readonly PeerId[]
   /** Members that have not written the last transaction. */
   readonly behind?: readonly PeerId[]
+  /** Members that do not answer the leader's ping. */
+  readonly silent?: readonly PeerId[]
+  readonly isOverdue?: boolean
   readonly to?: PeerId
 }
 
 /** The successor that member 1 chooses. */
-function successor({ full = [], behind = [], to }: Given): PeerId | undefined {
+function successor({
+  full = [],
+  behind = [],
+  silent = [],
+  isOverdue,
+  to,
+}: Given): PeerId | undefined {
   const config = membership(3, 0)
   const core = new Core({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, emptyState(1), config, config)
   core.history.append({ zxid: makeZxid(1, 1), bytes: new Uint8Array(0) })
   core.history.deliverNext()
   const handles = [2, 3].map((id): [PeerId, LearnerHandle] => {
-    const handle = new LearnerHandle(id, 10)
-    handle.id = id
-    handle.features = 1
-    handle.phase = 'upToDate'
-    handle.syncedTo = behind.includes(id) ? NO_ZXID : core.history.last
-    handle.hasRoom = !full.includes(id)
+    const last = behind.includes(id) ? NO_ZXID : core.history.last
+    const handle = upToDateHandle(id, { features: 1, last })
+    handle.pingSent(1)
+    if (!silent.includes(id)) handle.pingAnswered(!full.includes(id))
     return [id, handle]
   })
-  handOver(core, new Map(handles), to)
+  const handOver = new HandOver(core, new Map(handles), to, 1)
+  if (isOverdue === true) handOver.onAlarm()
+  handOver.tryFinish()
   return core.takeDeparture()?.next
 }
 
@@ -41,6 +51,13 @@ test('the successor is a member with disk space, if there is one', () => {
     [3, 2, 3, 3],
   )
   assert.equal(successor({ full: [2], to: 2 }), 2)
+})
+
+test('the successor has answered since the request', () => {
+  assert.equal(successor({ silent: [3] }), 2)
+  assert.equal(successor({ silent: [3], to: 3 }), undefined)
+  assert.equal(successor({ silent: [3], full: [2] }), undefined)
+  assert.equal(successor({ silent: [3], full: [2], isOverdue: true }), 2)
 })
 
 test('the successor has written everything', () => {

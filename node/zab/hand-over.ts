@@ -1,47 +1,95 @@
 /**
- * Leadership hand-over between zkcluster members. The leader stops proposing, waits until
- * everything is committed and another voter has all of it, names that voter to all learners and
- * steps down. The others connect directly to the new leader. Discovery and synchronisation are
- * those of any other leader, so safety does not depend on the appointment. Apache members see the
- * link close and start an election. At first, the former leader does not stand in that election.
+ * Leadership hand-over between zkcluster members. The leader pings its followers, and serves on
+ * until a successor has answered. Then it stops proposing, waits until everything is committed and
+ * the successor has all of it, names that voter to all learners and steps down. The others connect
+ * directly to the new leader. Discovery and synchronisation are those of any other leader, so safety
+ * does not depend on the appointment. Apache members see the link close and start an election. At
+ * first, the former leader does not stand in that election.
  */
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { encodeDesignatedLeader, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
 import { type Core, packet } from './core.ts'
+import { AlarmName } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
+
+/** How long the leader waits for the successor that it prefers. */
+const SUCCESSOR_WAIT_MS = 1000
 
 function understands(handle: LearnerHandle): boolean {
   return (handle.features & Feature.handOver) !== 0 && handle.phase === 'upToDate'
 }
 
-/** Steps down if that is possible now; `to` is the requested successor. */
-export function handOver(
-  core: Core,
-  handles: ReadonlyMap<PeerId, LearnerHandle>,
-  to: PeerId | undefined,
-): void {
-  const { history, members } = core
-  if (history.undelivered > 0) return
-  const candidates = members.voters
-    .filter(id => members.isCommittedVoter(id) && members.mayLead(id))
-    .filter(id => to === undefined || to === id)
-    .map(id => handles.get(id))
-    .filter(handle => handle !== undefined)
-    .filter(understands)
-  if (candidates.length === 0) {
-    core.voting.resign()
-    core.leave('hands over by an election')
-    return
+export class HandOver {
+  /** The requested successor. */
+  readonly to: PeerId | undefined
+  readonly #core: Core
+  readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
+  readonly #round: number
+  #isOverdue = false
+
+  /** `round`: the round of pings that began with the request. */
+  constructor(
+    core: Core,
+    handles: ReadonlyMap<PeerId, LearnerHandle>,
+    to: PeerId | undefined,
+    round: number,
+  ) {
+    this.#core = core
+    this.#handles = handles
+    this.to = to
+    this.#round = round
+    core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: SUCCESSOR_WAIT_MS })
   }
-  // A member without disk space would refuse writes, or hand over again.
-  const roomy = candidates.filter(handle => handle.hasRoom)
-  const preferred = roomy.length > 0 ? roomy : candidates
-  const next = preferred.findLast(handle => handle.hasSynced(history.last))
-  if (next === undefined) return
-  const told = [...handles.values()].filter(understands).map(({ link }) => link)
-  core.send(
-    told,
-    packet(PacketType.handOver, history.last, encodeDesignatedLeader(next.id, undefined)),
-  )
-  core.leave(`hands over to ${next.id} at ${hex(history.last)}`, next.id)
+
+  /** Whether the leader has no answer left to wait for, and may stop proposing. */
+  get mayBegin(): boolean {
+    const candidates = this.#candidates()
+    return candidates.length === 0 || candidates.some(handle => this.#hasAnswered(handle))
+  }
+
+  /** From now on only voters that can lead at once are candidates. */
+  onAlarm(): void {
+    this.#isOverdue = true
+  }
+
+  /** Steps down if that is possible now. */
+  tryFinish(): void {
+    const core = this.#core
+    const { history } = core
+    if (history.undelivered > 0) return
+    const candidates = this.#candidates()
+    if (candidates.length === 0) {
+      core.voting.resign()
+      core.leave('hands over by an election')
+      return
+    }
+    const next = candidates.findLast(handle => this.#isReady(handle))
+    if (next === undefined) return
+    const told = [...this.#handles.values()].filter(understands).map(({ link }) => link)
+    const data = encodeDesignatedLeader(next.id, undefined)
+    core.send(told, packet(PacketType.handOver, history.last, data))
+    core.leave(`hands over to ${next.id} at ${hex(history.last)}`, next.id)
+  }
+
+  #candidates(): readonly LearnerHandle[] {
+    const { members } = this.#core
+    const all = members.voters
+      .filter(id => members.isCommittedVoter(id) && members.mayLead(id))
+      .filter(id => this.to === undefined || this.to === id)
+      .map(id => this.#handles.get(id))
+      .filter(handle => handle !== undefined)
+      .filter(handle => understands(handle) && (!this.#isOverdue || this.#isReady(handle)))
+    // A member without disk space would refuse writes, or hand over again.
+    const withSpace = all.filter(handle => handle.hasRoom)
+    return withSpace.length > 0 ? withSpace : all
+  }
+
+  #isReady(handle: LearnerHandle): boolean {
+    return this.#hasAnswered(handle) && handle.hasSynced(this.#core.history.last)
+  }
+
+  /** In an idle ensemble, a voter that has vanished has the whole history too. */
+  #hasAnswered(handle: LearnerHandle): boolean {
+    return handle.confirmedRound >= this.#round
+  }
 }

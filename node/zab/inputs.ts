@@ -96,6 +96,8 @@ export const AlarmName = {
   catchUp: 'catchUp',
   /** Proposals that were sent to some followers only should be committed by now. */
   deferred: 'deferred',
+  /** The successor should have answered its leader, or accepted its learner, by now. */
+  handOver: 'handOver',
 } as const
 /** An alarm that was set again or cleared never goes off for its former setting. */
 export type AlarmName = (typeof AlarmName)[keyof typeof AlarmName]

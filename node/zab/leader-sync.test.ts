@@ -6,9 +6,10 @@ import { Core } from './core.ts'
 import type { Effect } from './effects.ts'
 import type { Entry } from './inputs.ts'
 import { LearnerSync } from './leader-sync.ts'
-import { LearnerHandle } from './learner-handle.ts'
+import type { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from './options.ts'
 import { membership } from './testing/configs.ts'
+import { promisedHandle } from './testing/handles.ts'
 import { emptyState } from './testing/state.ts'
 
 const BASE = zxid(0n)
@@ -26,6 +27,8 @@ class Source {
   readonly closed: string[] = []
   readonly counts: Extract<Effect, { do: 'count' }>[] = []
   committedTo: Zxid | undefined = undefined
+  /** Of the latest `readLog`. */
+  token = -1
 
   constructor(count: number, open: number, options: Partial<ZabOptions>) {
     const all = { ...DEFAULT_ZAB_OPTIONS, features: 0, historyMaxBytes: 0, ...options, me: 1 }
@@ -46,11 +49,8 @@ class Source {
     })
   }
 
-  learner(link: number, last: Zxid, isObserver: boolean = false): LearnerHandle {
-    const handle = new LearnerHandle(link, 10)
-    handle.id = link
-    handle.lastLogged = last
-    handle.isObserver = isObserver
+  learner(link: number, last: Zxid, isObserver = false, features = 0): LearnerHandle {
+    const handle = promisedHandle(link, { last, isObserver, features })
     this.handles.set(link, handle)
     return handle
   }
@@ -67,6 +67,7 @@ class Source {
   effects(act: () => void): Effect[] {
     const effects = this.core.beginStep()
     act()
+    this.token = effects.find(effect => effect.do === 'readLog')?.token ?? this.token
     this.counts.push(...effects.filter(effect => effect.do === 'count'))
     return effects.filter(effect => effect.do !== 'count')
   }
@@ -177,8 +178,7 @@ test('a learner that missed more than the leader keeps in memory gets the log on
 test('a DIFF from the log on disk begins with the checksum of the common transaction', () => {
   const source = new Source(100, 2, { historyCount: 20, features: Feature.ancestry })
   const base = makeZxid(1, 60)
-  const handle = source.learner(7, base)
-  handle.features = Feature.ancestry
+  const handle = source.learner(7, base, false, Feature.ancestry)
   const [request] = source.effects(() => source.sync.begin(handle))
   assert.ok(request?.do === 'readLog')
   const slice = { base, checksum: 1234, entries: [entry(61)] }
@@ -193,22 +193,22 @@ test('if the log cannot be read, the learner gets a SNAP, or must reconnect if t
   const refused = source.learner(7, makeZxid(1, 60))
   const other = source.learner(8, makeZxid(1, 60))
   source.effects(() => source.sync.begin(refused))
-  const snapshot = source.effects(() => source.sync.onLogRead(refused.feed, undefined))
+  const snapshot = source.effects(() => source.sync.onLogRead(source.token, undefined))
   assert.equal(snapshot[0]?.do, 'sendSnapshot')
   source.effects(() => source.sync.begin(other))
   const slice = { base: makeZxid(1, 60), entries: [entry(61)] }
-  source.effects(() => source.sync.onLogRead(other.feed, slice))
+  source.effects(() => source.sync.onLogRead(source.token, slice))
   assert.deepEqual(
-    source.sent(() => source.sync.onLogRead(other.feed, undefined)),
+    source.sent(() => source.sync.onLogRead(source.token, undefined)),
     [],
   )
   assert.deepEqual(source.closed, ['the log behind what it was sent cannot be read'])
   const third = source.learner(9, makeZxid(1, 60))
   source.effects(() => source.sync.begin(third))
-  source.effects(() => source.sync.onLogRead(third.feed, slice))
+  source.effects(() => source.sync.onLogRead(source.token, slice))
   const hole = { base: makeZxid(1, 62), entries: [entry(63)] }
   assert.deepEqual(
-    source.sent(() => source.sync.onLogRead(third.feed, hole)),
+    source.sent(() => source.sync.onLogRead(source.token, hole)),
     [],
   )
   assert.equal(source.closed.length, 2, 'entries behind a gap are not sent')
@@ -224,8 +224,9 @@ test('a learner whose last transaction is not in the log gets a SNAP', () => {
     [makeZxid(1, 60), 'send'],
   ] as const) {
     const handle = source.learner(7, last)
-    source.effects(() => source.sync.begin(handle))
-    const [effect] = source.effects(() => source.sync.onLogRead(handle.feed, slice))
+    const [request] = source.effects(() => source.sync.begin(handle))
+    assert.ok(request?.do === 'readLog')
+    const [effect] = source.effects(() => source.sync.onLogRead(request.token, slice))
     assert.equal(effect?.do, kind)
   }
 })
@@ -245,8 +246,7 @@ test('above the limit of concurrent syncs, observers must reconnect and voters a
       source.counts.map(count => count.running),
       [1, 2, 3],
     )
-    source.handles.get(1)!.phase = 'synced'
-    source.handles.get(2)!.phase = 'upToDate'
+    for (const link of [1, 2]) source.sync.onSynced(source.handles.get(link)!)
     source.effects(() => source.sync.begin(source.learner(5, last, true)))
     assert.ok(source.handles.has(5))
   }

@@ -6,13 +6,13 @@
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { printMembership } from '../../lib/wire/config-string.ts'
-import { counterOf, hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
+import { counterOf, hex, NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { encodeAncestry, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { type CommonPoint, commonPoint, NO_COMMON_POINT } from './ancestry.ts'
 import { type Core, epochZxid, packet } from './core.ts'
 import { AlarmName, type Entry, type LinkId, type LogSlice } from './inputs.ts'
-import type { LearnerHandle, SyncMeans } from './learner-handle.ts'
+import type { LearnerHandle } from './learner-handle.ts'
 import { isOpenReconfig } from './members.ts'
 import { planSync } from './sync-plan.ts'
 
@@ -35,10 +35,27 @@ export interface SyncSource {
   onSyncing(): void
 }
 
+/** How a learner is synchronised; a TRUNC continues as a DIFF. */
+type SyncMeans = 'diff' | 'snap'
+
+/** The history on its way to one learner. */
+class Transfer {
+  /** Undefined until it is decided. */
+  means: SyncMeans | undefined = undefined
+  /** Token for reading the log on the learner's behalf; -1: the log is not read. */
+  feed = -1
+  isAwaitingLog = false
+  /** The last zxid that was sent. */
+  sentTo: Zxid = NO_ZXID
+  sentBytes = 0
+}
+
 export class LearnerSync {
   readonly #core: Core
   readonly #handles: ReadonlyMap<LinkId, LearnerHandle>
   readonly #source: SyncSource
+  /** From `begin` until the learner acknowledges NEWLEADER. */
+  readonly #transfers = new WeakMap<LearnerHandle, Transfer>()
   /**
    * Learners whose DIFF from the log on disk broke off: another DIFF would fail at the same place.
    */
@@ -59,7 +76,8 @@ export class LearnerSync {
   begin(handle: LearnerHandle): void {
     const { history, options } = this.#core
     const peer = handle.lastLogged
-    handle.phase = 'catchingUp'
+    handle.beginHistory()
+    this.#transfers.set(handle, new Transfer())
     const isSnapshotOnly =
       this.#stranded.delete(handle.id) ||
       options.isSnapshotForced ||
@@ -85,8 +103,15 @@ export class LearnerSync {
   }
 
   /** The learner has acknowledged NEWLEADER. */
-  onSynced({ id }: LearnerHandle): void {
-    this.#core.survey.trustDisk(id)
+  onSynced(handle: LearnerHandle): void {
+    this.#transfers.delete(handle)
+    this.#core.survey.trustDisk(handle.id)
+  }
+
+  #transferTo(handle: LearnerHandle): Transfer {
+    const transfer = this.#transfers.get(handle)
+    invariant(transfer !== undefined, 'history goes to a learner that is being synchronised')
+    return transfer
   }
 
   /**
@@ -133,15 +158,17 @@ export class LearnerSync {
   /** The log was read, or cannot be read. */
   onLogRead(token: number, slice: LogSlice | undefined): void {
     for (const handle of this.#handles.values()) {
-      if (handle.feed !== token || !handle.isAwaitingLog) continue
-      handle.isAwaitingLog = false
+      const transfer = this.#transfers.get(handle)
+      if (transfer?.feed !== token || !transfer.isAwaitingLog) continue
+      transfer.isAwaitingLog = false
       handle.silence.reset()
       this.#take(handle, slice)
     }
   }
 
   #take(handle: LearnerHandle, slice: LogSlice | undefined): void {
-    if (handle.means === undefined) {
+    const transfer = this.#transferTo(handle)
+    if (transfer.means === undefined) {
       const peer = handle.lastLogged
       // A learner with a transaction that is not in our log would have to truncate across epochs,
       // which Apache learners cannot do. epoch<<32 names no transaction: it says that the learner
@@ -155,7 +182,7 @@ export class LearnerSync {
       const to = this.#source.committedTo()
       if (!this.#sendFirst(handle, 'diff', to, slice.base, common)) return
     }
-    if (slice === undefined || slice.base !== handle.sentTo) {
+    if (slice === undefined || slice.base !== transfer.sentTo) {
       this.#stranded.add(handle.id)
       this.#source.close(handle, 'the log behind what it was sent cannot be read')
       return
@@ -176,7 +203,7 @@ export class LearnerSync {
     this.#sendAncestry(handle, common)
     const type = kind === 'diff' ? PacketType.diff : PacketType.trunc
     this.#core.send([handle.link], packet(type, zxid))
-    handle.sentTo = sentTo
+    this.#transferTo(handle).sentTo = sentTo
     this.#note(handle, kind)
     return true
   }
@@ -207,7 +234,7 @@ export class LearnerSync {
     invariant(history.delivered === max, 'a snapshot is of all that is committed')
     const isCompressed = (handle.features & options.features & Feature.compressedSnap) !== 0
     this.#core.emit({ do: 'sendSnapshot', to: handle.link, zxid: max, isCompressed })
-    handle.sentTo = max
+    this.#transferTo(handle).sentTo = max
     this.#note(handle, 'snap')
     this.#continue(handle)
   }
@@ -218,7 +245,7 @@ export class LearnerSync {
       kind,
       peer: hex(handle.lastLogged),
       max: hex(this.#source.committedTo()),
-      ...(handle.feed === -1 ? {} : { source: 'log' }),
+      ...(this.#transferTo(handle).feed === -1 ? {} : { source: 'log' }),
     })
   }
 
@@ -230,29 +257,29 @@ export class LearnerSync {
     const { diffSyncsMax, snapSyncsMax } = this.#core.options
     let running = 0
     for (const each of this.#handles.values()) {
-      const isRunning = each.phase === 'catchingUp' || each.phase === 'syncing'
-      if (isRunning && each.means === means) running++
+      if (this.#transfers.get(each)?.means === means) running++
     }
     if (handle.isObserver && running >= (means === 'diff' ? diffSyncsMax : snapSyncsMax)) {
       this.#source.close(handle, `${running} learners are being sent a ${means} already`)
       return false
     }
-    handle.means = means
+    this.#transferTo(handle).means = means
     this.#core.emit({ do: 'count', what: means, running: running + 1 })
     return true
   }
 
   #readLog(handle: LearnerHandle, after: Zxid): void {
-    if (handle.feed === -1) handle.feed = this.#core.nextNumber()
-    handle.isAwaitingLog = true
+    const transfer = this.#transferTo(handle)
+    if (transfer.feed === -1) transfer.feed = this.#core.nextNumber()
+    transfer.isAwaitingLog = true
     this.#core.emit({
       do: 'readLog',
-      token: handle.feed,
+      token: transfer.feed,
       link: handle.link,
       after,
       upTo: this.#core.history.base,
       // A synchronisation that began as a DIFF must continue as one.
-      isLimited: handle.means === undefined,
+      isLimited: transfer.means === undefined,
       maxEntries: this.#core.options.sliceCount,
       maxBytes: SLICE_BYTES,
     })
@@ -261,9 +288,10 @@ export class LearnerSync {
   #sendCommitted(handle: LearnerHandle, entries: readonly Entry[]): void {
     const last = entries.at(-1)
     if (last === undefined) return
-    handle.sentTo = last.zxid
+    const transfer = this.#transferTo(handle)
+    transfer.sentTo = last.zxid
     const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, 0)
-    handle.historyBytes += bytes
+    transfer.sentBytes += bytes
     const { features } = this.#core.options
     const isCompressed = (handle.features & features & Feature.compressedDiff) !== 0
     if (isCompressed && bytes >= COMPRESSED_MIN_BYTES) {
@@ -282,16 +310,18 @@ export class LearnerSync {
    * gap.
    */
   #continue(handle: LearnerHandle): void {
-    if (handle.phase !== 'catchingUp' || handle.isAwaitingLog) return
+    if (handle.phase !== 'catchingUp') return
+    const transfer = this.#transferTo(handle)
+    if (transfer.isAwaitingLog) return
     const { history, options } = this.#core
-    if (!history.has(handle.sentTo)) {
-      if (options.isLogSynced) this.#readLog(handle, handle.sentTo)
+    if (!history.has(transfer.sentTo)) {
+      if (options.isLogSynced) this.#readLog(handle, transfer.sentTo)
       else this.#source.close(handle, 'is slower than history is forgotten')
       return
     }
     const max = this.#source.committedTo()
     let bytesLeft = SLICE_BYTES
-    let index = history.indexAfter(handle.sentTo)
+    let index = history.indexAfter(transfer.sentTo)
     const entries: Entry[] = []
     for (; index < history.count && history.zxidAt(index) <= max; index++) {
       if (entries.length === options.sliceCount || bytesLeft <= 0) {
@@ -314,14 +344,13 @@ export class LearnerSync {
       const { zxid, bytes } = history.at(index)
       this.#core.send(to, packet(PacketType.proposal, zxid, bytes))
     }
-    handle.syncedTo = this.#source.committedTo()
-    handle.phase = 'syncing'
+    const syncedTo = this.#source.committedTo()
     // The learner sends nothing until it has received all of this.
-    const extraTicks = Math.floor(handle.historyBytes / SLOW_BYTES_PER_TICK)
-    handle.silence.setLimit(this.#core.options.initLimitTicks + extraTicks)
+    const extraTicks = Math.floor(this.#transferTo(handle).sentBytes / SLOW_BYTES_PER_TICK)
+    handle.newLeaderSent(syncedTo, this.#core.options.initLimitTicks + extraTicks)
     // Learners activate the configuration that NEWLEADER names. Observers are not sent open
     // proposals.
-    const isOpen = isOpenReconfig(members.lastSeen, handle.syncedTo)
+    const isOpen = isOpenReconfig(members.lastSeen, syncedTo)
     const named = handle.isObserver && isOpen ? members.committed : members.lastSeen
     const config = utf8Bytes(printMembership(named))
     this.#core.send(to, packet(PacketType.newLeader, epochZxid(this.#source.epoch()), config))

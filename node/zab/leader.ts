@@ -20,12 +20,12 @@ import { type Core, epochZxid, packet } from './core.ts'
 import type { Step } from './effects.ts'
 import { areDifferentIds, isConfirmed, NO_ID, proposedId } from './ensemble-id.ts'
 import { EPOCH_MAX, EpochProposal, isAhead, loneEpoch, type Summary } from './epochs.ts'
-import { handOver } from './hand-over.ts'
+import { HandOver } from './hand-over.ts'
 import { AlarmName, type LinkId, type RoleInput } from './inputs.ts'
 import { follows, type LeaderPhase } from './leader-phase.ts'
 import { LearnerSync } from './leader-sync.ts'
 import { Leadership } from './leadership.ts'
-import { LearnerHandle } from './learner-handle.ts'
+import { LearnerHandle, readIntroduction } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { SyncRequests } from './sync-requests.ts'
 
@@ -46,7 +46,7 @@ export class Leader {
   #token = -1
   /** The identity that this leader gives to its learners. */
   #ensembleId = NO_ID
-  #handOverTo: PeerId | undefined = undefined
+  #handOver: HandOver | undefined = undefined
 
   constructor(core: Core) {
     this.#core = core
@@ -114,6 +114,7 @@ export class Leader {
   stop(): void {
     if (this.isEstablished) this.#core.rememberCommitted()
     this.#core.clearAlarms(AlarmName.tick, AlarmName.catchUp, AlarmName.deferred, AlarmName.quorum)
+    if (this.#handOver !== undefined) this.#core.clearAlarms(AlarmName.handOver)
     for (const [link, { id }] of this.#links) {
       this.#core.emit({ do: 'close', link, why: 'the role ended', member: id })
     }
@@ -157,6 +158,7 @@ export class Leader {
         if (input.name === AlarmName.catchUp) this.#learnerSync.onCatchUp()
         if (input.name === AlarmName.deferred) this.#broadcast.onAlarm()
         if (input.name === AlarmName.quorum) this.#leadership.onAlarm()
+        if (input.name === AlarmName.handOver) this.#onHandOverAlarm()
         return
       case 'propose':
         if (this.#phase === 'established') this.#broadcast.propose(input.entries, input.config)
@@ -219,8 +221,7 @@ export class Leader {
         // The learner is still writing the history that it was sent.
         if (handle.phase === 'syncing') this.#onHistoryMoves()
         if (handle.phase !== 'upToDate') return
-        handle.pingAnswered()
-        handle.hasRoom = !isShortOfRoom(received)
+        handle.pingAnswered(!isShortOfRoom(received))
         if (received.data !== null && received.data.length > 0) {
           this.#core.emit({
             do: 'touch',
@@ -230,6 +231,7 @@ export class Leader {
           })
         }
         this.#syncs.onPingAnswer(this.lastProposed)
+        this.#tryHandOver()
         return
       case PacketType.request:
       case PacketType.revalidate:
@@ -247,9 +249,10 @@ export class Leader {
       this.#close(handle, 'introduced itself twice')
       return
     }
-    const configVersion = handle.introduce(received)
+    const introduction = readIntroduction(handle.link, received)
+    handle.register(introduction)
     const { me, members } = this.#core
-    if (members.isReconfigEnabled && configVersion > members.committed.version) {
+    if (members.isReconfigEnabled && introduction.configVersion > members.committed.version) {
       this.#close(handle, 'knows a newer configuration')
       return
     }
@@ -266,7 +269,6 @@ export class Leader {
     if (former !== undefined) this.#close(former, 'replaced by a newer link')
     this.#handles.set(handle.id, handle)
     this.#leadership.onIntroduced(handle.id)
-    handle.phase = 'registered'
     this.#onAcceptedEpoch(handle, epochOf(received.zxid))
   }
 
@@ -317,7 +319,7 @@ export class Leader {
   }
 
   #offer(handle: LearnerHandle): void {
-    handle.phase = 'offered'
+    handle.leaderInfoSent()
     const features = handle.features === 0 ? 0 : this.#core.options.features
     const info = encodeLeaderInfo(features)
     this.#core.send([handle.link], packet(PacketType.leaderInfo, epochZxid(this.#epoch), info))
@@ -329,7 +331,7 @@ export class Leader {
       return
     }
     const currentEpoch = readAckEpoch(received.data)
-    handle.lastLogged = received.zxid
+    handle.epochAcked(received.zxid)
     if (this.#phase === 'promises' && currentEpoch !== -1) {
       if (isAhead({ currentEpoch, lastZxid: received.zxid }, this.#summary)) {
         this.#close(handle, 'has history that this member lacks')
@@ -339,7 +341,6 @@ export class Leader {
       }
       if (received.zxid !== -1n) this.#promises.add(handle.id)
     }
-    handle.phase = 'promised'
     if (this.#phase === 'promises') this.#countPromises()
     else this.#synchronise(handle)
   }
@@ -407,7 +408,7 @@ export class Leader {
     if (zxid === epochZxid(this.#epoch)) {
       // The second ack, after UPTODATE, says nothing new.
       if (handle.phase !== 'syncing') return
-      handle.phase = 'synced'
+      handle.newLeaderAcked()
       this.#learnerSync.onSynced(handle)
       if (this.isEstablished) {
         this.#upToDate(handle)
@@ -458,10 +459,7 @@ export class Leader {
   }
 
   #upToDate(handle: LearnerHandle): void {
-    invariant(handle.phase === 'synced', 'UPTODATE follows the ack of NEWLEADER')
-    handle.phase = 'upToDate'
-    // Until now the learner had nothing to send, while others took their time to synchronise.
-    handle.silence.setLimit(this.#core.options.syncLimitTicks)
+    handle.upToDateSent(this.#core.options.syncLimitTicks)
     this.#core.send([handle.link], packet(PacketType.upToDate))
   }
 
@@ -494,14 +492,30 @@ export class Leader {
 
   #onHandOver(to: PeerId | undefined): void {
     if (this.#phase !== 'established') return
-    this.#handOverTo = to
-    this.#enterPhase('handingOver')
-    this.#core.emit({ do: 'stopProposing' })
+    const round = this.#syncs.beginRound(this.lastProposed)
+    this.#handOver = new HandOver(this.#core, this.#handles, to, round)
+    this.#tryHandOver()
+  }
+
+  #onHandOverAlarm(): void {
+    const to = this.#handOver?.to
+    if (to !== undefined && this.#phase === 'established') {
+      this.#core.warn('keeps the leadership', { why: `successor ${to} does not answer` })
+      this.#handOver = undefined
+    }
+    this.#handOver?.onAlarm()
     this.#tryHandOver()
   }
 
   #tryHandOver(): void {
-    if (!this.#core.isLeaving) handOver(this.#core, this.#handles, this.#handOverTo)
+    const handOver = this.#handOver
+    if (handOver === undefined || this.#core.isLeaving) return
+    if (this.#phase === 'established') {
+      if (!handOver.mayBegin) return
+      this.#enterPhase('handingOver')
+      this.#core.emit({ do: 'stopProposing' })
+    }
+    handOver.tryFinish()
   }
 
   #close(handle: LearnerHandle, why: string): void {

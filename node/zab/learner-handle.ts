@@ -1,4 +1,5 @@
 /** What a leader knows of one learner: one record per link, no more. */
+import { invariant } from '../../lib/base/invariant.ts'
 import { NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket, readLearnerInfo } from '../../lib/wire/records/quorum.ts'
 import type { LinkId } from './inputs.ts'
@@ -33,8 +34,42 @@ const ORDER: readonly HandlePhase[] = [
   'upToDate',
 ]
 
-/** How a learner is synchronised; a TRUNC continues as a DIFF. */
-export type SyncMeans = 'diff' | 'snap'
+/** What a learner says about itself in FOLLOWERINFO or OBSERVERINFO. */
+export interface Introduction {
+  readonly id: PeerId
+  readonly isObserver: boolean
+  readonly features: number
+  /** Identity of the ensemble that its data belongs to; 0: unknown. */
+  readonly ensembleId: bigint
+  /** Tells two processes with one id apart; 0: unknown. */
+  readonly processId: bigint
+  /** Version of the configuration that it knows. */
+  readonly configVersion: bigint
+}
+
+const UNKNOWN: Introduction = {
+  id: -1,
+  isObserver: false,
+  features: 0,
+  ensembleId: 0n,
+  processId: 0n,
+  configVersion: 0n,
+}
+
+/** Throws JuteError. */
+export function readIntroduction(link: LinkId, { type, data }: QuorumPacket): Introduction {
+  const info = data === null ? undefined : readLearnerInfo(data)
+  const id = Number(info?.serverId ?? -1n)
+  return {
+    // Observers without an id are identified by their link.
+    id: id < 0 || id > 0x7fff_ffff ? -1 - link : id,
+    isObserver: type === PacketType.observerInfo,
+    features: info?.features ?? 0,
+    ensembleId: info?.ensembleId ?? 0n,
+    processId: info?.processId ?? 0n,
+    configVersion: info?.configVersion ?? 0n,
+  }
+}
 
 /** A learner answers a ping every half tick. */
 const ALIVE_HALF_TICKS = 2
@@ -42,44 +77,23 @@ const ALIVE_HALF_TICKS = 2
 /** Limit of unanswered pings whose rounds are known. */
 const PINGS_MAX = 1024
 
+/** A learner passes through every phase, in order. Each transition asserts that. */
 export class LearnerHandle {
   readonly link: LinkId
   readonly silence: Silence
-  phase: HandlePhase = 'connected'
-  id: PeerId = -1
-  isObserver = false
-  features = 0
-  /** Identity of the ensemble that its data belongs to; 0: unknown. */
-  ensembleId = 0n
-  /** Tells two processes with one id apart; 0: unknown. */
-  processId = 0n
-  /** Zxid of its ACKEPOCH. */
-  lastLogged: Zxid = NO_ZXID
-  /** How the learner is synchronised, once that is decided. */
-  means: SyncMeans | undefined = undefined
-  /** Token for reading the log on its behalf; -1: the log is not read. */
-  feed = -1
-  isAwaitingLog = false
-  /** The last zxid sent as history, and the size of the history sent. */
-  sentTo: Zxid = NO_ZXID
-  historyBytes = 0
+  #phase: HandlePhase = 'connected'
+  #introduction = UNKNOWN
+  #lastLogged: Zxid = NO_ZXID
   /** Once NEWLEADER is acknowledged, the learner has everything up to here. */
-  syncedTo: Zxid = NO_ZXID
-  /**
-   * Highest proposal that the learner acknowledged on this link; those before it are durable too.
-   */
-  acked: Zxid = NO_ZXID
-  /** Its disk has space for more writes, as far as is known: it may lead. */
-  hasRoom = true
-  /** How many of the latest commits the learner had acknowledged in time. */
-  commitsInTime = 0
+  #syncedTo: Zxid = NO_ZXID
+  #acked: Zxid = NO_ZXID
+  #hasRoom = true
   /**
    * An earlier end of the leader's log, and for how many half ticks the learner has not reached it.
    */
   #owed: Zxid = NO_ZXID
   #owedHalfTicks = 0
-  /** Number of the latest round of pings that it answered. */
-  confirmedRound = 0
+  #confirmedRound = 0
   /** Rounds of the pings in flight, oldest first. */
   readonly #pings: number[] = []
   /**
@@ -92,20 +106,84 @@ export class LearnerHandle {
     this.silence = new Silence(limitTicks)
   }
 
-  /**
-   * Reads FOLLOWERINFO or OBSERVERINFO and returns the version of the configuration that the
-   * learner knows. Throws JuteError.
-   */
-  introduce({ type, data }: QuorumPacket): bigint {
-    const info = data === null ? undefined : readLearnerInfo(data)
-    const id = Number(info?.serverId ?? -1n)
-    // Observers without an id are identified by their link.
-    this.id = id < 0 || id > 0x7fff_ffff ? -1 - this.link : id
-    this.isObserver = type === PacketType.observerInfo
-    this.features = info?.features ?? 0
-    this.ensembleId = info?.ensembleId ?? 0n
-    this.processId = info?.processId ?? 0n
-    return info?.configVersion ?? 0n
+  get phase(): HandlePhase {
+    return this.#phase
+  }
+
+  get id(): PeerId {
+    return this.#introduction.id
+  }
+
+  get isObserver(): boolean {
+    return this.#introduction.isObserver
+  }
+
+  get features(): number {
+    return this.#introduction.features
+  }
+
+  get ensembleId(): bigint {
+    return this.#introduction.ensembleId
+  }
+
+  /** Zxid of its ACKEPOCH. */
+  get lastLogged(): Zxid {
+    return this.#lastLogged
+  }
+
+  /** Highest proposal that it acknowledged on this link; those before it are durable too. */
+  get acked(): Zxid {
+    return this.#acked
+  }
+
+  /** Its disk has space for more writes, as far as is known: it may lead. */
+  get hasRoom(): boolean {
+    return this.#hasRoom
+  }
+
+  /** Number of the latest round of pings that it answered. */
+  get confirmedRound(): number {
+    return this.#confirmedRound
+  }
+
+  register(introduction: Introduction): void {
+    this.#enter('registered')
+    this.#introduction = introduction
+  }
+
+  leaderInfoSent(): void {
+    this.#enter('offered')
+  }
+
+  epochAcked(lastLogged: Zxid): void {
+    this.#enter('promised')
+    this.#lastLogged = lastLogged
+  }
+
+  beginHistory(): void {
+    this.#enter('catchingUp')
+  }
+
+  /** The history up to `syncedTo` is sent, and the learner has `limitTicks` to acknowledge it. */
+  newLeaderSent(syncedTo: Zxid, limitTicks: number): void {
+    this.#enter('syncing')
+    this.#syncedTo = syncedTo
+    this.silence.setLimit(limitTicks)
+  }
+
+  newLeaderAcked(): void {
+    this.#enter('synced')
+  }
+
+  /** Until now the learner had nothing to send, so its silence counts from here. */
+  upToDateSent(limitTicks: number): void {
+    this.#enter('upToDate')
+    this.silence.setLimit(limitTicks)
+  }
+
+  proposalAcked(zxid: Zxid): void {
+    invariant(this.isAtLeast('syncing'), 'a learner acknowledges proposals after its history')
+    if (zxid > this.#acked) this.#acked = zxid
   }
 
   /**
@@ -113,7 +191,8 @@ export class LearnerHandle {
    * has crashed stays open, but is silent.
    */
   isTwinOf(former: LearnerHandle): boolean {
-    const isOther = this.processId !== 0n && this.processId !== former.processId
+    const { processId } = this.#introduction
+    const isOther = processId !== 0n && processId !== former.#introduction.processId
     return isOther && former.silence.halfTicks <= ALIVE_HALF_TICKS
   }
 
@@ -131,7 +210,7 @@ export class LearnerHandle {
 
   /** Whether its log is known to reach `zxid`. */
   hasSynced(zxid: Zxid): boolean {
-    return this.isAtLeast('synced') && (this.acked >= zxid || this.syncedTo >= zxid)
+    return this.isAtLeast('synced') && (this.acked >= zxid || this.#syncedTo >= zxid)
   }
 
   /**
@@ -156,9 +235,18 @@ export class LearnerHandle {
     else this.#furtherPings++
   }
 
-  pingAnswered(): void {
+  pingAnswered(hasRoom: boolean): void {
+    invariant(this.#phase === 'upToDate', 'a learner answers the pings after UPTODATE')
+    this.#hasRoom = hasRoom
     const round = this.#pings.shift()
-    if (round !== undefined) this.confirmedRound = round
+    if (round !== undefined) this.#confirmedRound = round
     else if (this.#furtherPings > 0) this.#furtherPings--
+  }
+
+  #enter(phase: HandlePhase): void {
+    const former = this.#phase
+    const isNext = ORDER.indexOf(phase) === ORDER.indexOf(former) + 1
+    invariant(isNext, 'a learner takes its phases in order', () => ({ former, phase }))
+    this.#phase = phase
   }
 }

@@ -36,13 +36,20 @@ import { Observer } from './observer.ts'
 import { ObserverMaster } from './observer-master.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { SyncBuffer } from './sync-buffer.ts'
-import type { Decision } from './vote.ts'
+import { APPOINTED_ROUND, type Decision } from './vote.ts'
+
+/**
+ * How long a learner tries to reach an appointed leader. No vote has shown that it can, and an
+ * election finds that leader too, if it is only slow.
+ */
+const APPOINTED_CONNECT_MS = 500
 
 export class Learner {
   /** This member receives committed transactions, but its acks do not count. */
   readonly isObserving: boolean
   readonly leader: PeerId
   readonly #core: Core
+  readonly #isAppointed: boolean
   readonly #admission: Admission
   readonly #contact: LeaderContact
   readonly #stream: Follower | Observer
@@ -71,6 +78,7 @@ export class Learner {
     const leader = Number(decision.leader)
     this.#core = core
     this.leader = leader
+    this.#isAppointed = decision.round === APPOINTED_ROUND && !decision.isEstablished
     this.#admission = new Admission(core, decision)
     this.isObserving =
       core.isObserver || (decision.isEstablished && core.disk.observedEpoch !== undefined)
@@ -101,6 +109,8 @@ export class Learner {
   start(): void {
     this.#setTick()
     this.#connect()
+    if (!this.#isAppointed) return
+    this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: APPOINTED_CONNECT_MS })
   }
 
   /**
@@ -119,6 +129,7 @@ export class Learner {
   stop(): void {
     if (this.#phase === 'serving') this.#core.rememberCommitted()
     this.#core.clearAlarms(AlarmName.tick, AlarmName.connect, AlarmName.catchUp)
+    if (this.#isAppointed) this.#core.clearAlarms(AlarmName.handOver)
     if (this.#link >= 0) {
       const member = this.#servedBy ?? this.leader
       this.#core.emit({ do: 'close', link: this.#link, why: 'the role ended', member })
@@ -262,6 +273,9 @@ export class Learner {
 
   #onAlarm(name: AlarmName): void {
     if (name === AlarmName.connect && this.#phase === 'connecting') this.#connect()
+    if (name === AlarmName.handOver && this.#phase === 'connecting') {
+      this.#giveUp('was appointed, and cannot be reached')
+    }
     if (name === AlarmName.catchUp) {
       if (this.#phase === 'delivering') this.#deliver()
       else this.#master?.onCatchUp()

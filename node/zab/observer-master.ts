@@ -13,13 +13,12 @@ import {
   packetName,
   type QuorumPacket,
   readForwardedRequest,
-  readLearnerInfo,
   readRevalidate,
 } from '../../lib/wire/records/quorum.ts'
 import { type Core, epochZxid, packet } from './core.ts'
 import type { Entry, LinkId, LogSlice } from './inputs.ts'
 import { LearnerSync } from './leader-sync.ts'
-import { LearnerHandle } from './learner-handle.ts'
+import { LearnerHandle, readIntroduction } from './learner-handle.ts'
 import { type Route, SessionRoutes } from './session-routes.ts'
 
 /** Packets held back from an Apache observer while it has open syncs. */
@@ -208,14 +207,14 @@ export class ObserverMaster {
           this.#close(handle, 'is ahead of this member')
           return
         }
-        handle.lastLogged = received.zxid
+        handle.epochAcked(received.zxid)
         this.#learnerSync.begin(handle)
         return
       case PacketType.ack:
         if (handle.phase !== 'syncing' || received.zxid !== epochZxid(this.#epoch)) return
-        handle.phase = 'upToDate'
+        handle.newLeaderAcked()
         this.#learnerSync.onSynced(handle)
-        handle.silence.setLimit(options.syncLimitTicks)
+        handle.upToDateSent(options.syncLimitTicks)
         this.#core.send([handle.link], packet(PacketType.upToDate))
         return
       case PacketType.ping:
@@ -238,17 +237,17 @@ export class ObserverMaster {
   }
 
   #onInfo(handle: LearnerHandle, received: QuorumPacket): void {
-    const info = received.data === null ? undefined : readLearnerInfo(received.data)
+    const introduction = readIntroduction(handle.link, received)
     const { members, options } = this.#core
     if (handle.phase !== 'connected') {
       this.#close(handle, 'introduced itself twice')
     } else if (
       members.isReconfigEnabled &&
-      (info?.configVersion ?? 0n) > members.committed.version
+      introduction.configVersion > members.committed.version
     ) {
       this.#close(handle, 'knows a newer configuration')
     } else {
-      handle.introduce(received)
+      handle.register(introduction)
       const former = [...this.#handles.values()].find(
         each => each !== handle && each.id === handle.id,
       )
@@ -258,7 +257,7 @@ export class ObserverMaster {
         return
       }
       if (former !== undefined) this.#close(former, 'replaced by a newer link')
-      handle.phase = 'offered'
+      handle.leaderInfoSent()
       // Tells zkcluster observers that this member delivers all earlier epochs before it serves.
       const features = handle.features === 0 ? 0 : options.features
       const data = encodeLeaderInfo(features)

@@ -36,7 +36,7 @@ import { isQuorumOfAll } from './quorum.ts'
 import { planRecovery } from './recovery.ts'
 import type { Question } from './survey.ts'
 import { type Disks, replaces } from './verdict.ts'
-import type { Decision } from './vote.ts'
+import { APPOINTED_ROUND, type Decision } from './vote.ts'
 
 /** What a member is, for transcripts, four-letter words, metrics and checkers. */
 export interface PeerDescription {
@@ -77,11 +77,6 @@ export interface LearnerDescription {
   readonly hasRoom: boolean
   readonly acked: Zxid
 }
-
-/**
- * quorum.md "Activating a configuration": the vote for an appointed leader is outside every round.
- */
-const APPOINTED_ROUND = -1n
 
 /** Limit of members whose messages are kept while a role ends; larger than any ensemble. */
 const WAITING_MAX = 1024

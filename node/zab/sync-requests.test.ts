@@ -3,10 +3,11 @@ import { test } from 'node:test'
 import { makeZxid, type PeerId } from '../../lib/wire/ids.ts'
 import { Broadcast } from './broadcast.ts'
 import { Core } from './core.ts'
-import { LearnerHandle } from './learner-handle.ts'
+import type { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { SyncRequests } from './sync-requests.ts'
 import { membership } from './testing/configs.ts'
+import { upToDateHandle } from './testing/handles.ts'
 import { sentDuring } from './testing/sent.ts'
 import { emptyState } from './testing/state.ts'
 
@@ -30,11 +31,7 @@ class Stage {
       [2, APACHE, 0],
       [3, OURS, 1],
     ] as const) {
-      const handle = new LearnerHandle(link, 10)
-      handle.id = id
-      handle.features = features
-      handle.phase = 'upToDate'
-      this.#handles.set(id, handle)
+      this.#handles.set(id, upToDateHandle(id, { link, features }))
     }
     this.syncs = new SyncRequests(this.core, this.#handles)
     this.broadcast = new Broadcast(this.core, this.#handles, this.syncs, 1)
@@ -60,7 +57,7 @@ class Stage {
   }
 
   answerPing(): void {
-    for (const handle of this.#handles.values()) handle.pingAnswered()
+    for (const handle of this.#handles.values()) handle.pingAnswered(true)
     this.syncs.onPingAnswer(this.broadcast.lastProposed)
   }
 }

@@ -57,7 +57,7 @@ export class SyncRequests {
     const round = isConfirmed ? this.#round + 1 : 0
     const zxid = this.#core.history.last
     this.#open.push({ token, link, zxid, round })
-    if (isConfirmed && isIdle) this.#beginRound(lastProposed)
+    if (isConfirmed && isIdle) this.beginRound(lastProposed)
     this.answer()
   }
 
@@ -116,11 +116,13 @@ export class SyncRequests {
     return false
   }
 
-  #beginRound(lastProposed: Zxid): void {
-    this.#round++
+  /** Pings all learners. Returns the number of the round, which their answers confirm. */
+  beginRound(lastProposed: Zxid): number {
+    const round = ++this.#round
     this.ping(lastProposed)
     // The only voter of a configuration has no answers to wait for.
     this.#confirm(lastProposed)
+    return round
   }
 
   #confirm(lastProposed: Zxid): void {
@@ -131,6 +133,6 @@ export class SyncRequests {
     if (!isConfirmed) return
     this.#confirmed = this.#round
     this.answer()
-    if (this.#open.some(sync => sync.round > this.#confirmed)) this.#beginRound(lastProposed)
+    if (this.#open.some(sync => sync.round > this.#confirmed)) this.beginRound(lastProposed)
   }
 }

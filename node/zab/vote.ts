@@ -19,3 +19,8 @@ export interface Decision extends Vote {
   /** Identity of the leader's ensemble; 0: unknown. */
   readonly ensembleId: bigint
 }
+
+/**
+ * quorum.md "Activating a configuration": the vote for an appointed leader is outside every round.
+ */
+export const APPOINTED_ROUND = -1n

@@ -121,6 +121,13 @@ export const CONSENSUS: readonly Mutant[] = [
     scene: 'unaware leader',
   },
   {
+    name: 'a leader appoints a voter that has not answered',
+    file: 'node/zab/hand-over.ts',
+    find: 'return handle.confirmedRound >= this.#round',
+    replace: 'return true',
+    scene: 'a successor that is out of reach',
+  },
+  {
     name: 'a reconfig is committed by the old quorum alone',
     file: 'node/zab/members.ts',
     find: 'if (lastSeen.version > committed.version) rules.push(quorumRule(lastSeen))',

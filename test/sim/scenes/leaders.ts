@@ -214,6 +214,37 @@ async function oneNeedsLong(ensemble: Ensemble): Promise<void> {
   await ensemble.rest()
 }
 
+/**
+ * The leader of an idle ensemble gets SIGTERM, and a voter that could succeed it is out of reach:
+ * since a second, from the moment of its appointment, or for all but the leader.
+ */
+async function lostSuccessor(ensemble: Ensemble): Promise<void> {
+  const { machines, net } = ensemble
+  for (const when of ['before', 'appointed', 'partly']) {
+    await ensemble.rest()
+    const leader = leaderOf(ensemble)
+    const former = epoch(leader)
+    let lost = others(ensemble, leader).at(-1)!
+    if (when === 'before') isolate(ensemble, lost)
+    await ensemble.run(1000)
+    leader.stop()
+    if (when !== 'before') {
+      await ensemble.until('a successor is named', () => leader.peer?.role === 'following')
+      lost = machines.find(({ id }) => id === leader.peer?.leader)!
+      const spared = when === 'partly' ? [leader] : []
+      for (const { id } of others(ensemble, lost, ...spared)) {
+        net.cut(id, lost.id)
+        net.cut(lost.id, id)
+      }
+    }
+    await within(ensemble, when === 'before' ? 100 : 1500, `the others serve (${when})`, () =>
+      others(ensemble, leader, lost).every(each => each.serving && epoch(each) > former),
+    )
+    await ensemble.run(8000)
+  }
+  await ensemble.rest()
+}
+
 const SLOW_TICK = { settings: ['tickTime=2000'] }
 
 export const LEADERS: readonly Scene[] = [
@@ -225,6 +256,7 @@ export const LEADERS: readonly Scene[] = [
   scene('3537: old votes arrive late', oldVotes),
   scene('2959: observers give no quorum', observersDoNotCount, { size: members(3, 2) }),
   scene('hand-over within 100 ms', handOver),
+  scene('a successor that is out of reach', lostSuccessor, { ...SLOW_TICK, size: members(5, 0) }),
   scene('fail-over without waiting', failOver),
   scene('the link of a bare quorum breaks', bareQuorum, SLOW_TICK),
   scene('a leader that opens its port late', latePort, SLOW_TICK),

@@ -1,0 +1,33 @@
+/** Handles of learners that have passed through their phases, for tests of one part of a leader. */
+import { NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
+import type { LinkId } from '../inputs.ts'
+import { LearnerHandle } from '../learner-handle.ts'
+
+const LIMIT_TICKS = 10
+
+interface Given {
+  /** Absent: the id. */
+  readonly link?: LinkId
+  readonly isObserver?: boolean
+  readonly features?: number
+  /** The end of the learner's log. */
+  readonly last?: Zxid
+}
+
+export function promisedHandle(id: PeerId, given: Given = {}): LearnerHandle {
+  const { link = id, isObserver = false, features = 0, last = NO_ZXID } = given
+  const handle = new LearnerHandle(link, LIMIT_TICKS)
+  handle.register({ id, isObserver, features, ensembleId: 0n, processId: 0n, configVersion: 0n })
+  handle.leaderInfoSent()
+  handle.epochAcked(last)
+  return handle
+}
+
+export function upToDateHandle(id: PeerId, given: Given = {}): LearnerHandle {
+  const handle = promisedHandle(id, given)
+  handle.beginHistory()
+  handle.newLeaderSent(handle.lastLogged, LIMIT_TICKS)
+  handle.newLeaderAcked()
+  handle.upToDateSent(LIMIT_TICKS)
+  return handle
+}
