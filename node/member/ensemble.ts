@@ -283,6 +283,10 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     this.#input({ on: 'answer', link, packet: sent })
   }
 
+  get isLeaseOverdue(): boolean {
+    return this.#leases.isOverdue
+  }
+
   mayExpire(session: Session, nowMs: number): boolean {
     return this.#leases.mayExpire(session, nowMs)
   }

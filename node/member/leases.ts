@@ -69,11 +69,15 @@ export class Leases {
     return this.#leaderLink !== undefined && this.#endMs !== FOR_EVER
   }
 
-  /** Whether a granted lease still lasts, although its renewal is overdue. */
+  /** Whether the lease should have been renewed by now. Another leader may exist. */
+  get isOverdue(): boolean {
+    const { nowMs, zab } = this.#options
+    return this.#endMs - nowMs() < this.#leaseMs - RENEWAL_TICKS * zab.tickTimeMs
+  }
+
+  /** Whether a granted lease still lasts, although it is overdue. */
   get isRunningOut(): boolean {
-    const leftMs = this.#endMs - this.#options.nowMs()
-    const renewedMs = this.#leaseMs - RENEWAL_TICKS * this.#options.zab.tickTimeMs
-    return this.isGranted && leftMs > 0 && leftMs < renewedMs
+    return this.isGranted && this.isOverdue && this.#options.nowMs() < this.#endMs
   }
 
   /** Whether this member is a learner that has had no ping for a tick. */

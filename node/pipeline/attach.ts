@@ -16,6 +16,11 @@ export function refuseSession(
   id: SessionId,
   reason: string,
 ): void {
+  // The answer is final, and the session may have begun under a newer leader.
+  if (pipeline.role !== 'readOnly' && pipeline.ports.ensemble?.isLeaseOverdue === true) {
+    connection.close('the leader may be outdated, and does not know the session')
+    return
+  }
   pipeline.ports.log.info('session not attached', { session: id, reason })
   sendConnectResponse(connection, 0n as SessionId, 0, pipeline.role === 'readOnly')
   connection.endAfterFlush('invalid session')

@@ -29,6 +29,8 @@ export interface EnsemblePort {
   state(): EnsembleState
   /** Leader: whether no learner can still serve the client of this silent session. */
   mayExpire(session: Session, nowMs: number): boolean
+  /** Whether no quorum has confirmed the leader lately, so that it may have a successor. */
+  readonly isLeaseOverdue?: boolean
   /** Leader: an answer to a learner. */
   answer(link: number, packet: QuorumPacket): void
   /** Leader: a sync of its own client (no link) or of a learner's client. */

@@ -106,6 +106,13 @@ export const LEASES: readonly Mutant[] = [
     scene: DEAF,
   },
   {
+    name: 'a deposed leader calls a session of its successor expired',
+    file: 'node/pipeline/attach.ts',
+    find: 'pipeline.ports.ensemble?.isLeaseOverdue === true',
+    replace: 'false',
+    scene: 'a deposed leader meets a newer session',
+  },
+  {
     name: 'a learner suspends its clients when it leaves an unreachable leader',
     file: 'node/member/client-service.ts',
     find: 'this.#leases.isRunningOut',

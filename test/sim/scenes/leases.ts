@@ -146,6 +146,26 @@ async function clientsMove(ensemble: Ensemble): Promise<void> {
   }
 }
 
+/** A session that has seen no zxid is not kept from a member that is behind. */
+async function unknownSession(ensemble: Ensemble): Promise<void> {
+  const { clients } = ensemble
+  const former = leaderOf(ensemble)
+  cutOff(ensemble, [former])
+  await anotherLeads(ensemble, former)
+  for (const client of clients) client.restart()
+  await ensemble.run(TICK_MS)
+  const moving = clients.filter(({ isConnected }) => isConnected)
+  const sessions = moving.map(({ session }) => session)
+  expect(former.isLeading && moving.length > 0, 'sessions begin while the former leader serves')
+  for (const client of moving) {
+    client.seen = 0n
+    client.socket?.break()
+  }
+  await ensemble.run(SYNC_LIMIT_MS)
+  const isKept = moving.every(({ session }, i) => session === sessions[i])
+  expect(isKept, 'a client was told that its session had expired')
+}
+
 /** Apache's clients do not notice a cut below syncLimit, although our learners leave sooner. */
 async function shortCut(ensemble: Ensemble): Promise<void> {
   for (const follower of others(ensemble, leaderOf(ensemble))) {
@@ -209,6 +229,10 @@ export const LEASES: readonly Scene[] = [
   scene('clients stay through a short cut', shortCut, {
     size: size(3, 0, true),
     settings: ['forceSnapshotSync=false'],
+  }),
+  scene('a deposed leader meets a newer session', unknownSession, {
+    size: { voters: 3, observers: 0, clients: 9 },
+    settings: ['syncLimit=10'],
   }),
   scene('sessions of dead clients end in time', deadClients, { size: size(3, 1, true) }),
 ]
