@@ -2,7 +2,9 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
 import { makeMetrics } from '../../../lib/base/metrics.ts'
+import { Authority, LOCALHOST } from '../../../tools/certificates.ts'
 import type { Transport } from '../../pipeline/connection.ts'
 import { ConnectionLimits } from '../../pipeline/limits/connection-limits.ts'
 import { NO_LOG } from '../../pipeline/testing/member.ts'
@@ -52,6 +54,37 @@ async function callFiveTimes(t: TestContext, port: number): Promise<Iterable<Soc
     }
   })
   return open
+}
+
+for (const isSecure of [false, true]) {
+  test(`a reset reaches the client as one, ${isSecure ? 'with' : 'without'} TLS`, async t => {
+    const authority = new Authority('authority')
+    const { key, certificate: cert } = authority.issue({ name: 'server', ...LOCALHOST })
+    const tls: TlsPort = ({ onSecure }) => {
+      const server = createTlsServer({ key, cert }, onSecure)
+      return socket => server.emit('connection', socket)
+    }
+    const member = makeMember()
+    const accepted = Promise.withResolvers<Transport>()
+    const accept = member.accept.bind(member)
+    member.accept = (transport, ...rest) => {
+      accepted.resolve(transport)
+      return accept(transport, ...rest)
+    }
+    const listener = await ClientListener.listen(member, {
+      ...OPTIONS,
+      tls: isSecure ? tls : undefined,
+    })
+    t.after(() => listener.stopAccepting())
+    const to = { port: listener.port, host: '127.0.0.1' }
+    const client = isSecure ? connectTls({ ...to, ca: authority.certificate }) : connect(to)
+    const transport = await accepted.promise
+    transport.send(new Uint8Array(1), 1)
+    await once(client, 'data')
+    transport.reset?.()
+    await assert.rejects(once(client, 'end'), { code: 'ECONNRESET' })
+    await listener.drained()
+  })
 }
 
 test('client connections leave file descriptors for the log', async t => {

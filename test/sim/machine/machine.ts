@@ -218,11 +218,13 @@ export class Machine {
   #portsOf(run: Run): ServerPorts {
     const world = this.#world
     const { process, disk } = run
+    // Monotonic clocks of two processes cannot be compared.
+    const originMs = world.random.int(100_000)
     return {
       disk,
       compression: { gzip: into => into, gunzip: from => from },
       clock: {
-        monotonicMs: () => world.monotonicMs(),
+        monotonicMs: () => world.monotonicMs() + originMs,
         wallMs: () => world.wallMs() + this.wallOffMs,
       },
       timers: process.timers,

@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { OpCode } from '../../lib/wire/opcodes.ts'
+import { type Keys, TestMember } from './testing/member.ts'
+
+/** A client with a timeout of 6 s watches, and is silent for this long before the znode appears. */
+function watchedAfter(silentMs: number, config: Keys = {}, paths = ['/a']) {
+  const member = new TestMember({ config })
+  const [watcher, writer] = [member.connect(6000), member.connect(40_000)]
+  for (const path of paths) watcher.read(OpCode.exists, path, true)
+  member.advance(silentMs)
+  for (const path of paths) {
+    writer.create(path)
+    member.settle()
+  }
+  return { member, watcher }
+}
+
+test('a client that pings after a third of its timeout gets notifications at once', () => {
+  assert.equal(watchedAfter(2100).watcher.events.length, 1)
+})
+
+test('a notification for a silent client waits for its next request', () => {
+  const { member, watcher } = watchedAfter(2101)
+  member.advance(3800)
+  assert.deepEqual(watcher.events, [])
+  watcher.create('/not-durable-yet')
+  assert.equal(watcher.events.length, 1)
+})
+
+test('a withheld notification does not keep the session alive', () => {
+  const { member, watcher } = watchedAfter(5000)
+  member.advance(3000)
+  member.settle()
+  assert.ok(!member.database.sessions.has(watcher.session!))
+  assert.deepEqual(watcher.events, [])
+})
+
+test('session.holdNotifications=false sends to a silent client', () => {
+  const { watcher } = watchedAfter(5000, { 'session.holdNotifications': false })
+  assert.equal(watcher.events.length, 1)
+})
+
+test('megabytes of withheld notifications count as unread, and all arrive', () => {
+  const paths = Array.from({ length: 30 }, (_, i) => `/${i}${'x'.repeat(100_000)}`)
+  const { watcher } = watchedAfter(3000, {}, paths)
+  assert.ok(watcher.connection.unsentBytes > 3_000_000)
+  watcher.ping()
+  assert.equal(watcher.events.length, paths.length)
+  assert.equal(watcher.connection.unsentBytes, 0)
+})
+
+test('a late reply is sent without a ping, and restarts the timeout', () => {
+  const member = new TestMember()
+  const client = member.connect(6000)
+  const xid = client.create('/slow')
+  member.advance(5000)
+  member.settle()
+  assert.equal(client.last.xid, xid)
+  member.advance(5900)
+  assert.ok(client.isOpen)
+  assert.equal(member.undelivered, 0)
+})
+
+test('without a lease a member sends nothing and takes no client, until it is renewed', () => {
+  const member = new TestMember()
+  const { clock, pipeline } = member
+  const client = member.connect()
+  const renew = (): void => pipeline.turn(() => pipeline.gate.openUntil(clock.nowMs + 100, false))
+  renew()
+  member.advance(100)
+  const xid = client.read(OpCode.exists, '/')
+  assert.deepEqual(client.replies, [])
+  const late = member.open()
+  late.attach()
+  assert.ok(!late.isOpen)
+  renew()
+  assert.equal(client.last.xid, xid)
+})
+
+test('a silent client is disconnected after its timeout, and a quarter tick before it expires', () => {
+  for (let offsetMs = 0; offsetMs < 2000; offsetMs += 250) {
+    const member = new TestMember()
+    member.advance(offsetMs)
+    const client = member.connect(6000)
+    let silentMs = 0
+    for (; client.isOpen; silentMs += 50) member.advance(50)
+    const closedMs = silentMs
+    for (; member.undelivered === 0; silentMs += 50) member.advance(50)
+    assert.ok(closedMs >= 6000 && silentMs <= 8000, `${closedMs} and ${silentMs} ms`)
+    assert.equal(silentMs - closedMs, 500)
+  }
+})

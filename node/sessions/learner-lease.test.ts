@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { LearnerLease } from './learner-lease.ts'
+
+/** The learner's clock is 50 s ahead. */
+function joined(): LearnerLease {
+  const lease = new LearnerLease(11_000, 51_000, 1000)
+  lease.newLeaderSent(1000)
+  lease.pingSent(1500)
+  lease.upToDateSent(2, 2000)
+  return lease
+}
+
+test("a lease ends on the learner's clock, and no later than the grantor's", () => {
+  assert.equal(joined().grant(Number.POSITIVE_INFINITY), 63_000)
+  assert.equal(joined().grant(7000), 57_000)
+})
+
+test('a delayed answer shortens the lease, and proves only the time of its ping', () => {
+  const lease = joined()
+  lease.pingSent(3000)
+  lease.pingSent(4000)
+  lease.pingAnswered(53_000, 400, 8000)
+  assert.deepEqual([lease.followedAtMs, lease.reportedToMs], [3000, 2600])
+  assert.equal(lease.grant(15_000), 60_000)
+})
+
+test('a learner that tells no clock gets no lease', () => {
+  assert.equal(new LearnerLease(11_000, undefined, 0).grant(1000), undefined)
+})
