@@ -241,7 +241,10 @@ export class Client {
 
   /** Waits for `count` notifications that no answered request has caused. */
   async awaitEvents(count: number, timeoutMs?: number): Promise<readonly Notification[]> {
-    await this.raw.waitEvents(count, timeoutMs)
+    // As real clients do. A lost connection fails the wait.
+    const ping = (): void => void this.ask('ping').catch(() => undefined)
+    const pings = setInterval(ping, this.session.timeOut / 3)
+    await this.raw.waitEvents(count, timeoutMs).finally(() => clearInterval(pings))
     return this.raw.notifications.splice(0)
   }
 
