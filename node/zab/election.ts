@@ -6,12 +6,12 @@ import { invariant } from '../../lib/base/invariant.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../lib/wire/notification.ts'
 import type { Core } from './core.ts'
-import { isForeign, isSameEnsemble, NO_ID } from './ensemble-id.ts'
+import { DiskRules } from './disk-rules.ts'
+import { isSameEnsemble, NO_ID } from './ensemble-id.ts'
 import { AlarmName } from './inputs.ts'
 import { questionOf, type Stance, stanceFacts } from './no-leader.ts'
 import { Oracle } from './oracle.ts'
 import { isQuorum, isQuorumOfAll, withoutOther } from './quorum.ts'
-import { lacksAcknowledged, replaces, type Verdict } from './verdict.ts'
 import type { Decision, Vote } from './vote.ts'
 
 /** The last notification of a member. */
@@ -53,15 +53,9 @@ export class Election {
   readonly #received = new Map<PeerId, Ballot>()
   /** Ballots of members that are not looking, whatever their round. */
   readonly #established = new Map<PeerId, Ballot>()
-  /** Voters whose disks are empty or incomplete while others hold transactions. */
-  readonly #voteless = new Set<PeerId>()
-  /** Votes received while this member had no vote of its own. */
-  readonly #overheard = new Map<PeerId, Ballot>()
   /** What each member that was heard in this election does. */
   readonly #heard = new Map<PeerId, SenderState>()
-  #verdict: Verdict
-  /** Members that have reported since the verdict last changed. Other reports may be outdated. */
-  readonly #confirming = new Set<PeerId>()
+  readonly #disks: DiskRules
   #turns = 0
   #proposal: Vote
   #intervalMs: number
@@ -74,7 +68,7 @@ export class Election {
   constructor(core: Core, unreachable: ReadonlySet<PeerId>) {
     this.#core = core
     this.#unreachable = unreachable
-    this.#verdict = core.judge()
+    this.#disks = new DiskRules(core)
     this.#proposal = core.ownVote()
     this.#intervalMs = core.options.minNotificationMs
     this.#oracle = new Oracle(core)
@@ -93,9 +87,8 @@ export class Election {
     this.#received.clear()
     this.#established.clear()
     this.#intervalMs = this.#core.options.minNotificationMs
-    this.#verdict = this.#core.judge()
-    this.#confirming.clear()
-    this.#propose(this.#ownVote(), 'own vote')
+    this.#disks.onNewRound()
+    this.#propose(this.#disks.ownVote(), 'own vote')
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
     if (this.#core.disk.isBlank) this.#helpTheBest()
     else this.#evaluate()
@@ -153,7 +146,7 @@ export class Election {
       const isElected = elected?.leader === ballot.leader && elected.round === ballot.round
       if (!isLeader || !(isElected || isSameEnsemble(ballot.ensembleId, ensembleId))) continue
       if (ballot.peerEpoch < currentEpoch || survey.hasRefused(ballot, true)) continue
-      if (!this.#isFit(ballot) || !this.#isFollowed(ballot, this.#core.me)) continue
+      if (!this.#disks.isFit(ballot) || !this.#isFollowed(ballot, this.#core.me)) continue
       voting.join(ballot.round)
       this.#decide(ballot, false)
       return true
@@ -188,20 +181,14 @@ export class Election {
    * back: safety rests on the promises of discovery, not on votes.
    */
   onReport(from: PeerId, state: SenderState): void {
-    const { disk, me, members } = this.#core
-    const former = this.#verdict
-    const verdict = this.#core.judge()
-    this.#verdict = verdict
+    const { disk, members } = this.#core
+    const changed = this.#disks.onReport(from, state)
     this.#heard.set(from, state)
-    const isTurned = former.inConflict.has(me) !== verdict.inConflict.has(me)
-    const isChanged = isTurned || !isSameSet(former.unfit, verdict.unfit)
-    if (isChanged) this.#confirming.clear()
-    else if (state === SenderState.looking) this.#confirming.add(from)
     if (disk.isBlank) return
-    if (isChanged) {
+    if (changed !== 'nothing') {
       const votes = [...this.#received.values()].filter(each => each.state === SenderState.looking)
-      const start = isTurned ? this.#ownVote() : this.#proposal
-      const best = [this.#ownVote(), ...votes].reduce(
+      const start = changed === 'ownVote' ? this.#disks.ownVote() : this.#proposal
+      const best = [this.#disks.ownVote(), ...votes].reduce(
         (a, b) => (this.#isBetter(b, a) ? b : a),
         start,
       )
@@ -221,8 +208,13 @@ export class Election {
       if (this.#isAheadWithoutVote(from, notification)) this.#onBallot(from, notification)
       return
     }
-    if (this.#isJustRecovered(from, notification)) this.#acceptLoss()
-    if (notification.zxid > 0n) this.#learnOfHistory()
+    if (this.#disks.regainVoteBy(from, notification)) {
+      this.#propose(this.#disks.ownVote(), 'a recovery accepts the loss')
+    }
+    if (this.#disks.loseVoteBy(notification)) {
+      this.#propose(this.#disks.ownVote(), 'empty, others are not')
+      this.#evaluate()
+    }
     if (notification.state === SenderState.looking) this.#onLooking(from, notification)
     else this.#onEstablished(from, notification)
   }
@@ -234,36 +226,9 @@ export class Election {
    */
   #isAheadWithoutVote(from: PeerId, { leader, round, state }: Notification): boolean {
     const { disk, members, voting } = this.#core
-    const mayVote = !members.isCommittedVoter(from) || this.#verdict.unfit.has(from)
+    const mayVote = !members.isCommittedVoter(from) || this.#disks.verdict.unfit.has(from)
     const isAhead = state === SenderState.looking && round > voting.round
     return leader === NO_VOTE && mayVote && isAhead && !disk.isBlank
-  }
-
-  /**
-   * Whether a person has chosen the sender, and it has entered no epoch since. Later this disk may
-   * have acknowledged and lost transactions that the decision does not cover.
-   */
-  #isJustRecovered(from: PeerId, { disk, leader, peerEpoch }: Notification): boolean {
-    if (disk?.recovery?.epoch !== Number(peerEpoch) || Number(leader) !== from) return false
-    return replaces(disk, this.#core.report())
-  }
-
-  #acceptLoss(): void {
-    const { disk } = this.#core
-    const wasBlank = disk.isBlank
-    disk.acceptLoss()
-    if (wasBlank && !disk.isBlank) this.#propose(this.#ownVote(), 'a recovery accepts the loss')
-  }
-
-  #learnOfHistory(): void {
-    if (!this.#core.disk.seeHistory()) return
-    this.#core.note('no vote for an empty disk', {
-      why: 'another voter holds transactions',
-      until: 'in sync with their leader, or every voter was heard',
-      override: 'a file `initialize` beside the log directory, if this member is new',
-    })
-    this.#propose(this.#ownVote(), 'empty, others are not')
-    this.#evaluate()
   }
 
   #onLooking(from: PeerId, notification: Notification): void {
@@ -271,23 +236,21 @@ export class Election {
     const { round } = this.#core.voting
     const isLate = notification.round < round
     if (isLate) this.#tell([from])
-    if (this.#core.disk.isBlank) this.#overhear(from, notification)
-    else if (!isLate) this.#onBallot(from, notification)
+    if (this.#core.disk.isBlank) {
+      this.#disks.hear(from, notification)
+      this.#helpTheBest()
+    } else if (!isLate) this.#onBallot(from, notification)
   }
 
   #onBallot(from: PeerId, notification: Notification): void {
     const { round } = this.#core.voting
     invariant(!this.#core.disk.isBlank, 'a member without a vote counts none')
-    // -1: the sender has no vote and is no candidate (disk.md "Recovery").
-    if (notification.zxid === -1n) {
-      this.#voteless.add(from)
-      return
-    }
-    this.#voteless.delete(from)
+    this.#disks.hear(from, notification)
+    if (this.#disks.isVoteless(from)) return
     if (notification.round > round) {
       this.#core.voting.catchUp(notification.round)
       this.#received.clear()
-      const own = this.#ownVote()
+      const own = this.#disks.ownVote()
       this.#propose(this.#isBetter(notification, own) ? notification : own, 'newer round')
     } else if (this.#isBetter(notification, this.#proposal)) {
       this.#propose(notification, reasonOf(notification, this.#proposal))
@@ -296,39 +259,18 @@ export class Election {
     this.#evaluate()
   }
 
-  /**
-   * Records a vote while this member has lost history and does not vote itself. Its vote could help
-   * to discard committed transactions whose only other holder is away. Once every other voter was
-   * heard, no better history can appear: then this member votes for the best one.
-   */
-  #overhear(from: PeerId, notification: Notification): void {
-    if (notification.zxid === -1n) {
-      this.#voteless.add(from)
-      this.#overheard.delete(from)
-    } else {
-      this.#voteless.delete(from)
-      this.#overheard.set(from, notification)
-    }
-    this.#helpTheBest()
-  }
-
+  /** A member without a vote that gets it back votes for the best history that is left. */
   #helpTheBest(): void {
-    const { disk, members, me, history, survey, voting } = this.#core
-    const isHeard = (id: PeerId): boolean =>
-      id === me || this.#voteless.has(id) || this.#overheard.has(id)
-    if (history.last < 0n || !members.voters.every(isHeard)) return
-    const ballots = [...this.#overheard.values()]
-    // Acknowledged writes would be lost for certain, so a person decides.
-    const isDecided = [...survey.reports.values()].some(each => replaces(each, this.#core.report()))
-    if (!isDecided && disk.hasHoleBeyond(ballots.map(ballot => ballot.zxid))) return
-    disk.hearAll()
+    const { voting } = this.#core
+    const overheard = this.#disks.regainVoteByAll()
+    if (overheard === undefined) return
+    const ballots = [...overheard.values()]
     for (const { round } of ballots) if (round > voting.round) voting.catchUp(round)
-    this.#core.note('votes without its lost history', { why: 'every other voter was heard' })
     this.#received.clear()
-    for (const [id, ballot] of this.#overheard) {
+    for (const [id, ballot] of overheard) {
       if (ballot.round === this.#core.voting.round) this.#received.set(id, ballot)
     }
-    const own = this.#ownVote()
+    const own = this.#disks.ownVote()
     const best = ballots.reduce<Vote>((a, b) => (this.#isBetter(b, a) ? b : a), own)
     this.#propose(best, 'best that is left')
     this.#evaluate()
@@ -340,12 +282,12 @@ export class Election {
     const { survey, voting } = this.#core
     if (survey.staysOutOf(ballot)) return
     if (this.#isFollowed(ballot) && this.#isLed(this.#established, leader, ballot)) {
-      if (this.#staysOut(ballot)) return
+      if (this.#disks.staysOut(ballot)) return
       voting.join(ballot.round)
       this.#decide(ballot, true)
       return
     }
-    if (survey.hasRefused(ballot, true) || !this.#isFit(ballot)) return
+    if (survey.hasRefused(ballot, true) || !this.#disks.isFit(ballot)) return
     if (ballot.round !== this.#core.voting.round) return
     this.#received.set(from, ballot)
     if (this.#counts(this.#received, ballot) && this.#isLed(this.#received, leader, ballot)) {
@@ -353,38 +295,14 @@ export class Election {
     }
   }
 
-  /**
-   * Stays out of an established ensemble without a promise, so that the disk stays as it is. A
-   * notification may be old, so it must also show changes that this member lacks. `Admission`
-   * decides all other cases, by what the leader says then.
-   */
-  #staysOut(ballot: Ballot): boolean {
-    const { options, survey } = this.#core
-    const leader = survey.reports.get(Number(ballot.leader))
-    const own = this.#core.report()
-    if (leader === undefined || replaces(leader, own)) return false
-    if (options.hasOracle && !isForeign(leader.ensembleId, own.ensembleId)) return false
-    if (!lacksAcknowledged(leader, own) || !lacksAcknowledged(own, leader)) return false
-    this.#core.stayOut({ ...ballot, isEstablished: true }, 'the leader has another history', false)
-    return true
-  }
-
-  /** Apache's members pass on any vote, so a member in a conflict does not stand. */
-  #ownVote(): Vote {
-    const vote = this.#core.ownVote()
-    return this.#verdict.inConflict.has(this.#core.me) ? { ...vote, leader: NO_VOTE } : vote
-  }
-
-  #isFit({ leader }: Vote): boolean {
-    return !this.#verdict.unfit.has(Number(leader))
-  }
-
   /** A fit candidate is better than any other, so sessions alone never outvote data. */
   #isBetter(vote: Vote, than: Vote): boolean {
     const { me, members, survey } = this.#core
     if (!members.mayLead(Number(vote.leader)) || survey.hasRefused(vote, false)) return false
-    const isRivalFit = this.#isFit(than.leader === NO_VOTE ? { ...than, leader: BigInt(me) } : than)
-    if (!this.#isFit(vote)) return false
+    const isRivalFit = this.#disks.isFit(
+      than.leader === NO_VOTE ? { ...than, leader: BigInt(me) } : than,
+    )
+    if (!this.#disks.isFit(vote)) return false
     return !isRivalFit || compareVotes(vote, than) > 0
   }
 
@@ -396,7 +314,7 @@ export class Election {
   /** Whether a quorum supports the proposal. */
   get #hasQuorum(): boolean {
     const own = this.#ownBallot()
-    return own.leader !== NO_VOTE && this.#isFit(own) && this.#counts(this.#received, own)
+    return own.leader !== NO_VOTE && this.#disks.isFit(own) && this.#counts(this.#received, own)
   }
 
   #counts(ballots: ReadonlyMap<PeerId, Ballot>, ballot: Ballot): boolean {
@@ -448,21 +366,13 @@ export class Election {
   /** At a start observers are told too: their answers show what their disks hold. */
   #tellAll(): void {
     const { me, members } = this.#core
-    this.#tell([...members.voters, ...this.#awaitedObservers()].filter(id => id !== me))
+    this.#tell([...members.voters, ...this.#disks.awaitedObservers()].filter(id => id !== me))
   }
 
   #tell(to: readonly PeerId[]): void {
     if (to.length === 0) return
     const notification = this.#core.notification(this.#proposal, SenderState.looking)
     this.#core.emit({ do: 'notify', to, notification })
-  }
-
-  /** An observer may have been promoted while the voters were away. */
-  #awaitedObservers(): readonly PeerId[] {
-    const { history, isReporting, me, members, survey } = this.#core
-    if (!isReporting || !survey.standing.isStarting || history.last <= 0n) return []
-    if (!members.isVoter(me)) return []
-    return members.known.members.map(({ id }) => id).filter(id => !members.isVoter(id))
   }
 
   #explain(): void {
@@ -474,10 +384,10 @@ export class Election {
     const isEarly = this.#turns < FIRST_REMINDER_TURN
     const question = isOut
       ? undefined
-      : questionOf(this.#core, this.#verdict, stances, {
+      : questionOf(this.#core, this.#disks.verdict, stances, {
           isLed,
           isEarly,
-          confirming: this.#confirming,
+          confirming: this.#disks.confirming,
         })
     const former = survey.question
     if (question !== undefined) this.#core.ask(question.kind, question.text)
@@ -490,17 +400,17 @@ export class Election {
   }
 
   #stanceOf(id: PeerId): Stance {
-    const { disk, me, survey } = this.#core
+    const { me, survey } = this.#core
     if (id !== me) {
       if (survey.hasMetStranger(id)) return 'ofAnotherEnsemble'
       if (this.#unreachable.has(id)) return 'unreachable'
       if (!this.#heard.has(id)) return 'notHeard'
       if (this.#heard.get(id) !== SenderState.looking) return 'withLeader'
     }
-    if (id === me ? disk.isBlank : this.#voteless.has(id)) return 'withoutVote'
+    if (this.#disks.isVoteless(id)) return 'withoutVote'
     const ballot = this.#received.get(id)
-    if (this.#hasAgreed(ballot) && this.#isFit(this.#proposal)) return 'agree'
-    return this.#verdict.unfit.has(id) ? 'unfit' : 'disagree'
+    if (this.#hasAgreed(ballot) && this.#disks.isFit(this.#proposal)) return 'agree'
+    return this.#disks.verdict.unfit.has(id) ? 'unfit' : 'disagree'
   }
 
   #hasAgreed(ballot: Ballot | undefined): boolean {
@@ -514,12 +424,12 @@ export class Election {
       return
     }
     const { members, options } = this.#core
-    const patienceMs = this.#patienceMs()
+    const patienceMs = this.#disks.patienceMs([...this.#received.keys()])
     const isSettled = (id: PeerId): boolean =>
       (this.#unreachable.has(id) && patienceMs === 0) || this.#hasAgreed(this.#received.get(id))
     const isComplete =
       members.rules.every(rule => rule.voters.every(isSettled)) &&
-      (patienceMs === 0 || this.#awaitedObservers().every(id => this.#heard.has(id)))
+      (patienceMs === 0 || this.#disks.awaitedObservers().every(id => this.#heard.has(id)))
     if (isComplete) {
       this.#elect()
     } else if (!this.#isWaiting) {
@@ -527,17 +437,6 @@ export class Election {
       const afterMs = Math.max(patienceMs, options.finalizeWaitMs)
       this.#core.emit({ do: 'setAlarm', name: AlarmName.finalize, afterMs })
     }
-  }
-
-  /** How long to wait for members that cannot be reached yet; 0: not at all. */
-  #patienceMs(): number {
-    const { disk, isReporting, me, members, options, survey } = this.#core
-    const hasAllVotes = members.voters.every(id => this.#received.has(id))
-    if (disk.mayHaveLostData && !hasAllVotes) return options.emptyWaitMs
-    if (!isReporting || !survey.standing.isStarting) return 0
-    const isStarting = (id: PeerId): boolean =>
-      id === me || survey.reports.get(id)?.isStarting === true
-    return [...this.#received.keys()].every(isStarting) ? options.startWaitMs : 0
   }
 
   #elect(): void {
@@ -556,10 +455,6 @@ export class Election {
     if (this.#isWaiting) this.#core.clearAlarms(AlarmName.finalize)
     this.#isWaiting = false
   }
-}
-
-function isSameSet(a: ReadonlySet<PeerId>, b: ReadonlySet<PeerId>): boolean {
-  return a.size === b.size && [...a].every(id => b.has(id))
 }
 
 function reasonOf(better: Vote, than: Vote): string {

@@ -1,0 +1,159 @@
+/**
+ * What wrong and lost disks change in one election (consensus.md "Wrong disks"): which members may
+ * lead, which have a vote, and how long to wait for those that are away.
+ */
+import type { PeerId } from '../../lib/wire/ids.ts'
+import { NO_VOTE, type Notification, SenderState } from '../../lib/wire/notification.ts'
+import type { Core } from './core.ts'
+import { isForeign } from './ensemble-id.ts'
+import { lacksAcknowledged, replaces, type Verdict } from './verdict.ts'
+import type { Decision, Vote } from './vote.ts'
+
+export class DiskRules {
+  readonly #core: Core
+  #verdict: Verdict
+  readonly #confirming = new Set<PeerId>()
+  /** Voters whose disks are empty or incomplete while others hold transactions. */
+  readonly #voteless = new Set<PeerId>()
+  /** Votes received while this member had no vote of its own. */
+  readonly #overheard = new Map<PeerId, Notification>()
+
+  constructor(core: Core) {
+    this.#core = core
+    this.#verdict = core.judge()
+  }
+
+  get verdict(): Verdict {
+    return this.#verdict
+  }
+
+  /** Members that have reported since the verdict last changed. Other reports may be outdated. */
+  get confirming(): ReadonlySet<PeerId> {
+    return this.#confirming
+  }
+
+  onNewRound(): void {
+    this.#verdict = this.#core.judge()
+    this.#confirming.clear()
+  }
+
+  /** Returns what the report changes. */
+  onReport(from: PeerId, state: SenderState): 'nothing' | 'candidates' | 'ownVote' {
+    const { me } = this.#core
+    const former = this.#verdict
+    this.#verdict = this.#core.judge()
+    const isTurned = former.inConflict.has(me) !== this.#verdict.inConflict.has(me)
+    if (isTurned || !isSameSet(former.unfit, this.#verdict.unfit)) {
+      this.#confirming.clear()
+      return isTurned ? 'ownVote' : 'candidates'
+    }
+    if (state === SenderState.looking) this.#confirming.add(from)
+    return 'nothing'
+  }
+
+  /** Apache's members pass on any vote, so a member in a conflict does not stand. */
+  ownVote(): Vote {
+    const vote = this.#core.ownVote()
+    return this.#verdict.inConflict.has(this.#core.me) ? { ...vote, leader: NO_VOTE } : vote
+  }
+
+  isFit({ leader }: Vote): boolean {
+    return !this.#verdict.unfit.has(Number(leader))
+  }
+
+  isVoteless(id: PeerId): boolean {
+    return id === this.#core.me ? this.#core.disk.isBlank : this.#voteless.has(id)
+  }
+
+  /** Records the vote of a looking member. -1: it has none (disk.md "Recovery"). */
+  hear(from: PeerId, vote: Notification): void {
+    if (vote.zxid === -1n) this.#voteless.add(from)
+    else this.#voteless.delete(from)
+    if (!this.#core.disk.isBlank) return
+    if (vote.zxid === -1n) this.#overheard.delete(from)
+    else this.#overheard.set(from, vote)
+  }
+
+  /** Returns whether this member loses its vote, because it is empty and the sender is not. */
+  loseVoteBy({ zxid }: Notification): boolean {
+    if (zxid <= 0n || !this.#core.disk.seeHistory()) return false
+    this.#core.note('no vote for an empty disk', {
+      why: 'another voter holds transactions',
+      until: 'in sync with their leader, or every voter was heard',
+      override: 'a file `initialize` beside the log directory, if this member is new',
+    })
+    return true
+  }
+
+  /**
+   * Returns whether this member gets its vote back, because a person has chosen the sender. The
+   * sender must have entered no epoch since. Later this disk may have acknowledged and lost
+   * transactions that the decision does not cover.
+   */
+  regainVoteBy(from: PeerId, { disk: chosen, leader, peerEpoch }: Notification): boolean {
+    const { disk } = this.#core
+    if (chosen?.recovery?.epoch !== Number(peerEpoch) || Number(leader) !== from) return false
+    if (!replaces(chosen, this.#core.report())) return false
+    const wasBlank = disk.isBlank
+    disk.acceptLoss()
+    return wasBlank && !disk.isBlank
+  }
+
+  /**
+   * The vote of a member that has lost history could help to discard committed transactions whose
+   * only other holder is away. Once every other voter was heard, no better history can appear.
+   * Returns their votes if this member gets its own back.
+   */
+  regainVoteByAll(): ReadonlyMap<PeerId, Notification> | undefined {
+    const { disk, members, me, history, survey } = this.#core
+    const isHeard = (id: PeerId): boolean =>
+      id === me || this.#voteless.has(id) || this.#overheard.has(id)
+    if (history.last < 0n || !members.voters.every(isHeard)) return undefined
+    const lasts = [...this.#overheard.values()].map(({ zxid }) => zxid)
+    // Acknowledged writes would be lost for certain, so a person decides.
+    const isDecided = [...survey.reports.values()].some(each => replaces(each, this.#core.report()))
+    if (!isDecided && disk.hasHoleBeyond(lasts)) return undefined
+    disk.hearAll()
+    this.#core.note('votes without its lost history', { why: 'every other voter was heard' })
+    return this.#overheard
+  }
+
+  /**
+   * Stays out of an established ensemble without a promise, so that the disk stays as it is. A
+   * notification may be old, so it must also show changes that this member lacks. `Admission`
+   * decides all other cases, by what the leader says then.
+   */
+  staysOut(ballot: Omit<Decision, 'isEstablished'>): boolean {
+    const { options, survey } = this.#core
+    const leader = survey.reports.get(Number(ballot.leader))
+    const own = this.#core.report()
+    if (leader === undefined || replaces(leader, own)) return false
+    if (options.hasOracle && !isForeign(leader.ensembleId, own.ensembleId)) return false
+    if (!lacksAcknowledged(leader, own) || !lacksAcknowledged(own, leader)) return false
+    this.#core.stayOut({ ...ballot, isEstablished: true }, 'the leader has another history', false)
+    return true
+  }
+
+  /** An observer may have been promoted while the voters were away. */
+  awaitedObservers(): readonly PeerId[] {
+    const { history, isReporting, me, members, survey } = this.#core
+    if (!isReporting || !survey.standing.isStarting || history.last <= 0n) return []
+    if (!members.isVoter(me)) return []
+    return members.known.members.map(({ id }) => id).filter(id => !members.isVoter(id))
+  }
+
+  /** How long to wait for members that cannot be reached yet; 0: not at all. */
+  patienceMs(voted: readonly PeerId[]): number {
+    const { disk, isReporting, me, members, options, survey } = this.#core
+    const hasAllVotes = members.voters.every(id => voted.includes(id))
+    if (disk.mayHaveLostData && !hasAllVotes) return options.emptyWaitMs
+    if (!isReporting || !survey.standing.isStarting) return 0
+    const isStarting = (id: PeerId): boolean =>
+      id === me || survey.reports.get(id)?.isStarting === true
+    return voted.every(isStarting) ? options.startWaitMs : 0
+  }
+}
+
+function isSameSet(a: ReadonlySet<PeerId>, b: ReadonlySet<PeerId>): boolean {
+  return a.size === b.size && [...a].every(id => b.has(id))
+}
