@@ -46,6 +46,8 @@ export interface ClusterMember {
 }
 
 export interface ClusterStatus {
+  /** What the first member says that hears a second ensemble. */
+  readonly split?: string
   readonly summary: string
   readonly members: readonly ClusterMember[]
   readonly conditions: readonly ClusterCondition[]
@@ -64,7 +66,11 @@ export function clusterStatus(
     ['leader', 'standalone'].includes(reportedRole(each)),
   )
   const leaderZxid = leader && reportedZxid(leader)
+  const [split] = [...answers].flatMap(([pod, { zabState }]) => {
+    return typeof zabState['split'] === 'string' ? [`${pod} says: ${zabState['split']}`] : []
+  })
   return {
+    ...(split === undefined ? {} : { split }),
     summary,
     conditions,
     members: members.map(({ id, pod, role, voter, ready, zxid, lag }) => {
@@ -100,7 +106,7 @@ function isGood({ type, status }: ClusterCondition): boolean {
 }
 
 /** Good conditions are only counted, not listed. */
-export function clusterText({ summary, members, conditions, gap }: ClusterStatus): string {
+export function clusterText({ summary, members, conditions, gap, split }: ClusterStatus): string {
   const rows = members.map(({ id, pod, role, isVoter, isReady, behind, zxid, connections }) => {
     const cells = [id, pod, role, isVoter ? 'yes' : 'no', isReady ? 'yes' : 'no']
     return [...cells, behind, zxid, connections].map(cell => shownName(String(cell ?? '-')))
@@ -117,7 +123,7 @@ export function clusterText({ summary, members, conditions, gap }: ClusterStatus
   return [
     ...tableOf([head, ...rows]),
     '',
-    ...[...refusals, ...notes].map(shownName),
+    ...[split ?? [], refusals, notes].flat().map(shownName),
     `${good} of ${conditions.length} conditions are good.${summary === '' ? '' : ` ${shownName(summary)}`}`,
     ...(gap === null
       ? []

@@ -36,6 +36,8 @@ export interface MemberAnswer {
   readonly disk?: DiskNews | undefined
   /** What the member refuses for lack of memory. */
   readonly memory?: Refusal | undefined
+  /** The member hears a second ensemble. */
+  readonly split?: Refusal | undefined
 }
 
 export interface MemberStatus {
@@ -67,6 +69,8 @@ export interface EnsembleStatus {
   readonly margin: number | undefined
   /** Why members may be missing from this list. */
   readonly gap: string | undefined
+  /** Sentences that say why these members are not one ensemble. */
+  readonly split?: string
 }
 
 const WORKING: ReadonlySet<string> = new Set(['leader', 'follower', 'observer', 'standalone'])
@@ -137,7 +141,9 @@ export function judge(
   const serving = voters.filter(({ isServing }) => isServing).length
   const majority = Math.floor(voters.length / 2) + 1
   const isCounted = !hasGroups && gap === undefined
+  const split = splitOf(answers)
   return {
+    ...(split === undefined ? {} : { split }),
     members,
     voters: voters.length,
     servingVoters: serving,
@@ -148,6 +154,19 @@ export function judge(
     margin: isCounted ? serving - majority : undefined,
     gap,
   }
+}
+
+/** While the network is still cut, only the roles show a split. */
+function splitOf(answers: readonly MemberAnswer[]): string | undefined {
+  const said = answers.find(({ split }) => split !== undefined)?.split
+  if (said !== undefined) return `The member of the AdminServer ${said.admin} says: ${said.reason}.`
+  // Two addresses without ids may be those of one member.
+  const leaders = answers.filter(answer => answer.id !== undefined && roleOf(answer) === 'leader')
+  if (leaders.length < 2) return undefined
+  return (
+    `Members ${leaders.map(({ id }) => id).join(' and ')} each lead. If that lasts, the members are ` +
+    'split into two ensembles, and `zk recover` decides (docs/operations/two-ensembles.md).'
+  )
 }
 
 const HEAD = ['MEMBER', 'SERVER', 'ROLE', 'BEHIND', 'ZXID', 'CLIENTS']
@@ -186,7 +205,15 @@ function newsText({ admin, setAside, trouble }: DiskNews): readonly string[] {
   return facts.map(fact => `The member of the AdminServer ${admin} ${shownName(fact)}`)
 }
 
-function quorumText({ voters, servingVoters, hasQuorum, margin, gap }: EnsembleStatus): string {
+function quorumText({
+  voters,
+  servingVoters,
+  hasQuorum,
+  margin,
+  gap,
+  split,
+}: EnsembleStatus): string {
+  if (split !== undefined) return shownName(split)
   if (gap !== undefined) {
     return `${hasQuorum ? 'There is a quorum' : 'No quorum was found'}; ${shownName(gap)}.`
   }

@@ -375,6 +375,8 @@ export class Server {
         // Not before: a disk that does not belong to the ensemble stays untouched.
         this.snapshots.startIfOwed()
         timers.soon(() => this.#housekeeping.decideOnWrites())
+        // A person who has made the wrong choice looks for the folder at once.
+        void this.#housekeeping.setAside.check()
       },
       onLooking: () => this.#duties.end(),
       isShortOfRoom: () => this.#housekeeping.room.isShort,

@@ -1,18 +1,110 @@
 /** What `zk recover` shows: the disks of the members, and what a decision for one of them costs. */
 import type { DiskReport } from '../../lib/wire/disk-report.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
-import { lastWriteTime } from '../../node/zab/disk-text.ts'
+import { lastWriteTime, named } from '../../node/zab/disk-text.ts'
+import { isForeign } from '../../node/zab/ensemble-id.ts'
+import { keepsSessions, stateToken } from '../../node/zab/recovery.ts'
 import { contains } from '../../node/zab/terms.ts'
+import { shownName } from '../shown.ts'
 import { tableOf } from '../table.ts'
+
+export { apacheObjection } from '../../node/zab/recovery.ts'
 
 export interface MemberDisk {
   readonly member: PeerId
   /** `not reached`: another member has heard it before. */
-  readonly state: 'leads' | 'serves' | 'waits for you' | 'no leader' | 'not reached'
+  readonly state:
+    | 'leads'
+    | 'serves'
+    | 'waits for you'
+    | 'chosen, no quorum'
+    | 'no leader'
+    | 'not reached'
   readonly report: DiskReport
+  /** What the member says about a second ensemble. */
+  readonly split?: string | undefined
+  /** Its folders with data that was set aside. */
+  readonly setAside?: readonly string[]
 }
 
-export function diskJson({ member, state, report }: MemberDisk): object {
+export function isServing({ state }: MemberDisk): boolean {
+  return state === 'leads' || state === 'serves'
+}
+
+/** Undefined unless these members serve as two ensembles. */
+export function splitOf(disks: readonly MemberDisk[]): string | undefined {
+  const witness = disks.find(({ split }) => split !== undefined)
+  if (witness !== undefined)
+    return `Member ${witness.member} says: ${shownName(witness.split ?? '')}.`
+  const serving = disks.filter(isServing)
+  const areApart = (a: MemberDisk, b: MemberDisk): boolean =>
+    isForeign(a.report.ensembleId, b.report.ensembleId) ||
+    (a !== b && a.state === 'leads' && b.state === 'leads')
+  if (!serving.some(a => serving.some(b => areApart(a, b)))) return undefined
+  return 'The members are split into two ensembles, with different leaders (docs/operations/two-ensembles.md).'
+}
+
+/** What a person must know beside the table. */
+export function noticesOf(disks: readonly MemberDisk[]): readonly string[] {
+  const waiting = disks.filter(({ state }) => state === 'chosen, no quorum')
+  const folders = disks.flatMap(({ member, setAside = [] }) =>
+    setAside.map(folder => `Member ${member} has set data aside in ${shownName(folder)}.`),
+  )
+  const wayBack =
+    'That data is not in the table, and --member does not bring it back. To return to it: stop that member, replace ' +
+    'its version-2 by the one in the folder, create an empty file `recover` beside it, and start it ' +
+    '(docs/operations/set-aside.md).'
+  return [
+    splitOf(disks) ?? [],
+    waiting.map(({ member }) => standingText(member)),
+    folders.length === 0 ? [] : [...folders, wayBack],
+  ].flat()
+}
+
+export function standingText(member: PeerId): string {
+  return (
+    `Member ${member} has recorded the decision for its data, and waits for a quorum of its voters. ` +
+    'The decision stands after Ctrl-C and after a restart. Only a decision for another member replaces it.'
+  )
+}
+
+/** Equal for two looks at the disks if a decision for `member` means the same after both. */
+export function meaningOf(member: PeerId, disks: readonly MemberDisk[]): string {
+  const chosen = disks.find(disk => disk.member === member)
+  const marks = disks.map(disk => {
+    // Members that serve one history are ahead of each other in turn.
+    const isPeer =
+      chosen === undefined ||
+      ([chosen, disk].every(isServing) && chosen.report.ensembleId === disk.report.ensembleId)
+    // The last report of a member that is not reached may be that of a member that serves.
+    const mayWrite = isServing(disk) || disk.state === 'not reached'
+    const token = stateToken(new Map([[disk.member, disk.report]]), mayWrite)
+    return [disk.member, token, isPeer || isKeptBy(chosen, disk)]
+  })
+  return JSON.stringify([chosen?.state === 'leads', marks])
+}
+
+/** What clients notice. `former`: the voters until now. */
+export function clientsText(
+  chosen: MemberDisk,
+  disks: readonly MemberDisk[],
+  former: readonly PeerId[],
+  voters: readonly PeerId[],
+): readonly string[] {
+  if (keepsSessions(chosen.state === 'leads', former, voters)) return ['Its sessions go on.']
+  const lines = ['All sessions end, with their ephemeral znodes and locks.']
+  const serving = disks.filter(isServing).map(({ member }) => member)
+  if (chosen.state === 'serves')
+    lines.push('A decision for its leader, with all voters, keeps them.')
+  if (chosen.state === 'no leader' && serving.length > 0) {
+    lines.push(
+      `An ensemble still serves on ${named(serving)}. It goes on for as long as member ${chosen.member} cannot reach it.`,
+    )
+  }
+  return lines
+}
+
+export function diskJson({ member, state, report, setAside = [] }: MemberDisk): object {
   const { ensembleId, last, znodes } = report
   const lastWrite = lastWriteTime(report) ?? null
   return {
@@ -22,6 +114,7 @@ export function diskJson({ member, state, report }: MemberDisk): object {
     zxid: hex(last < 0n ? 0n : last),
     lastWrite,
     ensemble: hex(ensembleId),
+    setAside,
   }
 }
 
@@ -52,11 +145,22 @@ export function lossesOf(
   ]
 }
 
-function lossOf(chosen: MemberDisk, { member, report }: MemberDisk): string {
-  const { differsFrom, terms } = chosen.report
-  const isDifferent = differsFrom.includes(member) || report.differsFrom.includes(chosen.member)
-  const isKept =
-    report.znodes === 0 || (!isDifferent && contains(terms, report.terms, report.lastWrite))
+function areDifferent(a: MemberDisk, b: MemberDisk): boolean {
+  return a.report.differsFrom.includes(b.member) || b.report.differsFrom.includes(a.member)
+}
+
+/** Whether `chosen` has every change of `disk`; undefined: unknown. */
+function isKeptBy(chosen: MemberDisk, disk: MemberDisk): boolean | undefined {
+  const { lastWrite, terms, znodes } = disk.report
+  return (
+    znodes === 0 || (!areDifferent(chosen, disk) && contains(chosen.report.terms, terms, lastWrite))
+  )
+}
+
+function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
+  const { member, report } = disk
+  const { terms } = chosen.report
+  const [isDifferent, isKept] = [areDifferent(chosen, disk), isKeptBy(chosen, disk)]
   if (isKept === true) return `Member ${member} loses nothing.`
   const common = report.terms
     .flatMap(({ last }) => [last, ...terms.map(term => term.last).filter(zxid => zxid < last)])

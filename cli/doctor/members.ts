@@ -53,10 +53,21 @@ export function serversOf(members: readonly Examined[], ownMaxBuffer: number | u
   }
 }
 
-export function checkEnsemble({ members, hasQuorum, margin, voters, gap }: EnsembleStatus): Report {
+export function checkEnsemble({
+  members,
+  hasQuorum,
+  margin,
+  voters,
+  gap,
+  split,
+}: EnsembleStatus): Report {
   const findings: Finding[] = []
   const remedy =
     '`zk status` shows the members, and the log of a member says why it does not serve.'
+  if (split !== undefined) {
+    const decide = 'Decide now. The writes of one side will be lost.'
+    findings.push({ level: 'problem', check: 'quorum', text: split, remedy: decide })
+  }
   if (!hasQuorum) {
     findings.push({
       level: 'problem',

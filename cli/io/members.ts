@@ -236,7 +236,7 @@ async function askAll(
 async function troublesOf(
   admin: string,
   isOut: boolean,
-): Promise<Pick<MemberAnswer, 'refusal' | 'disk' | 'memory'>> {
+): Promise<Pick<MemberAnswer, 'refusal' | 'disk' | 'memory' | 'split'>> {
   const url = `http://${admin}/commands/zabstate`
   const state = (await askJson(url, isOut ? ADMIN_MS : NEWS_MS)) ?? {}
   const textOf = (value: unknown): string | undefined => {
@@ -245,7 +245,9 @@ async function troublesOf(
   const [reason, trouble] = [textOf(state['refusal']), textOf(state['disk_trouble'])]
   const shortage = textOf(state['memory_trouble'])
   const setAside = Array.isArray(state['set_aside']) ? state['set_aside'].map(String) : []
+  const split = textOf(state['split'])
   return {
+    ...(split === undefined ? {} : { split: { admin, reason: split } }),
     ...(isOut && reason !== undefined ? { refusal: { admin, reason } } : {}),
     ...(setAside.length > 0 || trouble !== undefined ? { disk: { admin, setAside, trouble } } : {}),
     ...(shortage === undefined ? {} : { memory: { admin, reason: shortage } }),

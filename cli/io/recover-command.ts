@@ -4,17 +4,26 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { askHttp, askJson } from '../../lib/base/io/ask.ts'
 import { parseReport } from '../../lib/wire/disk-report.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
+import { srvrMode } from '../../lib/wire/srvr.ts'
 import type { Given, Result } from '../command.ts'
 import {
+  apacheObjection,
+  clientsText,
   diskJson,
   disksText,
+  isServing,
   lossesOf,
   type MemberDisk,
+  meaningOf,
+  noticesOf,
+  splitOf,
+  standingText,
   votersText,
 } from '../disk/recovery-text.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
 import { adminAuth, adminsOf } from './member-commands.ts'
+import { askSrvr, findEnsemble, tlsOf } from './members.ts'
 import type { ToolWorld } from './tool.ts'
 
 const ANSWER_MS = 3000
@@ -23,6 +32,7 @@ const RECOVER_MS = 30_000
 /** Time for an election and for the snapshots of the other voters. */
 const SERVE_MS = 30_000
 const POLL_MS = 200
+const LOOK_AGAIN = 'run `zk recover` to see the present state'
 
 /** The answer of one member to `/commands/disks`. */
 interface Answer {
@@ -30,6 +40,9 @@ interface Answer {
   readonly own: MemberDisk
   readonly heard: readonly MemberDisk[]
   readonly voters: readonly PeerId[]
+  /** Members of version 0.2.0 have neither of these. */
+  readonly token: string | undefined
+  readonly whyNoRecovery: string | undefined
 }
 
 export async function recover(
@@ -47,12 +60,17 @@ export async function recover(
   if (member === undefined && named !== undefined) {
     throw new CommandError('--voters needs --member', 'name the member whose data is right')
   }
-  const answers = await askAll(given, world, adminPorts)
+  const [where] = given.words
+  const admins = isList(where)
+    ? where!.split(',')
+    : await adminsOf(world.settings, where, adminPorts)
+  const answers = await askAll(admins)
   const disks = disksOf(answers)
-  const json = { disks: disks.map(diskJson) }
-  const table = [...disksText(disks), '']
+  const json = { disks: disks.map(diskJson), split: splitOf(disks) ?? null }
+  const table = [...disksText(disks), '', ...noticesOf(disks)]
   if (member === undefined) return { text: [...table, adviceOf(disks)].join('\n'), json }
   const chosen = chosenOf(answers, member, named)
+  await checkObjections(chosen, where, world)
   const losses = lossesOf(chosen.own, disks, chosen.voters)
   const voters = named ?? chosen.voters
   const reached = answers.map(({ own }) => own.member)
@@ -61,6 +79,8 @@ export async function recover(
     `The data of member ${member} becomes that of the ensemble.`,
     ...losses,
     ...votersText(voters, chosen.voters, reached),
+    // Members of version 0.2.0 end no session.
+    ...(chosen.token === undefined ? [] : clientsText(chosen.own, disks, chosen.voters, voters)),
   ]
   const planned = { ...json, member, voters, losses }
   if (flags.has('dry-run')) {
@@ -70,26 +90,36 @@ export async function recover(
     }
   }
   if (!world.wantsJson) world.terminal.print(plan.join('\n'))
-  if (!flags.has('yes')) await world.confirm(`Keep the data of member ${member}?`)
-  await order(chosen.url, named, world)
-  const isServing = await serves(chosen.url)
-  const outcome = isServing
+  if (!flags.has('yes')) {
+    await world.confirm(`Keep the data of member ${member}?`)
+    if (meaningOf(member, disksOf(await askAll(admins))) !== meaningOf(member, disks)) {
+      throw new CommandError(
+        'Nothing was changed: the members are no longer as they were shown',
+        LOOK_AGAIN,
+      )
+    }
+    await checkObjections(chosen, where, world)
+  }
+  await order(chosen, named, world)
+  if (world.wantsJson) world.terminal.printError(standingText(member))
+  else world.terminal.print(standingText(member))
+  const hasQuorum = await serves(chosen)
+  const outcome = hasQuorum
     ? `Member ${member} serves with a quorum.`
-    : `Member ${member} has recorded the decision, and waits for a quorum of its voters.`
+    : `Member ${member} has no quorum yet. The decision stands: start its voters, or decide again.`
   return {
     text: outcome,
-    json: { ...planned, isDone: true, isServing },
-    exitCode: isServing ? 0 : 1,
+    json: { ...planned, isDone: true, isServing: hasQuorum },
+    exitCode: hasQuorum ? 0 : 1,
   }
 }
 
-async function askAll(
-  { words: [where] }: Given,
-  { settings }: ToolWorld,
-  adminPorts: readonly number[] | undefined,
-): Promise<readonly Answer[]> {
-  const isList = where !== undefined && /:\d+$/.test(where) && !existsSync(where)
-  const admins = isList ? where.split(',') : await adminsOf(settings, where, adminPorts)
+/** Whether the argument lists AdminServers, and is no zoo.cfg. */
+function isList(where: string | undefined): boolean {
+  return where !== undefined && /:\d+$/.test(where) && !existsSync(where)
+}
+
+async function askAll(admins: readonly string[]): Promise<readonly Answer[]> {
   const urls = admins.map(admin => (admin.includes('://') ? admin : `http://${admin}`))
   const answers = (await Promise.all(urls.map(ask))).filter(answer => answer !== undefined)
   if (answers.length > 0) return answers
@@ -110,13 +140,24 @@ async function ask(url: string): Promise<Answer | undefined> {
     return report === undefined ? [] : [{ member: Number(member), state: 'not reached', report }]
   })
   if (first === undefined) return undefined
-  const own = { ...first, state: stateOf(answer) }
-  return { url, own, heard, voters: listOf('voters').map(Number) }
+  const textOf = (key: string): string | undefined =>
+    typeof answer[key] === 'string' ? answer[key] : undefined
+  const setAside = listOf('set_aside').map(String)
+  const own = { ...first, state: stateOf(answer), split: textOf('split'), setAside }
+  return {
+    url,
+    own,
+    heard,
+    voters: listOf('voters').map(Number),
+    token: textOf('token'),
+    whyNoRecovery: textOf('why_no_recovery'),
+  }
 }
 
 function stateOf(answer: Readonly<Record<string, unknown>>): MemberDisk['state'] {
   if (answer['is_serving'] === true) return answer['is_leader'] === true ? 'leads' : 'serves'
-  return answer['is_conflict'] === true ? 'waits for you' : 'no leader'
+  if (answer['is_conflict'] === true) return 'waits for you'
+  return answer['is_chosen'] === true ? 'chosen, no quorum' : 'no leader'
 }
 
 /** What a member says about its own disk is newer than what others have heard. */
@@ -128,7 +169,7 @@ function disksOf(answers: readonly Answer[]): readonly MemberDisk[] {
 }
 
 function adviceOf(disks: readonly MemberDisk[]): string {
-  if (disks.every(({ state }) => state === 'leads' || state === 'serves')) {
+  if (disks.every(isServing) && splitOf(disks) === undefined) {
     return 'These members serve one history. There is nothing to decide.'
   }
   return 'To see what it costs to keep the data of member N, add: --member N --dry-run'
@@ -151,13 +192,35 @@ function chosenOf(
   throw new CommandError(`member ${member} must lead, so it needs a vote`, `add --voters ${voters}`)
 }
 
+/** A member that is cut off does not know that Apache's members serve, so `zk` asks them too. */
+async function checkObjections(
+  { own, voters, whyNoRecovery }: Answer,
+  where: string | undefined,
+  { settings }: ToolWorld,
+): Promise<void> {
+  const refusal = (why: string): CommandError => new CommandError(`Nothing was changed: ${why}`)
+  if (whyNoRecovery !== undefined) throw refusal(whyNoRecovery)
+  if (isServing(own) || isList(where)) return
+  const { members } = await findEnsemble(settings, where)
+  const found = members.map(async ({ id, place }) => {
+    if (id === undefined || !voters.includes(id)) return []
+    const { text } = await askSrvr(place, tlsOf(settings.options))
+    const hasLeader = ['leader', 'follower'].includes(srvrMode(text) ?? '')
+    return hasLeader && !text.includes('-zkcluster') ? [id] : []
+  })
+  const apache = (await Promise.all(found)).flat()
+  if (apache.length * 2 > voters.length) throw refusal(apacheObjection(own.member, apache))
+}
+
 async function order(
-  url: string,
+  { url, token }: Answer,
   voters: readonly PeerId[] | undefined,
   { settings }: ToolWorld,
 ): Promise<void> {
-  const query = voters === undefined ? '' : `?voters=${voters.join(',')}`
-  const command = `${url}/commands/recover${query}`
+  const query = new URLSearchParams()
+  if (voters !== undefined) query.set('voters', voters.join(','))
+  if (token !== undefined) query.set('token', token)
+  const command = `${url}/commands/recover?${query.toString()}`
   const { status, text } = await askHttp(command, RECOVER_MS, adminAuth(settings))
   if (status === 200) return
   const { error } = JSON.parse(text) as { readonly error?: unknown }
@@ -166,14 +229,23 @@ async function order(
   throw new CommandError(`the member refuses: ${String(error)}`, isAuth ? hint : undefined)
 }
 
-async function serves(url: string): Promise<boolean> {
+/** Throws if the member comes to serve another history than the chosen one. */
+async function serves({ url }: Answer): Promise<boolean> {
+  let identity: bigint | undefined
   for (
     const endMs = performance.now() + SERVE_MS;
     performance.now() < endMs;
     await pause(POLL_MS)
   ) {
-    const state = (await ask(url))?.own.state
-    if (state === 'leads' || state === 'serves') return true
+    const own = (await ask(url))?.own
+    if (own === undefined) continue
+    identity ??= own.report.ensembleId
+    if (!isServing(own)) continue
+    if (own.report.ensembleId === identity) return true
+    throw new CommandError(
+      `member ${own.member} serves other data: a later decision or later writes have replaced this decision`,
+      LOOK_AGAIN,
+    )
   }
   return false
 }

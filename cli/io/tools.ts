@@ -22,10 +22,14 @@ function namespaceOf({ values }: Given): string | undefined {
   return values.get('n') ?? values.get('namespace')
 }
 
+function exitCodeOf(status: { readonly hasQuorum: boolean; readonly split?: string }): number {
+  return status.hasQuorum && status.split === undefined ? 0 : 1
+}
+
 async function statusOfCluster(name: string, given: Given): Promise<Result> {
   const { Cluster } = await import('./cluster.ts')
   const status = await (await Cluster.open(name, namespaceOf(given), process.env)).status()
-  return { text: clusterText(status), json: status, exitCode: status.hasQuorum ? 0 : 1 }
+  return { text: clusterText(status), json: status, exitCode: exitCodeOf(status) }
 }
 
 export const TOOLS: Readonly<Record<string, Tool>> = {
@@ -40,7 +44,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       if (cluster !== undefined) return await statusOfCluster(cluster, given)
       const { ensembleStatus } = await import('./members.ts')
       const status = await ensembleStatus(settings, given.words[0], adminPortsOf(given))
-      return { text: statusText(status), json: status, exitCode: status.hasQuorum ? 0 : 1 }
+      return { text: statusText(status), json: status, exitCode: exitCodeOf(status) }
     },
   },
   top: {

@@ -64,6 +64,7 @@ export function adviceOf(live: Live): Advice {
     return advice('warn', 'This member does not answer.', action)
   }
   return (
+    twoEnsembles(members) ??
     noQuorum(live) ??
     electing(members) ??
     troubled(members) ??
@@ -71,6 +72,14 @@ export function adviceOf(live: Live): Advice {
     slow(members) ??
     healthy(members)
   )
+}
+
+/** Undefined unless a member hears a second ensemble. */
+export function twoEnsembles(members: readonly Member[]): Advice | undefined {
+  const witness = members.find(({ split }) => split !== undefined)
+  if (witness === undefined) return undefined
+  const action = `Member ${witness.id} says: ${shownText(witness.split ?? '')}.`
+  return advice('bad', 'There are two ensembles.', action)
 }
 
 /** Members that give a reason of their own why they do not serve. */

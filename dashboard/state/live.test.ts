@@ -182,3 +182,12 @@ test('figures', () => {
   equal(shownFigure(null, 'ms'), '–')
   equal(shownDuration(8_000_000), '2 h 13 min')
 })
+
+test('a split comes before all other advice', () => {
+  const members = THREE.map(each => ({ ...each, split: 'both accept writes', diskTrouble: 'full' }))
+  const { tone, text, action } = adviceOf(liveOf(members))
+  equal(
+    `${tone}: ${text} ${action}`,
+    'bad: There are two ensembles. Member 1 says: both accept writes.',
+  )
+})

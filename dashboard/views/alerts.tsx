@@ -1,7 +1,14 @@
-/** What every view shows above its content: a lost quorum, and trouble with disks or memory. */
+/** What every view shows above its content: a split, a lost quorum, disk or memory trouble. */
 import type { JSX } from 'preact'
 import { shownName, shownText } from '../../cli/shown.ts'
-import { capital, nameOf, noQuorum, troublesOf, waitingMembers } from '../state/ensemble.ts'
+import {
+  capital,
+  nameOf,
+  noQuorum,
+  troublesOf,
+  twoEnsembles,
+  waitingMembers,
+} from '../state/ensemble.ts'
 import type { Live } from '../state/live.ts'
 
 interface AlertsProps {
@@ -11,7 +18,7 @@ interface AlertsProps {
 }
 
 export function Alerts({ live, hasAdvice }: AlertsProps): JSX.Element {
-  const advice = noQuorum(live)
+  const advice = twoEnsembles(live.members) ?? noQuorum(live)
   return (
     <>
       {advice !== undefined && !hasAdvice && (

@@ -63,7 +63,9 @@ export function memberOf(
   const folders = [zabState['set_aside']].flat().filter(folder => typeof folder === 'string')
   const diskTrouble = textOf(zabState['disk_trouble'])
   const memoryTrouble = textOf(zabState['memory_trouble'])
+  const split = textOf(zabState['split'])
   const news = {
+    ...(split === null ? {} : { split }),
     ...(folders.length === 0 ? {} : { setAside: folders }),
     ...(diskTrouble === null ? {} : { diskTrouble }),
     ...(memoryTrouble === null ? {} : { memoryTrouble }),

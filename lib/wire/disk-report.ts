@@ -25,6 +25,15 @@ export interface Recovery {
   /** Roles that count instead of those in zoo.cfg. Both are empty if reconfig is enabled. */
   readonly voters: readonly PeerId[]
   readonly observers: readonly PeerId[]
+  /** Version 0.2.0 records none. */
+  readonly scope?: RecoveryScope
+}
+
+export interface RecoveryScope {
+  /** Writes that other members accept up to so long after the decision give way, too. */
+  readonly noticeMs: number
+  /** So many transactions after the recovery end the former sessions. 0: the sessions go on. */
+  readonly closings: number
 }
 
 /** Where a history comes from. */
@@ -72,6 +81,7 @@ export function writeDiskReport(writer: Writer, report: DiskReport): void {
   writeList(writer, recovery.replaced, id => writer.long(id))
   writeList(writer, recovery.voters, id => writer.int(id))
   writeList(writer, recovery.observers, id => writer.int(id))
+  if (recovery.scope !== undefined) writer.int(recovery.scope.noticeMs).int(recovery.scope.closings)
 }
 
 /** Undefined if the rest of the reader holds no report. Bytes behind a report are ignored. */
@@ -121,6 +131,7 @@ function readRecovery(reader: Reader): Recovery {
     replaced: readList(reader, () => reader.long()),
     voters: readList(reader, () => reader.int()),
     observers: readList(reader, () => reader.int()),
+    ...(reader.remaining < 8 ? {} : { scope: { noticeMs: reader.int(), closings: reader.int() } }),
   }
 }
 

@@ -32,6 +32,8 @@ export interface Member {
   readonly setAside?: readonly string[]
   /** Why a full or hung disk keeps it from serving or from writing. Absent if nothing does. */
   readonly diskTrouble?: string
+  /** The member serves, and hears a second ensemble. */
+  readonly split?: string
   /** What it refuses for lack of memory. Absent if nothing. */
   readonly memoryTrouble?: string
   /** It is `down`, although it accepts connections: its process or its machine hangs. */

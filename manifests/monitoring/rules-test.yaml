@@ -39,6 +39,17 @@ tests:
           - labels: "{}"
             value: 1
   - interval: 1m
+    name: ZkSplit fires
+    input_series:
+      - series: zkcluster_split{zk_cluster="zk",namespace="apps",pod="zk-0"}
+        values: 1x20
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="ZkSplit",alertstate="firing"}) > bool 0
+        eval_time: 5m
+        exp_samples:
+          - labels: "{}"
+            value: 1
+  - interval: 1m
     name: ZkWrongDisk fires
     input_series:
       - series: zkcluster_refused{zk_cluster="zk",namespace="apps",pod="zk-0"}

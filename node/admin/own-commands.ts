@@ -4,6 +4,7 @@
  */
 import { parseVoters } from '../member/recovery-marker.ts'
 import type { Query } from './command.ts'
+import { tokenOf } from './quorum-commands.ts'
 import type { AdminView } from './view.ts'
 
 interface Outcome {
@@ -29,12 +30,22 @@ export const OWN_COMMANDS: ReadonlyMap<string, OwnCommand> = new Map<string, Own
   ['recover', recover],
 ])
 
-/** The data of this member is right. With `?voters=1,2` all other members become observers. */
+/**
+ * The data of this member is right. With `?voters=1,2` all other members become observers. With
+ * `?token=` the decision counts only while `disks` shows that token.
+ */
 async function recover(view: AdminView, query: Query): Promise<Outcome> {
   const text = query.get('voters')
   const voters = text === undefined ? undefined : parseVoters(text)
   if (text !== undefined && voters === undefined) {
     return { status: 400, error: `voters=${text}: expected ids with commas between them` }
+  }
+  const token = query.get('token')
+  if (token !== undefined && token !== tokenOf(view)) {
+    return {
+      status: 409,
+      error: 'its state has changed since it was shown. Look at the disks again',
+    }
   }
   const error = await view.recover(voters)
   return error === undefined ? DONE : { status: 409, error }

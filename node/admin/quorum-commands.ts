@@ -5,6 +5,7 @@ import { printReport } from '../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
 import type { ObserverLink } from '../member/ports.ts'
 import { lastWriteTime } from '../zab/disk-text.ts'
+import { stateToken } from '../zab/recovery.ts'
 import { type Command, change, command } from './command.ts'
 import type { JsonObject } from './json.ts'
 import type { AdminView, HostAndPort, MemberView } from './view.ts'
@@ -79,7 +80,9 @@ function clientAddressText(member: MemberView | undefined): string {
 function troubleFields(view: AdminView): JsonObject {
   const { setAside, trouble } = view.disk()
   const memoryTrouble = view.memory().trouble
+  const split = view.quorum()?.split
   return {
+    ...(split === undefined ? {} : { split }),
     ...(setAside.length === 0 ? {} : { set_aside: setAside }),
     ...(trouble === undefined ? {} : { disk_trouble: trouble }),
     ...(memoryTrouble === undefined ? {} : { memory_trouble: memoryTrouble }),
@@ -96,6 +99,11 @@ function disks(view: AdminView): JsonObject {
     is_leader: quorum?.role === 'leading' && quorum.phase === 'broadcast',
     is_conflict: quorum?.awaitsDecision === true,
     refusal: quorum?.refusal ?? null,
+    split: quorum?.split ?? null,
+    is_chosen: quorum?.isChosen === true,
+    why_no_recovery: quorum?.whyNoRecovery ?? null,
+    token: tokenOf(view),
+    set_aside: view.disk().setAside,
     voters: (quorum?.members ?? []).filter(each => each.isParticipant).map(({ id }) => id),
     epoch_recovered: all.get(quorum?.peerId ?? 0)?.recovery?.epoch ?? 0,
     disks: [...all].map(([member, disk]) => ({
@@ -107,6 +115,11 @@ function disks(view: AdminView): JsonObject {
       report: printReport(disk),
     })),
   }
+}
+
+/** See `stateToken`. */
+export function tokenOf(view: AdminView): string {
+  return stateToken(view.disks(), view.quorum()?.phase === 'broadcast')
 }
 
 function zabState(view: AdminView): JsonObject {

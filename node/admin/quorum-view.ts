@@ -33,6 +33,9 @@ export function quorumView(
     observerMasterId: peer.role === 'observing' ? (peer.observerMaster ?? peer.leader) : undefined,
     refusal: peer.question?.text,
     awaitsDecision: peer.question !== undefined && peer.question.kind !== 'id is in use',
+    split: peer.split,
+    isChosen: peer.isChosen,
+    whyNoRecovery: ensemble.whyNoRecovery([peer.id]),
     leader: peer.role === 'leading' ? leaderView(peer, pendingSyncs, roleForMs) : undefined,
     observers: ensemble.observers(),
   }

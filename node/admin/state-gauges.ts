@@ -11,6 +11,7 @@ export const STATE_GAUGES = {
   zkcluster_config_version: 'version of the configuration of the ensemble, which is a zxid',
   zkcluster_refused:
     '1 while this member waits for a person, because it cannot know which data is right',
+  zkcluster_split: '1 while this member serves, and hears members that serve under another leader',
   zkcluster_set_aside_folders: 'folders with data that was set aside, until they are deleted',
   zkcluster_log_write_stalled_seconds: 'age of the log write in progress; 0 if there is none',
   zkcluster_tree_bytes: 'memory that the znodes and their ACL lists need',
@@ -39,6 +40,7 @@ export function readStateGauges(view: AdminView): readonly (readonly [StateGauge
     zkcluster_last_zxid: Number(view.lastProcessedZxid()),
     zkcluster_config_version: version === undefined ? undefined : Number(`0x${version}`),
     zkcluster_refused: quorum && Number(quorum.refusal !== undefined),
+    zkcluster_split: quorum && Number(quorum.split !== undefined),
     zkcluster_set_aside_folders: disk.setAside.length,
     zkcluster_log_write_stalled_seconds: disk.logWriteMs / 1000,
     zkcluster_tree_bytes: memory.treeBytes,

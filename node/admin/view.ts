@@ -330,6 +330,12 @@ export interface QuorumView {
   readonly refusal: string | undefined
   /** A recovery would end the wait. */
   readonly awaitsDecision: boolean
+  /** This member serves, and so does a second ensemble: what the administrator can do. */
+  readonly split: string | undefined
+  /** A recovery has chosen this member, which waits for a quorum. */
+  readonly isChosen: boolean
+  /** Why this member would refuse a recovery with any voters. */
+  readonly whyNoRecovery: string | undefined
   /** Undefined unless this member is the leader. */
   readonly leader: LeaderView | undefined
   /** Non-voting learners that are attached here; undefined if this member accepts none. */

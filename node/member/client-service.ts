@@ -12,6 +12,7 @@ import type { Effect, Role } from '../zab/effects.ts'
 import type { Peer } from '../zab/peer.ts'
 import { useConfig } from './config-in-force.ts'
 import type { Leases } from './leases.ts'
+import { closeRestoredSessions } from './restored-sessions.ts'
 
 /** How long a voter looks for a quorum before it serves read-only (client.md "Read-only mode"). */
 const READ_ONLY_GRACE_MS = 2000
@@ -104,6 +105,7 @@ export class ClientService {
     if (name === 'leader') {
       pipeline.lastProposed = (this.#peer.nextZxid - 1n) as Zxid
       adoptSessions(pipeline)
+      if (this.#peer.mustEndSessions) closeRestoredSessions(pipeline)
     }
     this.onLeaseChange()
     if (takesClients) startServing(pipeline)

@@ -31,7 +31,6 @@ import type { AlarmName, DurableState, Input, LinkId, LogSlice, TreeFacts } from
 import type { ZabOptions } from '../zab/options.ts'
 import { Peer, type PeerDescription } from '../zab/peer.ts'
 import { isQuorum, quorumRule } from '../zab/quorum.ts'
-import { whyNoRecovery } from '../zab/recovery.ts'
 import type { Disks } from '../zab/verdict.ts'
 import { ClientService, type ServiceEvents } from './client-service.ts'
 import { useConfig } from './config-in-force.ts'
@@ -148,19 +147,18 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     const { clock, freshId } = this.#options
     const objection = this.whyNoRecovery(voters)
     if (objection !== undefined) return objection
+    const order = { voters, sessions: this.#pipeline.database.sessions.size, id: freshId() }
     await new Promise<void>(resolve => {
       this.#onRecovered = resolve
-      this.#input({ on: 'recover', order: { voters, wallMs: clock.wallMs(), id: freshId() } })
+      this.#input({ on: 'recover', order: { ...order, wallMs: clock.wallMs() } })
     })
     await this.#configWritten
     return undefined
   }
 
   whyNoRecovery(voters: readonly PeerId[] | undefined): string | undefined {
-    const { committedConfig, id, lastLogged } = this.#peer.describe()
-    if (lastLogged < 0n) return `member ${id} has no database`
     if (this.#onRecovered !== undefined) return 'a recovery is in progress'
-    return whyNoRecovery(id, voters, committedConfig)
+    return this.#peer.whyNoRecovery(voters)
   }
 
   /** Observers that are connected to this member; undefined if it accepts none. */

@@ -1,7 +1,7 @@
 /**
  * The sessions in a backup or a copy. Their clients belong to the original, or have seen writes
  * that the backup lacks. With its session, such a client would go on as if it still held its
- * locks. So the first leader closes them all.
+ * locks. So the first leader closes them all. A recovery that may drop writes does the same.
  */
 import { epochOf, type SessionId } from '../../lib/wire/ids.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
@@ -27,7 +27,10 @@ export async function readRestoredSessions(
 }
 
 /** For a leader, before it reads a request. An earlier leader may have closed them already. */
-export function closeRestoredSessions(pipeline: Pipeline, restored: readonly SessionId[]): void {
+export function closeRestoredSessions(
+  pipeline: Pipeline,
+  restored: readonly SessionId[] = [...pipeline.database.sessions.keys()],
+): void {
   const open = restored.filter(id => pipeline.database.sessions.has(id))
   if (open.length === 0) return
   pipeline.ports.log.info('closing the sessions of restored data', { sessions: open.length })

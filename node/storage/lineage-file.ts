@@ -11,9 +11,10 @@ export function printLineage({ terms, recovery }: Lineage): string {
     return `term ${hex(end)} ${timeMs} ${checksum}`
   })
   if (recovery !== undefined) {
-    const { epoch, timeMs, replaced, voters, observers } = recovery
+    const { epoch, timeMs, replaced, voters, observers, scope } = recovery
     const lists = [replaced.map(hex), voters, observers].map(list => list.join(',') || '-')
     lines.push(`recovery ${epoch} ${timeMs} ${lists.join(' ')}`)
+    if (scope !== undefined) lines.push(`scope ${scope.closings} ${scope.noticeMs}`)
   }
   return [...lines, sealOf(lines)].join('\n')
 }
@@ -28,6 +29,9 @@ export function parseLineage(text: string): Lineage | undefined {
     const timeMs = Number(time)
     const [one = [], two = [], three = []] = rest.map(list => (list === '-' ? [] : list.split(',')))
     if (kind === 'term') terms.push({ last: zxid(BigInt(first)), timeMs, checksum: Number(one[0]) })
+    if (kind === 'scope' && recovery !== undefined) {
+      recovery = { ...recovery, scope: { noticeMs: timeMs, closings: Number(first) } }
+    }
     if (kind !== 'recovery') continue
     const roles = { voters: two.map(Number), observers: three.map(Number) }
     recovery = { epoch: Number(first), timeMs, replaced: one.map(BigInt), ...roles }

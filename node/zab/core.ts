@@ -17,6 +17,7 @@ import {
   type QuorumPacket,
   UNUSED_ZXID,
 } from '../../lib/wire/records/quorum.ts'
+import { Contacts } from './contacts.ts'
 import { questionText } from './disk-text.ts'
 import type { Effect, Envelope, Facts, Step } from './effects.ts'
 import { isForeign } from './ensemble-id.ts'
@@ -50,6 +51,7 @@ export class Core {
   readonly disk: OwnDisk
   readonly survey: Survey
   readonly otherVoters: OtherVoters
+  readonly contacts: Contacts = new Contacts()
   readonly voting: Voting = new Voting()
   readonly quorumWait: QuorumWait
   readonly masters: MasterChoice
@@ -212,6 +214,8 @@ export class Core {
   /** Does not follow this leader again until something changes there. */
   stayOut(decision: Decision, what: string, isDifferent: boolean): void {
     this.survey.refuse(decision, isDifferent)
+    const isLeftOut = this.contacts.apacheQuorum(this.members.rulesOfOthers) !== undefined
+    if (isLeftOut && this.disk.isChosen) this.disk.suspendRecovery()
     this.ask('stays out', questionText(`${what} (leader: member ${decision.leader})`, this.disks()))
   }
 

@@ -54,11 +54,19 @@ export class DiskRules {
   /** Apache's members pass on any vote, so a member in a conflict does not stand. */
   ownVote(): Vote {
     const vote = this.#core.ownVote()
-    return this.#verdict.inConflict.has(this.#core.me) ? { ...vote, leader: NO_VOTE } : vote
+    const { disk, me } = this.#core
+    return this.#verdict.inConflict.has(me) || disk.isRecoverySuspended
+      ? { ...vote, leader: NO_VOTE }
+      : vote
   }
 
   isFit({ leader }: Vote): boolean {
     return !this.#verdict.unfit.has(Number(leader))
+  }
+
+  /** Apache's members may still pass on a vote that this member has taken back. */
+  isWithdrawn({ leader }: Vote): boolean {
+    return Number(leader) === this.#core.me && this.#core.disk.isRecoverySuspended
   }
 
   isVoteless(id: PeerId): boolean {

@@ -53,6 +53,21 @@ export function otherVotersText(ids: readonly number[], voters: readonly number[
   )
 }
 
+export function splitText(
+  ownLeader: number,
+  otherLeader: number,
+  rivals: readonly number[],
+  areApache: boolean,
+): string {
+  const remedy = areApache
+    ? `To keep the data here, stop ${named(rivals)}`
+    : 'To decide: `zk recover` shows the disks, and `zk recover --member N` keeps the data of member N'
+  return (
+    `the members are split into two ensembles, and both accept writes. Member ${ownLeader} leads ` +
+    `here, and member ${otherLeader} leads the other one (heard from ${named(rivals)}). ${remedy} (docs/operations/two-ensembles.md)`
+  )
+}
+
 export function named(ids: readonly number[]): string {
   return `member${ids.length > 1 ? 's' : ''} ${ids.join(', ')}`
 }

@@ -104,6 +104,7 @@ export class Election {
       return
     }
     this.#tellAll()
+    this.#core.contacts.onVoteRepeated()
     if (++this.#turns >= QUESTION_TURN) this.#explain()
     this.#intervalMs = Math.min(this.#intervalMs * 2, this.#core.options.maxNotificationMs)
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
@@ -208,6 +209,7 @@ export class Election {
       if (this.#isAheadWithoutVote(from, notification)) this.#onBallot(from, notification)
       return
     }
+    if (this.#disks.isWithdrawn(notification)) return
     if (this.#disks.regainVoteBy(from, notification)) {
       this.#propose(this.#disks.ownVote(), 'a recovery accepts the loss')
     }

@@ -79,6 +79,8 @@ export interface RecoveryOrder {
   /** Undefined: the voters stay as they are. */
   readonly voters: readonly PeerId[] | undefined
   readonly wallMs: number
+  /** The number of sessions in this member's database. */
+  readonly sessions: number
   /** A random number, from which the new identity is made. */
   readonly id: bigint
 }

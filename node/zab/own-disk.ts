@@ -38,6 +38,7 @@ export class OwnDisk {
   #hasHeardAll = false
   /** A recovery at another member has accepted what this disk has lost. */
   #isLossAccepted = false
+  #isRecoverySuspended = false
   #resync: Resync | undefined = undefined
   #observedEpoch: number | undefined = undefined
   /** The last epoch in which a snapshot replaced a wrong tree. */
@@ -64,6 +65,16 @@ export class OwnDisk {
 
   get recovery(): Recovery | undefined {
     return this.#recovery
+  }
+
+  /** A person has chosen this disk, and no quorum has begun an epoch with it yet. */
+  get isChosen(): boolean {
+    return this.#recovery?.epoch === this.#currentEpoch
+  }
+
+  /** See `suspendRecovery`. */
+  get isRecoverySuspended(): boolean {
+    return this.#isRecoverySuspended && this.isChosen
   }
 
   /** Everything up to here is known to be committed. */
@@ -239,6 +250,16 @@ export class OwnDisk {
     this.#ensembleId = ensembleId
     this.#resync = undefined
     this.#observedEpoch = undefined
+    this.#isRecoverySuspended = false
+  }
+
+  /**
+   * Apache's members have gone on without this chosen disk. With its high epoch it would win their
+   * next election and undo their writes, so it does not stand until a person decides again.
+   */
+  suspendRecovery(): void {
+    invariant(this.isChosen, 'only a recovery that waits for its quorum is suspended')
+    this.#isRecoverySuspended = true
   }
 
   /** An established leader has this identity, so it becomes final. Returns whether that is new. */

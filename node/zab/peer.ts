@@ -33,7 +33,14 @@ import type { LearnerPhase } from './learner-phase.ts'
 import { parseConfig } from './members.ts'
 import type { ZabOptions } from './options.ts'
 import { isQuorumOfAll } from './quorum.ts'
-import { planRecovery } from './recovery.ts'
+import {
+  apacheObjection,
+  mustEndSessions,
+  planRecovery,
+  type Situation,
+  whyNoRecovery,
+} from './recovery.ts'
+import { SplitWatch } from './split-watch.ts'
 import type { Question } from './survey.ts'
 import { type Disks, replaces } from './verdict.ts'
 import { APPOINTED_ROUND, type Decision } from './vote.ts'
@@ -62,6 +69,10 @@ export interface PeerDescription {
   readonly ensembleId: bigint
   /** Why this member waits for an administrator, and what the administrator can do. */
   readonly question: Question | undefined
+  /** This member serves, and so does a second ensemble: what the administrator can do. */
+  readonly split: string | undefined
+  /** See `OwnDisk`. */
+  readonly isChosen: boolean
   /** The voter that serves this observer in the leader's place. */
   readonly observerMaster: PeerId | undefined
   /** Learners of a leader, or observers of an observer master. */
@@ -93,6 +104,7 @@ export class Peer {
   /** Votes of the half tick before. */
   #formerlyWaiting = new Map<PeerId, Notification>()
   #active: Election | Leader | Learner | undefined = undefined
+  #splitWatch: SplitWatch | undefined = undefined
   #role: Role = 'looking'
   #generation = 0
   #isSettling = false
@@ -102,7 +114,7 @@ export class Peer {
   /** The next leader if it is appointed without an election. */
   #appointed: PeerId | undefined = undefined
   /** A recovery that is carried out once the role has ended. */
-  #order: RecoveryOrder | undefined = undefined
+  #order: (RecoveryOrder & Situation) | undefined = undefined
   #isRecovering = false
   /** The recorded commits include a transaction of the role's epoch. */
   #isEpochNoted = false
@@ -134,6 +146,22 @@ export class Peer {
     return isQuorumOfAll(this.#core.members.rules, has)
   }
 
+  /** For a leader that begins to serve: a recovery may have dropped what the sessions rely on. */
+  get mustEndSessions(): boolean {
+    const { disk, history } = this.#core
+    return mustEndSessions({ terms: history.terms, recovery: disk.recovery })
+  }
+
+  /** Why this member takes no `recover` with these voters; undefined: it does. */
+  whyNoRecovery(voters: readonly PeerId[] | undefined): string | undefined {
+    const { contacts, history, me, members } = this.#core
+    if (history.last < 0n) return `member ${me} has no database`
+    const watch = this.#splitWatch
+    const apache = watch?.areApache ? watch.rivals : contacts.apacheQuorum(members.rulesOfOthers)
+    if (apache !== undefined) return apacheObjection(me, apache)
+    return whyNoRecovery(me, voters, members.committed)
+  }
+
   /** Returns all effects of `input`, in order. */
   step(input: Input): Effect[] {
     const effects = this.#core.beginStep()
@@ -145,8 +173,9 @@ export class Peer {
   /** This member's disk first, then those of the members that it has heard and does not serve with. */
   disks(): Disks {
     const all = [...this.#core.disks()]
+    const shown = [this.#core.me, ...(this.#splitWatch?.rivals ?? [])]
     return new Map(
-      all.filter(([id, disk]) => id === this.#core.me || disk.staysOut || !this.#isServing),
+      all.filter(([id, disk]) => shown.includes(id) || disk.staysOut || !this.#isServing),
     )
   }
 
@@ -174,6 +203,8 @@ export class Peer {
       hasUnprovenVoters: members.hasUnprovenVoters,
       ensembleId: disk.ensembleId,
       question: survey.question,
+      split: this.#splitWatch?.text,
+      isChosen: disk.isChosen,
       learners:
         isLeader || isLearner
           ? [...active.learners].map(handle => ({
@@ -216,6 +247,7 @@ export class Peer {
       case 'peerDown':
         this.#unreachable.add(input.peer)
         this.#core.otherVoters.forget(input.peer)
+        this.#core.contacts.forget(input.peer)
         if (this.#active instanceof Election) this.#active.onPeerDown()
         if (this.#active instanceof Learner) this.#active.onPeerDown(this.#unreachable)
         return
@@ -233,7 +265,7 @@ export class Peer {
         if (!this.#isSettling) this.#core.leave('the history was replaced', undefined, true)
         return
       case 'recover':
-        this.#order = input.order
+        this.#order = { ...input.order, ...this.#situation() }
         if (!this.#isSettling) this.#core.leave('a recovery')
         return
       case 'oracle':
@@ -269,6 +301,7 @@ export class Peer {
     if (input.on === 'alarm' && input.name === AlarmName.tick) {
       this.#formerlyWaiting = this.#waiting
       this.#waiting = new Map()
+      this.#watchForSplit()
     }
     if (input.on === 'alarm' && input.name === AlarmName.look) {
       if (active === undefined && !this.#isSettling) this.#lookAgain()
@@ -282,6 +315,12 @@ export class Peer {
     }
   }
 
+  #watchForSplit(): void {
+    if (!this.#isServing || !this.#core.isReporting) return
+    const learners = this.describe().learners.map(({ id }) => id)
+    for (const asked of this.#splitWatch?.onHalfTick(learners) ?? []) this.#answer(asked)
+  }
+
   /** quorum.md "Receiving notifications". */
   #onVote(from: PeerId, notification: Notification): void {
     if (!this.#isStarted || from === this.#core.me) return
@@ -292,6 +331,8 @@ export class Peer {
     this.#core.survey.hear(from, notification.disk)
     this.#unreachable.delete(from)
     this.#core.otherVoters.hear(from, notification, this.#core.history.last <= 0n)
+    this.#core.contacts.hear(from, notification)
+    if (this.#isServing) this.#splitWatch?.hear(from, notification)
     if (this.#core.otherVoters.isIgnored(from)) return
     if (this.#isSettling) {
       if (this.#waiting.size < WAITING_MAX) this.#waiting.set(from, notification)
@@ -334,12 +375,15 @@ export class Peer {
   }
 
   /** Only a person overturns a leader with a quorum. Before that, a late report may. */
-  #reconsider(from: PeerId, { disk }: Notification): void {
+  #reconsider(from: PeerId, notification: Notification): void {
+    const { disk } = notification
     const active = this.#active
     if (disk === undefined || !this.#core.members.isListed(from)) return
     if (this.#isServing) {
-      const isReplaced = replaces(disk, this.#core.report())
-      if (isReplaced) this.#core.leave(`a recovery chose the history of member ${from}`)
+      if (!replaces(disk, this.#core.report())) return
+      // It brings the new voters to the election, also if the sender has no vote here.
+      this.#waiting.set(from, notification)
+      this.#core.leave(`a recovery chose the history of member ${from}`)
     } else if (active instanceof Leader && this.#core.judge().inConflict.has(this.#core.me)) {
       this.#core.leave(`member ${from} holds another history`)
     }
@@ -371,14 +415,20 @@ export class Peer {
     })
   }
 
+  /** The end of the role forgets some of this. */
+  #situation(): Situation {
+    const { contacts, survey } = this.#core
+    const isCutOff = this.#active instanceof Election && contacts.isCutOff
+    return { heard: [...survey.reports.values()], isLeading: this.canPropose, isCutOff }
+  }
+
   /**
    * The epochs come first: a crash after any step leaves a disk that the order can be repeated on.
    * The next `settle` waits for the steps, and reads their result.
    */
-  #recover(order: RecoveryOrder): void {
+  #recover(order: RecoveryOrder & Situation): void {
     const { disk, history, members, survey } = this.#core
-    const heard = [...survey.reports.values()]
-    const { recovery, membership } = planRecovery(order, this.#core.report(), heard, members)
+    const { recovery, membership } = planRecovery(order, this.#core.report(), members)
     const { epoch } = recovery
     const id = confirmedId(order.id)
     const steps: Step[] = [
@@ -438,6 +488,7 @@ export class Peer {
     this.#isEpochNoted = false
     const active = leader === me ? new Leader(this.#core) : new Learner(this.#core, decision)
     this.#active = active
+    this.#splitWatch = new SplitWatch(this.#core, leader)
     if (active instanceof Leader) this.#role = 'leading'
     else this.#role = active.isObserving ? 'observing' : 'following'
     const why = `round ${decision.round}`
@@ -447,12 +498,13 @@ export class Peer {
 
   #depart({ next, reload, why }: Departure): void {
     const active = this.#active
-    if (this.#isServing) this.#core.survey.forgetFollowers()
+    if (this.#isServing) this.#core.survey.forgetFollowers(this.#core.report())
     if (active instanceof Leader || active instanceof Learner) active.stop()
     else if (active !== undefined) this.#core.clearAlarms(AlarmName.notify, AlarmName.finalize)
     else this.#core.clearAlarms(AlarmName.look)
     this.#wasObserving = active instanceof Learner && this.#core.isObserver
     this.#active = undefined
+    this.#splitWatch = undefined
     this.#role = 'looking'
     this.#isSettling = true
     this.#generation++

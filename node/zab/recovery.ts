@@ -1,10 +1,20 @@
 /** What follows from a person's decision that the data of this member is right (`zk recover`). */
 import { type Membership, memberOf, votersOf } from '../../lib/wire/config-string.ts'
-import type { DiskReport, Recovery } from '../../lib/wire/disk-report.ts'
-import { isPlausibleEpoch, makeZxid, type PeerId, unseenEpoch } from '../../lib/wire/ids.ts'
+import type { DiskReport, Lineage, Recovery } from '../../lib/wire/disk-report.ts'
+import {
+  counterOf,
+  epochOf,
+  hex,
+  isPlausibleEpoch,
+  makeZxid,
+  type PeerId,
+  unseenEpoch,
+} from '../../lib/wire/ids.ts'
+import { named } from './disk-text.ts'
 import { NO_ID, proposedId } from './ensemble-id.ts'
 import type { RecoveryOrder } from './inputs.ts'
 import type { Members } from './members.ts'
+import { type Disks, NOTICE_MS } from './verdict.ts'
 
 /** Identities that a recovery names. Those of older recoveries are forgotten first. */
 const REPLACED_MAX = 32
@@ -13,6 +23,55 @@ export interface RecoveryPlan {
   readonly recovery: Recovery
   /** The configuration from now on. */
   readonly membership: Membership
+}
+
+/** What the chosen member knew when it got the order. */
+export interface Situation {
+  readonly heard: readonly DiskReport[]
+  /** It led a quorum. */
+  readonly isLeading: boolean
+  /** It had looked for a leader, and reached no member that has one. */
+  readonly isCutOff: boolean
+}
+
+/** Only a leader that keeps its voters is known to hold the znode of every lock. */
+export function keepsSessions(
+  isLeading: boolean,
+  former: readonly PeerId[],
+  voters: readonly PeerId[],
+): boolean {
+  return isLeading && former.every(id => voters.includes(id))
+}
+
+/**
+ * Whether a new leader of this history must end all sessions. Their ends are the first transactions
+ * after a recovery, so no session is newer until all of those are in the history.
+ */
+export function mustEndSessions({ recovery, terms }: Lineage): boolean {
+  if (recovery?.scope === undefined) return false
+  const since = terms.filter(({ last }) => epochOf(last) > recovery.epoch)
+  // The terms do not reach back to the recovery any more.
+  if (since.length === terms.length) return false
+  return since.reduce((sum, { last }) => sum + counterOf(last), 0) < recovery.scope.closings
+}
+
+/**
+ * Stands for what a person was shown of this member, whose disk is the first. It changes with every
+ * recovery that the member hears of, but not with the writes that it serves.
+ */
+export function stateToken(disks: Disks, isServing: boolean): string {
+  const [own] = disks.values()
+  const recovered = Math.max(0, ...[...disks.values()].map(({ recovery }) => recovery?.epoch ?? 0))
+  return [hex(own?.ensembleId ?? NO_ID), recovered, isServing ? 'serves' : own?.last].join('.')
+}
+
+/** `ids`: Apache members that can serve without `me`. */
+export function apacheObjection(me: PeerId, ids: readonly PeerId[]): string {
+  return (
+    `Apache ZooKeeper takes no decision, and would go on with its own data on ${named(ids)}. ` +
+    `To keep the data of member ${me}, stop ${named(ids)} first. ` +
+    `To give it up, stop member ${me}, move its version-2 away, and start it`
+  )
 }
 
 /** Why `me` cannot lead with these voters; undefined: it can. */
@@ -30,9 +89,8 @@ export function whyNoRecovery(
 }
 
 export function planRecovery(
-  { voters, wallMs }: RecoveryOrder,
+  { heard, isCutOff, isLeading, sessions, voters, wallMs }: RecoveryOrder & Situation,
   own: DiskReport,
-  heard: readonly DiskReport[],
   members: Members,
 ): RecoveryPlan {
   const disks = [own, ...heard]
@@ -43,13 +101,18 @@ export function planRecovery(
   const timeMs = Math.max(
     wallMs,
     ...disks.flatMap(({ lastWriteMs, terms }) => [lastWriteMs, terms.at(-1)?.timeMs ?? 0]),
+    ...disks.map(({ recovery }) => recovery?.timeMs ?? 0),
   )
   const ids = [...disks.map(disk => proposedId(disk.ensembleId)), ...(own.recovery?.replaced ?? [])]
   const replaced = [...new Set(ids)].filter(id => id !== NO_ID).slice(0, REPLACED_MAX)
   const { committed, filed, isReconfigEnabled } = members
-  const roles = voters ?? votersOf(committed).map(({ id }) => id)
+  const former = votersOf(committed).map(({ id }) => id)
+  const roles = voters ?? former
   const others = committed.members.map(({ id }) => id).filter(id => !roles.includes(id))
-  const decided = { epoch, timeMs, replaced, voters: roles, observers: others }
+  // The end of the log may hold a session that the database lacks.
+  const closings = keepsSessions(isLeading, former, roles) ? 0 : Math.max(1, sessions)
+  const scope = { noticeMs: isCutOff ? 0 : NOTICE_MS, closings }
+  const decided = { epoch, timeMs, replaced, voters: roles, observers: others, scope }
   const membership = withRoles(isReconfigEnabled ? committed : filed, decided)
   const isRecorded = !isReconfigEnabled && membership !== filed
   const recovery = isRecorded ? decided : { ...decided, voters: [], observers: [] }

@@ -9,7 +9,7 @@ import type { Notification } from '../../lib/wire/notification.ts'
 import { isForeign } from './ensemble-id.ts'
 import { type Members, parseConfig } from './members.ts'
 import { haveCommonTerm } from './terms.ts'
-import type { Disks } from './verdict.ts'
+import { type Disks, replaces } from './verdict.ts'
 import type { Decision, Vote } from './vote.ts'
 
 /** Limit of members whose reports are kept; larger than any ensemble. */
@@ -150,9 +150,14 @@ export class Survey {
     this.#isStarting = false
   }
 
-  /** The members that followed the leader have other disks by now than they reported. */
-  forgetFollowers(): void {
-    for (const [id, { staysOut }] of this.#reports) if (!staysOut) this.#reports.delete(id)
+  /**
+   * The members that followed the leader have other disks by now than they reported. A recovery
+   * that replaces `own` stays known, or a lone voter would elect itself again at once.
+   */
+  forgetFollowers(own: DiskReport): void {
+    for (const [id, report] of this.#reports) {
+      if (!report.staysOut && !replaces(report, own)) this.#reports.delete(id)
+    }
   }
 
   hasSameDisk(id: PeerId): boolean {

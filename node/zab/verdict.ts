@@ -12,7 +12,7 @@ import { isQuorumOfAll, type QuorumRule } from './quorum.ts'
 import { areDifferent, contains, haveCommonTerm, termOf } from './terms.ts'
 
 /** Members that serve during a recovery accept writes until they hear of it. */
-const NOTICE_MS = 10_000
+export const NOTICE_MS = 10_000
 
 export type Disks = ReadonlyMap<PeerId, DiskReport>
 
@@ -57,11 +57,14 @@ export function replaces(chosen: DiskReport, disk: DiskReport): boolean {
   const { recovery } = chosen
   if (recovery === undefined || recovery.epoch <= (disk.recovery?.epoch ?? 0)) return false
   if (disk.znodes === 0) return true
+  // An epoch may be ahead of the clock. It must not undo a later decision.
+  if ((disk.recovery?.timeMs ?? 0) > recovery.timeMs) return false
   const id = proposedId(disk.ensembleId)
   const isMeant =
     id === NO_ID || recovery.replaced.includes(id) || haveCommonTerm(chosen.terms, disk.terms)
   const termMs = termOf(disk.terms, disk.lastWrite)?.timeMs ?? 0
-  return isMeant && termMs <= recovery.timeMs && disk.lastWriteMs <= recovery.timeMs + NOTICE_MS
+  const noticeMs = recovery.scope?.noticeMs ?? NOTICE_MS
+  return isMeant && termMs <= recovery.timeMs && disk.lastWriteMs <= recovery.timeMs + noticeMs
 }
 
 /** Whether `disk` is known to lack a change of a znode that `other` has acknowledged. */

@@ -208,6 +208,16 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     },
   },
   {
+    name: 'ZkSplit',
+    severity: 'critical',
+    expr: `max by (${CLUSTER}) (zkcluster_split${ZK}) == 1`,
+    for: '0m',
+    summary: '{{ $labels.zk_cluster }} is split into two ensembles, and both accept writes',
+    description:
+      'The writes of one side will be lost. Decide now: docs/operations/two-ensembles.md.',
+    fires: { [`zkcluster_split${M}`]: '1x20' },
+  },
+  {
     name: 'ZkWrongDisk',
     severity: 'critical',
     expr: `zkcluster_refused${ZK} == 1`,

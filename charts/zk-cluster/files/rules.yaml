@@ -26,6 +26,14 @@ rules:
     annotations:
       summary: "{{ $value }} members of {{ $labels.zk_cluster }} claim to be the leader"
       description: A former leader is cut off, or two ensembles have the same name.
+  - alert: ZkSplit
+    expr: max by (namespace, zk_cluster) (zkcluster_split{%own%}) == 1
+    for: 0m
+    labels:
+      severity: critical
+    annotations:
+      summary: "{{ $labels.zk_cluster }} is split into two ensembles, and both accept writes"
+      description: "The writes of one side will be lost. Decide now: docs/operations/two-ensembles.md."
   - alert: ZkWrongDisk
     expr: zkcluster_refused{%own%} == 1
     for: 1m

@@ -93,6 +93,9 @@ export const FAKE_QUORUM: QuorumView = {
   observerMasterId: undefined,
   refusal: undefined,
   awaitsDecision: false,
+  split: undefined,
+  isChosen: false,
+  whyNoRecovery: undefined,
   isAppointed: false,
   epoch: 6,
   leader: {

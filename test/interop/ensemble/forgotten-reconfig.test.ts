@@ -59,7 +59,12 @@ void test('our voters keep their data when Apache members forget a reconfig', as
       for (const { server } of rest) await server.launch()
       await keepTheirData()
     }
-    await t.test('ours stay up', keepTheirData)
+    await t.test('ours stay up, and name the split', async () => {
+      const isNamed = (): boolean =>
+        ours.some(member => member.countLogged(/"two ensembles".*stop member/) > 0)
+      await until('the split is named', isNamed, 30_000)
+      await keepTheirData()
+    })
     await t.test('one of ours restarts', async () => {
       await first.server.kill()
       await first.server.launch()

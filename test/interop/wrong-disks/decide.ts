@@ -9,7 +9,7 @@ import { run } from '../peers/command.ts'
 import { isReachable, SERVICE_MS, servingOf } from './judge.ts'
 import type { Stage } from './stage.ts'
 
-const ZK = join(import.meta.dirname, '..', '..', '..', 'cli', 'io', 'zk.ts')
+export const ZK: string = join(import.meta.dirname, '..', '..', '..', 'cli', 'io', 'zk.ts')
 const COMMAND = 'zk recover'
 /** A question may end by itself when one more member has started. */
 const LASTING_MS = 2000

@@ -20,7 +20,7 @@ export class NoQuestions implements Property {
     const isWrong =
       event === 'data is lost'
         ? !this.#hasLostData
-        : event === 'stays out' || event === 'histories conflict'
+        : ['stays out', 'histories conflict', 'two ensembles'].includes(event)
     if (isWrong) this.#question = `${id}: ${String(why)}`
   }
 

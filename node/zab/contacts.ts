@@ -1,0 +1,54 @@
+/** Which members this member reaches at present, and which of them are Apache's. */
+import type { PeerId } from '../../lib/wire/ids.ts'
+import { type Notification, SenderState } from '../../lib/wire/notification.ts'
+import { isQuorum, type QuorumRule } from './quorum.ts'
+
+/** A member with a leader answers every vote. After so many without an answer it is away. */
+const UNANSWERED_MAX = 3
+/** Larger than any ensemble. */
+const CONTACTS_MAX = 1024
+
+interface Contact {
+  /** It sends no report of its disk, so it reads none. Version 0.1.0 counts as well. */
+  readonly isApache: boolean
+  readonly hasLeader: boolean
+  readonly heardAtTurn: number
+}
+
+export class Contacts {
+  readonly #contacts = new Map<PeerId, Contact>()
+  /** How often this process has repeated a vote. */
+  #turns = 0
+
+  hear(from: PeerId, { disk, state }: Notification): void {
+    if (!this.#contacts.has(from) && this.#contacts.size >= CONTACTS_MAX) return
+    const hasLeader = state !== SenderState.looking
+    this.#contacts.set(from, { isApache: disk === undefined, hasLeader, heardAtTurn: this.#turns })
+  }
+
+  forget(id: PeerId): void {
+    this.#contacts.delete(id)
+  }
+
+  onVoteRepeated(): void {
+    this.#turns++
+    for (const [id, { heardAtTurn }] of this.#contacts) {
+      if (this.#turns - heardAtTurn >= UNANSWERED_MAX) this.#contacts.delete(id)
+    }
+  }
+
+  /** For a member that looks for a leader: no member that has one answers. */
+  get isCutOff(): boolean {
+    return this.#turns >= UNANSWERED_MAX && ![...this.#contacts.values()].some(it => it.hasLeader)
+  }
+
+  isApache(id: PeerId): boolean {
+    return this.#contacts.get(id)?.isApache === true
+  }
+
+  /** The Apache voters, if they are a quorum by themselves. */
+  apacheQuorum(rules: readonly QuorumRule[]): readonly PeerId[] | undefined {
+    const isApache = (id: PeerId): boolean => this.isApache(id)
+    return rules.find(rule => isQuorum(rule, isApache))?.voters.filter(isApache)
+  }
+}

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { NO_ZXID } from '../../lib/wire/ids.ts'
+import { type Notification, SenderState } from '../../lib/wire/notification.ts'
+import { Core } from './core.ts'
+import { DEFAULT_ZAB_OPTIONS } from './options.ts'
+import { SplitWatch } from './split-watch.ts'
+import { membership } from './testing/configs.ts'
+import { emptyState } from './testing/state.ts'
+
+const [OURS, FOREIGN] = [0xabn, 0xcdn]
+const OPTIONS = { ...DEFAULT_ZAB_OPTIONS, me: 1, initLimitTicks: 10, syncLimitTicks: 5 }
+
+function watchOf(leader: number): SplitWatch {
+  const config = membership(3, 1)
+  return new SplitWatch(
+    new Core(OPTIONS, { ...emptyState(1), ensembleId: OURS }, config, config),
+    leader,
+  )
+}
+
+function following(leader: bigint, ensembleId: bigint): Notification {
+  const vote = { leader, zxid: NO_ZXID, round: 1n, peerEpoch: 1n }
+  return { ...vote, state: SenderState.following, version: 2, config: undefined, ensembleId }
+}
+
+/** Member 2 is a learner, and member 3 gives this answer. Returns the members that were asked. */
+function pass(watch: SplitWatch, ticks: number, answer?: Notification): readonly number[] {
+  const asked = Array.from({ length: 2 * ticks }, () => {
+    const ids = watch.onHalfTick([2])
+    if (answer !== undefined && ids.includes(3)) watch.hear(3, answer)
+    return ids
+  })
+  return [...new Set(asked.flat())]
+}
+
+test('only a leader asks, and only the members that it does not serve', () => {
+  assert.deepEqual([pass(watchOf(1), 2), pass(watchOf(2), 2)], [[3, 4], []])
+})
+
+test('another leader is a split soon with another identity, and otherwise after the limits', () => {
+  const [foreign, late] = [watchOf(1), watchOf(1)]
+  pass(foreign, 4, following(4n, FOREIGN))
+  pass(late, 16, following(4n, OURS))
+  assert.deepEqual([foreign.rivals, late.rivals], [[3], []])
+  pass(late, 2, following(4n, OURS))
+  assert.match(late.text ?? '', /Member 1 leads here, and member 4 leads the other one/)
+})
+
+test('a split ends when the rival follows this leader, or falls silent', () => {
+  for (const [ticks, answer] of [
+    [2, following(1n, OURS)],
+    [9, undefined],
+  ] as const) {
+    const watch = watchOf(1)
+    pass(watch, 4, following(4n, FOREIGN))
+    pass(watch, ticks, answer)
+    assert.equal(watch.text, undefined)
+  }
+})

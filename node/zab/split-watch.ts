@@ -1,0 +1,126 @@
+/**
+ * Finds members that serve under another leader (consensus.md "Two ensembles"). Members that have a
+ * leader send no votes, so two ensembles would not meet by themselves. A watch lasts for one role.
+ */
+import { NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
+import { NO_VOTE, type Notification, SenderState } from '../../lib/wire/notification.ts'
+import type { Core } from './core.ts'
+import { splitText } from './disk-text.ts'
+import { isForeign } from './ensemble-id.ts'
+
+/** These count half ticks. */
+const ASK_EVERY = 4
+const FORGET_AFTER = 4 * ASK_EVERY
+const WARN_EVERY = 15 * ASK_EVERY
+
+/** Apache answers only a member that looks for a leader. This vote counts in no election. */
+const QUESTION = { leader: NO_VOTE, zxid: NO_ZXID, round: 0n, peerEpoch: NO_VOTE }
+
+/** A member that names another leader. Times count half ticks. */
+interface Sighting {
+  readonly leader: PeerId
+  readonly firstAt: number
+  readonly lastAt: number
+  /** It has done so for longer than a change of leader explains. */
+  readonly isRival: boolean
+}
+
+export class SplitWatch {
+  readonly #core: Core
+  readonly #leader: PeerId
+  readonly #sightings = new Map<PeerId, Sighting>()
+  /** Members that have looked for a leader since the last question. They ask by themselves. */
+  readonly #looking = new Set<PeerId>()
+  #halfTicks = 0
+
+  constructor(core: Core, leader: PeerId) {
+    this.#core = core
+    this.#leader = leader
+  }
+
+  /** The members of the other ensemble, ascending. */
+  get rivals(): readonly PeerId[] {
+    const ids = [...this.#sightings].filter(([, { isRival }]) => isRival).map(([id]) => id)
+    return ids.sort((a, b) => a - b)
+  }
+
+  /** For the administrator; undefined: no other ensemble is known. */
+  get text(): string | undefined {
+    if (this.#sightings.size === 0) return undefined
+    const { rivals } = this
+    const other = this.#sightings.get(rivals[0] ?? -1)?.leader
+    return other === undefined ? undefined : splitText(this.#leader, other, rivals, this.areApache)
+  }
+
+  /** There are rivals, and none of them would take a decision. */
+  get areApache(): boolean {
+    const { rivals } = this
+    return rivals.length > 0 && rivals.every(id => !this.#core.survey.reports.has(id))
+  }
+
+  /** Call this only while this member serves. */
+  hear(from: PeerId, vote: Notification): void {
+    if (!this.#core.members.isListed(from)) return
+    if (vote.state === SenderState.looking) {
+      this.#looking.add(from)
+      return
+    }
+    this.#looking.delete(from)
+    const leader = Number(vote.leader)
+    if (leader === this.#leader) {
+      this.#forget(from)
+      return
+    }
+    const [former, lastAt] = [this.#sightings.get(from), this.#halfTicks]
+    const firstAt = former?.leader === leader ? former.firstAt : lastAt
+    const isRival = former?.isRival === true || lastAt - firstAt >= this.#patience(from, vote)
+    const isNews = isRival && this.rivals.length === 0
+    this.#sightings.set(from, { leader, firstAt, lastAt, isRival })
+    if (isNews) this.#warn()
+  }
+
+  /**
+   * Asks members for their leader, and returns them. They must get the real vote of this member
+   * next. `learners`: the members that this member serves.
+   */
+  onHalfTick(learners: readonly PeerId[]): readonly PeerId[] {
+    const { me, members } = this.#core
+    this.#halfTicks++
+    for (const [id, { lastAt }] of this.#sightings) {
+      if (learners.includes(id) || this.#halfTicks - lastAt > FORGET_AFTER) this.#forget(id)
+    }
+    if (this.#halfTicks % WARN_EVERY === 0) this.#warn()
+    if (this.#halfTicks % ASK_EVERY !== 0) return []
+    const isAway = (id: PeerId): boolean =>
+      this.#leader === me && id !== me && !learners.includes(id) && !this.#looking.has(id)
+    const to = members.known.members
+      .map(({ id }) => id)
+      .filter(id => isAway(id) || this.#sightings.has(id))
+    this.#looking.clear()
+    if (to.length === 0) return to
+    const notification = this.#core.notification(QUESTION, SenderState.looking)
+    this.#core.emit({ do: 'notify', to, notification })
+    return to
+  }
+
+  /** A member of this ensemble may name a former leader until its limits have passed. */
+  #patience(from: PeerId, { ensembleId, peerEpoch }: Notification): number {
+    const { disk, options, otherVoters } = this.#core
+    const isOfOtherHistory =
+      isForeign(ensembleId, disk.ensembleId) ||
+      otherVoters.isIgnored(from) ||
+      (disk.recovery !== undefined && peerEpoch < disk.recovery.epoch)
+    return isOfOtherHistory ? 2 : 2 * (options.initLimitTicks + options.syncLimitTicks)
+  }
+
+  #forget(id: PeerId): void {
+    const wasRival = this.#sightings.get(id)?.isRival === true
+    this.#sightings.delete(id)
+    if (wasRival && this.rivals.length === 0) this.#core.note('no second ensemble is heard', {})
+  }
+
+  #warn(): void {
+    const why = this.text
+    if (why !== undefined) this.#core.warn('two ensembles', { why })
+  }
+}
