@@ -3,13 +3,15 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Client, ClientEvents } from './client.ts'
-import { addWatchFrame, createFrame, getFrame, setFrame } from './frames.ts'
+import { addWatchFrame, createFrame, getFrame, PING, setFrame } from './frames.ts'
 import { type LoadOptions, type LoadResult, measure, Window } from './measure.ts'
 import { closeClients, openClients, prepare } from './sessions.ts'
 import type { Workload } from './workloads.ts'
 
 const PERSISTENT = 0
 const RECURSIVE = 1
+/** A third of the session timeout. A client with a persistent watch sends nothing else. */
+const PING_EVERY_MS = 10_000
 
 export async function runWatches(workload: Workload, options: LoadOptions): Promise<LoadResult> {
   const run = new WatchRun(workload, options.root)
@@ -34,6 +36,7 @@ class WatchRun {
   readonly #set
   #setter: Client | undefined = undefined
   #watchers: readonly Client[] = []
+  #pings: NodeJS.Timeout | undefined = undefined
   #setMs = 0
   #missing = 0
   #isReplied = true
@@ -53,6 +56,9 @@ class WatchRun {
     const [setter, ...watchers] = clients
     this.#setter = setter
     this.#watchers = watchers
+    this.#pings = setInterval(() => {
+      for (const watcher of watchers) watcher.send(PING, performance.now())
+    }, PING_EVERY_MS).unref()
     await this.#arm()
     if (this.#workload.kind === 'watch') this.#round()
     else this.#flood()
@@ -60,6 +66,7 @@ class WatchRun {
 
   stop(): void {
     this.#isStopped = true
+    clearInterval(this.#pings)
   }
 
   async #arm(): Promise<void> {
