@@ -3,6 +3,7 @@ import type { Mutant } from './mutant.ts'
 
 const CUT_OFF = 'members are cut off with their clients'
 const MASTERS = 'observers and their masters are cut off with their clients'
+const PAUSE = 'a paused minority wakes up'
 const STALL = 'requests stall while notifications arrive'
 const DEAF = 'clients do not notice silence'
 
@@ -12,7 +13,7 @@ export const LEASES: readonly Mutant[] = [
     file: 'node/member/leases.ts',
     find: 'peer.isQuorum(id => (followedAtMs.get(id) ?? NEVER) >= atMs)',
     replace: 'atMs > 0',
-    scene: CUT_OFF,
+    scene: PAUSE,
   },
   {
     name: 'a leader renews the lease of a learner that it does not hear',
@@ -26,7 +27,7 @@ export const LEASES: readonly Mutant[] = [
     file: 'node/sessions/learner-lease.ts',
     find: 'Math.min(ownEndMs, this.endMs)',
     replace: 'this.endMs',
-    scene: CUT_OFF,
+    scene: PAUSE,
   },
   {
     name: 'a new leader does not wait for earlier leases',
@@ -89,7 +90,7 @@ export const LEASES: readonly Mutant[] = [
     file: 'node/pipeline/send-gate.ts',
     find: 'this.doubt(connection)',
     replace: '{}',
-    scene: STALL,
+    scene: 'a late request meets a cut',
   },
   {
     name: 'a member without a lease only falls silent',

@@ -62,8 +62,23 @@ async function cutOffWithClients(ensemble: Ensemble): Promise<void> {
     for (const { socket } of clients) socket?.loseClose()
     const company = machines.length > 5 ? [world.random.pick(machines)] : []
     cutOff(ensemble, [machine, ...company], world.random.pick([['in', 'out'], ['in'], ['out']]))
+    // Otherwise a cut in one direction lets the close of a link pass.
+    await ensemble.run(SYNC_LIMIT_MS - TICK_MS)
+    cutOff(ensemble, [machine, ...company])
     await ensemble.run(LONG_MS)
   }
+  await ensemble.rest()
+}
+
+/** Members count silence in their own ticks, so these two keep their roles after the pause. */
+async function minorityWakesUp(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  const minority = [leader, others(ensemble, leader)[0]]
+  cutOff(ensemble, minority)
+  for (const { process } of minority) process?.pause()
+  await ensemble.run(LONG_MS)
+  for (const { process } of minority) process?.resume()
+  await ensemble.run(2 * SYNC_LIMIT_MS)
   await ensemble.rest()
 }
 
@@ -99,7 +114,7 @@ async function requestsStall(ensemble: Ensemble): Promise<void> {
   const { clients, world } = ensemble
   const [writer, ...watchers] = clients as [Client, ...Client[]]
   const path = REGISTERS[0]!
-  for (let round = 0; round < 12; round++) {
+  for (let round = 0; round < 6; round++) {
     await calmDown(ensemble)
     for (const client of watchers) {
       client.ask({ kind: 'read', path, isWatched: true })
@@ -109,10 +124,25 @@ async function requestsStall(ensemble: Ensemble): Promise<void> {
     }
     await ensemble.run(world.random.between(130, 700))
     writer.ask({ kind: 'set', path, value: `stalled-${round}` })
-    // A learner answers a late request, and cannot report it any more.
-    if (round % 2 === 1) cutOff(ensemble, [others(ensemble, leaderOf(ensemble)).at(-1)!])
     await ensemble.run(LONG_MS / 2)
   }
+}
+
+/** A follower has reported a client as silent. It gets a request when it cannot report any more. */
+async function lateRequest(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  const [follower] = others(ensemble, leader)
+  const client = ensemble.clients[follower.id - 1]!
+  const { session, timeoutMs } = client
+  const path = REGISTERS[0]!
+  client.ask({ kind: 'read', path, isWatched: true })
+  client.socket?.stallRequests(0.9 * timeoutMs)
+  await ensemble.run(0.3 * timeoutMs)
+  // The notification keeps the client connected until then.
+  ensemble.clients[leader.id - 1]!.ask({ kind: 'set', path, value: 'late' })
+  await ensemble.run(0.5 * timeoutMs)
+  cutOff(ensemble, [follower])
+  await ensemble.until('the session ends', () => !isAlive(ensemble, session))
 }
 
 async function silenceIsMissed(ensemble: Ensemble): Promise<void> {
@@ -215,6 +245,7 @@ export const LEASES: readonly Scene[] = [
     settings: MASTERS,
     seeds: 2,
   }),
+  scene('a paused minority wakes up', minorityWakesUp, { size: size(5, 0, true), seeds: 2 }),
   scene('a follower is cut off after joining', cutOffAfterJoining, { size: size(3, 0, true) }),
   scene('an unlisted observer misses a hand-over', unlistedObserver, {
     size: size(3, 1, true),
@@ -224,6 +255,7 @@ export const LEASES: readonly Scene[] = [
     size: size(3, 1, true),
     seeds: 2,
   }),
+  scene('a late request meets a cut', lateRequest),
   scene('clients do not notice silence', silenceIsMissed, { size: size(3, 1, true), seeds: 2 }),
   scene('clients move away from a cut', clientsMove, { size: size(3, 1, false), seeds: 2 }),
   scene('clients stay through a short cut', shortCut, {
