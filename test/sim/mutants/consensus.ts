@@ -163,10 +163,10 @@ export const CONSENSUS: readonly Mutant[] = [
     scene: 'an Apache member forgets the voters',
   },
   {
-    name: 'a leader does not ask the members that are away',
+    name: 'members that serve ask no others for their leader',
     file: 'node/zab/split-watch.ts',
-    find: 'isAway(id) || ',
-    replace: '',
+    find: 'isAway(id) || this.#sightings.has(id)',
+    replace: 'false',
     scene: 'a voter is recovered while the others serve',
   },
   {
