@@ -2,9 +2,9 @@
  * Leadership hand-over between zkcluster members. The leader pings its followers, and serves on
  * until a successor has answered. Then it stops proposing, waits until everything is committed and
  * the successor has all of it, names that voter to all learners and steps down. The others connect
- * directly to the new leader. Discovery and synchronisation are those of any other leader, so safety
- * does not depend on the appointment. Apache members see the link close and start an election. At
- * first, the former leader does not stand in that election.
+ * directly to the new leader. Discovery and synchronisation are those of any other leader, so
+ * safety does not depend on the appointment. Apache members see the link close and start an
+ * election. At first, the former leader does not stand in that election.
  */
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { encodeDesignatedLeader, Feature, PacketType } from '../../lib/wire/records/quorum.ts'

@@ -10,8 +10,8 @@ export const UNREAD_REPLIES_MAX_BYTES: number = 64 << 20
 const UNREAD_PART = 1 / 8
 
 /**
- * A client that does not read its replies gets no further ones. Withheld notifications do not count,
- * because they wait for its next request.
+ * A client that does not read its replies gets no further ones. Withheld notifications do not
+ * count, because they wait for its next request.
  */
 export function isUnread(connection: Connection): boolean {
   const eventBytes = connection.withholdsReply ? 0 : connection.withheldBytes

@@ -1,8 +1,8 @@
 /**
  * Makes a member of ours behave like one of Apache towards the others, by changing what it sends
  * and receives. It has none of our features: no identity of its ensemble, no comparison of
- * histories, no leases, an ack and a commit for each proposal. As a leader it chooses DIFF, TRUNC or
- * SNAP by zxids alone. (`Machine` removes our notes from its disk.)
+ * histories, no leases, an ack and a commit for each proposal. As a leader it chooses DIFF, TRUNC
+ * or SNAP by zxids alone. (`Machine` removes our notes from its disk.)
  */
 import { encodeNotification, readNotification } from '../../../lib/wire/notification.ts'
 import {

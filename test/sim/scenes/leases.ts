@@ -1,6 +1,7 @@
 /**
  * Sessions in partitions. The property `told-first.ts` checks what clients believe. These scenes
- * bring sessions to the edge of their expiry, and check that they end neither too soon nor too late.
+ * bring sessions to the edge of their expiry, and check that they end neither too soon nor too
+ * late.
  */
 import { sessionId } from '../../../lib/wire/ids.ts'
 import type { Client } from '../clients/client.ts'
@@ -13,7 +14,9 @@ import { anotherLeads, connected, leaderOf, others, scene, serve, within } from 
 
 const TICK_MS = 200
 const SYNC_LIMIT_MS = 5 * TICK_MS
-/** From the shortest timeout to half of the longest. Their number divides no size of an ensemble. */
+/**
+ * From the shortest timeout to half of the longest. Their number divides no size of an ensemble.
+ */
 const TIMEOUTS_MS = [400, 400, 500, 600, 900, 1200, 2000]
 /** Every session that can expire has done so by then. */
 const LONG_MS = 4500
