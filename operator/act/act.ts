@@ -205,11 +205,11 @@ async function reconfigure(
 
 async function recover(
   ports: ActPorts,
-  { member, voters }: Extract<Step, { step: 'recover' }>,
+  { member, voters, token }: Extract<Step, { step: 'recover' }>,
   cluster: ObjectMeta,
 ): Promise<void> {
   const as = await credentialsOf(ports.kube, cluster)
-  const refusal = await ports.ensemble.recover(member.address, as, voters)
+  const refusal = await ports.ensemble.recover(member.address, as, voters, token)
   if (refusal !== undefined) throw new StepError('RecoverRefused', `${member.name}: ${refusal}`)
 }
 

@@ -170,6 +170,15 @@ test('a recovery inside a pod is a split, and two leaders of the same voters are
   equal(textAt(world.cluster, 'status', 'leader'), undefined)
 })
 
+test('a split that only the members hear is reported until it ends', async () => {
+  const world = await settled()
+  world.ensemble.heardSplit = 'member 7 leads too'
+  equal(await world.settle(2), false)
+  match(said(world, 'Degraded'), /^True TwoEnsembles zk-0 reports that member 7 .* patch zk/)
+  world.ensemble.heardSplit = undefined
+  await assertRecovered(world)
+})
+
 test('a member that cannot be chosen is reported with those that can', async () => {
   const world = await lostQuorum()
   decide(world, 'zk-2')

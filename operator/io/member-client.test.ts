@@ -121,8 +121,9 @@ test('a member without a quorum reports its disk, and recovers with fewer voters
   const { client } = survivor!
   const before = await client.describeDisk(HOST)
   deepEqual([before?.id, before?.voters, before?.epochRecovered], [1, [1, 2, 3], 0])
-  match((await client.recover(HOST, AS, [2])) ?? '', /must be one of the voters/)
-  equal(await client.recover(HOST, AS, [1]), undefined)
+  match((await client.recover(HOST, AS, [2, 3], undefined)) ?? '', /must be one of the voters/)
+  equal(await client.recover(HOST, AS, [1], before?.token), undefined)
+  match((await client.recover(HOST, AS, [1], before?.token)) ?? '', /has changed/)
   // The token of spec.recover must be outdated as soon as the call returns.
   const after = await client.describeDisk(HOST)
   ok(after !== undefined && after.epochRecovered > 0 && after.ensembleId !== before?.ensembleId)

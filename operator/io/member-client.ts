@@ -5,6 +5,7 @@ import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import type { Mode } from '../../lib/wire/srvr.ts'
+import { defined } from '../api/defined.ts'
 import { PORTS } from '../api/limits.ts'
 import type {
   Credentials,
@@ -81,9 +82,10 @@ export class MemberClient implements EnsembleApi {
     host: string,
     as: Credentials,
     voters: readonly number[] | undefined,
+    token: string | undefined,
   ): Promise<string | undefined> {
-    const query = voters === undefined ? '' : `?voters=${voters.join(',')}`
-    return this.#command(host, as, `/commands/recover${query}`)
+    const query = new URLSearchParams(defined({ voters: voters?.join(','), token }))
+    return this.#command(host, as, `/commands/recover?${query.toString()}`)
   }
 
   async describeArchiver(host: string): Promise<ArchiverStatus | undefined> {
@@ -151,6 +153,7 @@ export function answerOf(
     room: roomOf(pod),
     // The rest is a command for members on machines.
     refusal: textOf(zab['refusal'])?.split(' To decide:')[0],
+    split: textOf(zab['split'])?.split('. To ')[0],
     memoryTrouble: textOf(zab['memory_trouble']),
     setAside: listOf(zab['set_aside']).flatMap(folder => textOf(folder) ?? []),
     ...(pod['calledBy'] === undefined ? {} : { shadow: shadowOf(pod, monitor) }),
@@ -180,6 +183,7 @@ function diskOf(facts: Facts): DiskAnswer | undefined {
     epochRecovered: numberOf(facts['epoch_recovered']) ?? 0,
     voters: listOf(facts['voters']).flatMap(voter => numberOf(voter) ?? []),
     isConflict: facts['is_conflict'] === true,
+    token: textOf(facts['token']),
   }
 }
 

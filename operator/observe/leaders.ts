@@ -33,7 +33,9 @@ export function judgeLeaders(
   const isSplit = leaders.some(
     one => one.isStray || leaders.some(other => haveSeparateQuorums(one.voters, other.voters)),
   )
-  return { committed, split: isSplit ? leaders : undefined }
+  // Members may hear a leader that the operator does not reach.
+  const isHeard = members.some(({ answer }) => answer?.split !== undefined)
+  return { committed, split: isSplit || isHeard ? leaders : undefined }
 }
 
 /** Whether the recorded voters have agreed to `config`. */

@@ -46,7 +46,7 @@ export const recover: Rule = ({ observed }) => {
   const voters = isServing(member) ? undefined : votersAfter(member, all)
   const left = voters === undefined ? '' : `; voters that remain: ${voters.length}`
   const why = `spec.recover: the ensemble continues with the data of ${diskText(named)}${left}`
-  return { step: 'recover', member, voters, why }
+  return { step: 'recover', member, voters, token: member.disk.token, why }
 }
 
 /**

@@ -1,11 +1,16 @@
 /** Describes a split (observe/leaders.ts) for users. */
+import { isOldMember } from '../desired/migrate.ts'
 import type { Observed } from '../ports/observed.ts'
-import { hasOldVoters, listed } from './world.ts'
+import { hasOldVoters, knownVoters, listed } from './world.ts'
 
 export const TWO_ENSEMBLES = 'TwoEnsembles'
 
 /** Undefined: the ensemble is not split. */
 export function splitText(observed: Observed): string | undefined {
+  const witness = observed.pods.find(({ answer }) => answer?.split !== undefined)
+  if (witness !== undefined && (observed.split?.length ?? 0) < 2) {
+    return `${witness.name} reports that ${witness.answer?.split}`
+  }
   const sides = observed.split?.map(({ name, voters, isStray }) => {
     const but = isStray ? ', which the committed voters did not choose' : ''
     return `${name} leads voters ${voters.join(',')}${but}`
@@ -13,11 +18,15 @@ export function splitText(observed: Observed): string | undefined {
   return sides && `the ensemble is split: ${sides.join('; ')}`
 }
 
-/** Undefined unless an old member of a migration leads one side. */
+/** Undefined outside a migration, or if the split is between pods of this cluster. */
 export function oldMembersRemedy(observed: Observed): string | undefined {
-  const { migration, split } = observed
-  const isLeading = migration?.members.some(old => split?.some(({ name }) => name === old.name))
-  if (isLeading !== true) return undefined
+  const { cluster, migration, pods, split } = observed
+  if (migration === undefined || split === undefined) return undefined
+  const own = split.filter(({ name }) => pods.some(pod => pod.name === name))
+  if (own.length > 1 || own.some(({ isStray }) => isStray)) return undefined
+  if (knownVoters(observed).every(voter => isOldMember(cluster.meta, voter))) {
+    return 'No new member votes. Stop the old members whose data you give up.'
+  }
   const steps = [
     'stop all old members for good',
     'lead their clients to the new ones',

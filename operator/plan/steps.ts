@@ -83,6 +83,8 @@ type Action =
       readonly step: 'recover'
       readonly member: PodRef
       readonly voters: readonly PeerId[] | undefined
+      /** The member's own token for the state that was observed. */
+      readonly token: string | undefined
     }
   /** Null removes an annotation. */
   | {

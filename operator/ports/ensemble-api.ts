@@ -55,6 +55,8 @@ export interface MemberAnswer {
   readonly room: DiskRoom | undefined
   /** Why it stays out of the ensemble: its disk holds another history. */
   readonly refusal: string | undefined
+  /** What it hears of a second ensemble. */
+  readonly split?: string | undefined
   /** Folders with data that it has set aside. */
   readonly setAside: readonly string[]
   /** What the member refuses for lack of memory. */
@@ -86,6 +88,8 @@ export interface DiskAnswer {
   readonly voters: readonly PeerId[]
   /** It waits for an administrator's decision between histories. */
   readonly isConflict: boolean
+  /** Stands for this state in a recovery; absent: the member is too old. */
+  readonly token?: string | undefined
 }
 
 /** Digest credentials of the operator, `user:password`. */
@@ -117,12 +121,13 @@ export interface EnsembleApi {
   describeDisk(host: string): Promise<DiskAnswer | undefined>
   /**
    * Declares the history at `host` right. With `voters`, all other members become observers.
-   * Returns the refusal, if any.
+   * The member refuses if `token` is no longer that of its disk. Returns the refusal, if any.
    */
   recover(
     host: string,
     as: Credentials,
     voters: readonly PeerId[] | undefined,
+    token: string | undefined,
   ): Promise<string | undefined>
   /** Rejects if the outcome is unknown. The next reconciliation sees what happened. */
   reconfig(host: string, as: Credentials, change: Reconfiguration): Promise<ReconfigOutcome>

@@ -239,7 +239,7 @@ export interface Observed {
    * The configuration that the leader has committed; undefined unless exactly one leader counts.
    */
   readonly committed: Membership | undefined
-  /** Absent unless two leaders can both commit, or a stray one serves. */
+  /** Absent unless two leaders can both commit, a stray one serves, or a member reports a split. */
   readonly split?: readonly SplitLeader[] | undefined
 }
 

@@ -120,6 +120,8 @@ export class TestEnsemble implements EnsembleApi {
   slow: ReadonlySet<string> = new Set<string>()
   /** Why members stay out of the ensemble, by pod. */
   refusals: ReadonlyMap<string, string> = new Map<string, string>()
+  /** What members hear of a second ensemble. */
+  heardSplit: string | undefined = undefined
   /** What members report during a migration. */
   shadow: MemberAnswer['shadow'] = undefined
   /** Members that serve beside the ensemble, with the configuration on their disks. One leads. */
@@ -412,6 +414,7 @@ export class TestEnsemble implements EnsembleApi {
       room: this.#roomOf(process),
       refusal: disk.isDiverged === true ? 'another history' : this.refusals.get(process.pod),
       setAside: disk.setAside ?? [],
+      split: this.heardSplit,
       shadow: this.shadow,
     }
   }
