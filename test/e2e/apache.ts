@@ -130,6 +130,29 @@ export function inApache(
   return kubectl('-n', namespace, 'exec', pod, '-c', 'zookeeper', '--', ...words)
 }
 
+/**
+ * Restarts the first two pods of Bitnami's layout, so that they elect a leader with their first
+ * configuration. That is a race with the calls of the members that know a later one. A
+ * NetworkPolicy decides it, so no other policy may admit those members.
+ */
+export async function forgetReconfig(ensemble: ApacheEnsemble): Promise<void> {
+  const { namespace } = ensemble
+  const values = ensemble.pods.slice(0, 2)
+  const key = 'statefulset.kubernetes.io/pod-name'
+  const podSelector = { matchExpressions: [{ key, operator: 'In', values }] }
+  const metadata = { name: 'late-calls', namespace }
+  const spec = { podSelector, ingress: [{ from: [{ podSelector }] }] }
+  await apply({ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec })
+  try {
+    await kubectl('-n', namespace, 'delete', 'pod', ...values, '--now')
+    const leads = async (): Promise<string | undefined> =>
+      (await Promise.all(values.map(pod => apacheMode(ensemble, pod)))).find(is => is === 'leader')
+    await poll('a restarted pod leads', leads, START_MS, 1000)
+  } finally {
+    await kubectl('-n', namespace, 'delete', 'networkpolicy', metadata.name)
+  }
+}
+
 /** Deletes what is left of the ensemble, and its claims. */
 export async function removeApache(ensemble: ApacheEnsemble): Promise<void> {
   const { options, namespace, selector } = ensemble
@@ -186,7 +209,8 @@ async function installRelease(ensemble: ApacheEnsemble): Promise<void> {
 
 /**
  * The configuration is static, and lives in an emptyDir: a new pod forgets what a reconfiguration
- * has written. A `myid` on the volume wins over the ordinal.
+ * has written. Java's DNS caches keep their defaults, because they decide whether the pod learns it
+ * again before an election. A `myid` on the volume wins over the ordinal.
  */
 const BITNAMI_START = `
 data=/bitnami/zookeeper/data conf=/opt/bitnami/zookeeper/conf/zoo.cfg
@@ -330,7 +354,8 @@ async function actAsPravega(ensemble: ApacheEnsemble): Promise<void> {
       `server.${ids[i]}=${host}:${PORTS.quorum}:${PORTS.election}:participant;${PORTS.client}\n`,
   )
   const zookeeper = {
-    ...container(options, PRAVEGA_START, settings, ''),
+    // Java remembers for 10 s that a name is unknown, which here only delays the first election.
+    ...container(options, PRAVEGA_START, settings, '-Dsun.net.inetaddr.negative.ttl=1'),
     volumeMounts: [
       { name: 'data', mountPath: '/data' },
       { name: 'conf', mountPath: '/conf' },
@@ -402,8 +427,6 @@ function container(
   const digest = createHash('sha1').update(`super:${superPassword}`).digest('base64')
   const all = [
     flags,
-    // Java remembers for 10 s that a name is unknown, which only delays the first election.
-    '-Dsun.net.inetaddr.negative.ttl=1',
     superPassword === undefined
       ? ''
       : `-Dzookeeper.DigestAuthenticationProvider.superDigest=super:${digest}`,

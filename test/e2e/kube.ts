@@ -130,3 +130,14 @@ export async function awaitSettled(name: string, voters: number, timeoutMs: numb
     throw new Error(`${String(error)}: ${JSON.stringify(last?.status, null, 1)}`, { cause: error })
   }
 }
+
+/** During `work`, deleted pods do not start again. */
+export async function whileCordoned(work: () => Promise<void>): Promise<void> {
+  const nodes = (await kubectl('get', 'nodes', '-o=name')).trim().split('\n')
+  await kubectl('cordon', ...nodes)
+  try {
+    await work()
+  } finally {
+    await kubectl('uncordon', ...nodes)
+  }
+}

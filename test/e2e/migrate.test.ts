@@ -15,11 +15,12 @@ import {
   type ApacheOptions,
   apacheMode,
   awaitApache,
+  forgetReconfig,
   removeApache,
   startApache,
 } from './apache.ts'
-import { apply, kubectl, type Pod, read } from './kube.ts'
-import { removeEnsemble, zkIn } from './members.ts'
+import { apply, kubectl, type Pod, read, whileCordoned } from './kube.ts'
+import { awaitCondition, eventMessages, removeEnsemble, zkIn } from './members.ts'
 import {
   assertUnnoticed,
   createEnsemble,
@@ -157,6 +158,12 @@ function policy(name: string, podSelector: object, spec: object): Promise<void> 
   const metadata = { name, namespace: 'default' }
   const kind = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' }
   return apply({ ...kind, metadata, spec: { podSelector, ...spec } })
+}
+
+function storeSuperUser(): Promise<void> {
+  const metadata = { name: 'old-super', namespace: 'default' }
+  const stringData = { username: 'super', password: `${PASSWORD}\n` }
+  return apply({ apiVersion: 'v1', kind: 'Secret', metadata, stringData })
 }
 
 /** Restarts the members with TLS and passwords between them, a TLS port and a SASL super user. */
@@ -298,9 +305,7 @@ void describe('live migration', () => {
       // Its pods are ready before they have joined, so a rolling restart would stop two at once.
       await kubectl('patch', 'statefulset', 'old', '-p', '{"spec":{"minReadySeconds":20}}')
       await start({ ...options, reconfig: true, superPassword: PASSWORD })
-      const metadata = { name: 'old-super', namespace: 'default' }
-      const stringData = { username: 'super', password: `${PASSWORD}\n` }
-      await apply({ apiVersion: 'v1', kind: 'Secret', metadata, stringData })
+      await storeSuperUser()
       await ask('Switch', { superUserSecret: 'old-super', accept: ['SettingsUnknown'] })
       await obstacles('PodsUnreachable')
       assert.equal(await roles('default', 'old-0'), OLD_VOTERS)
@@ -354,6 +359,85 @@ void describe('live migration', () => {
       assert.equal(await roles('default', `${NAME}-1`), NEW_VOTERS)
     })
     await phases.report('bitnami')
+  })
+
+  void test('two old pods forget Switch: the split is reported, and no write is lost', async () => {
+    await cleanUp()
+    const old = await start({
+      layout: 'bitnami',
+      name: 'old',
+      reconfig: true,
+      superPassword: PASSWORD,
+    })
+    await kubectl('delete', 'networkpolicy', 'old')
+    await storeSuperUser()
+    const source = { servers: `${old.clientHost}:2181`, superUserSecret: 'old-super' }
+    await createEnsemble({ migrateFrom: { ...source, stage: 'Shadow' } })
+    await reached('Shadow')
+    await ask('Switch', { accept: ['SettingsUnknown'] })
+    await reached('Switch')
+    const pods = [0, 1, 2].map(ordinal => `${NAME}-${ordinal}`)
+    const list = (): Promise<string> =>
+      kubectl('get', 'configmap', `${NAME}-ensemble`, '-o=jsonpath={.data.members}')
+    const switched = await list()
+    let written = 0
+    const write = async (): Promise<void> => {
+      await using zk = await session('default', `${NAME}-0`)
+      for (let i = 0; i < 250; i++) await zk.create(`/kept-${written++}`)
+    }
+    const assertKept = async (): Promise<void> => {
+      for (const pod of pods) {
+        await using zk = await session('default', pod)
+        await zk.sync()
+        const { children: names } = await zk.getChildren('/')
+        assert.equal(names.filter(name => name.startsWith('kept-')).length, written, pod)
+        assert.ok(!names.includes('stray'), pod)
+      }
+    }
+    const assertSplit = async (quorum: string, message: RegExp): Promise<void> => {
+      await awaitCondition('QuorumAvailable', quorum, message)
+      const split = /old member \d leads voters 1,2,3, which .* stop all old members/
+      assert.equal((await awaitCondition('Degraded', 'True', split)).reason, 'TwoEnsembles')
+      await awaitCondition('Ready', 'False', split)
+      assert.equal(await list(), switched)
+    }
+
+    await write()
+    await forgetReconfig(old)
+    await assertSplit('True', /^demo-\d leads/)
+    await write()
+    {
+      await using zk = await session('default', await oldLeader(old))
+      await zk.create('/stray')
+    }
+    assert.notDeepEqual(await eventMessages('TwoEnsembles'), [])
+
+    for (const pod of pods) await kill(undefined, pod)
+    await assertKept()
+
+    // The nodes start only the operator, which then finds no leader but the stray one.
+    const anywhere = { spec: { template: { spec: { tolerations: [{ operator: 'Exists' }] } } } }
+    const operator = ['-n', OPERATOR_NAMESPACE, 'deploy/zk-operator']
+    await whileCordoned(async () => {
+      await kubectl('delete', 'pod', ...pods, '--now')
+      await kubectl('patch', ...operator, '-p', JSON.stringify(anywhere))
+      await kubectl('rollout', 'status', ...operator, '--timeout=120s')
+      await patch({ update: { progressDeadlineSeconds: 900 } })
+      await until('the new operator reports', status => status.leader === undefined)
+      await assertSplit('False', /is split/)
+    })
+    await kubectl('rollout', 'undo', ...operator)
+    await kubectl('wait', '--for=condition=Ready', 'pod', ...pods, '--timeout=120s')
+    await assertSplit('True', /^demo-\d leads/)
+    await assertKept()
+
+    await kubectl('scale', 'statefulset', 'old', '--replicas=0')
+    await ask('Finish', { accept: ['MemberDown'] })
+    await reached('Finish')
+    assert.equal(await roles('default', `${NAME}-0`), NEW_VOTERS)
+    await write()
+    await assertKept()
+    await awaitCondition('DataSetAside', 'False', /no member/)
   })
 
   void test("from pravega's layout with 3.8 and the same name, with kills in the middle", async () => {
