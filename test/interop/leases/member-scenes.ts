@@ -28,7 +28,12 @@ function sessions(members: readonly number[], random: Random): readonly SessionP
 type Fault = Scene['play']
 
 /** A scene whose fault lasts for a time. */
-function lasting(name: string, seconds: number, fault: Fault, more: Partial<Scene> = {}): Scene {
+export function lasting(
+  name: string,
+  seconds: number,
+  fault: Fault,
+  more: Partial<Scene> = {},
+): Scene {
   const play = async (stage: Stage): Promise<void> => {
     await fault(stage)
     await pause(seconds * 1000)
@@ -41,7 +46,7 @@ function othersOf({ ensemble }: Stage, ids: readonly number[]): readonly number[
 }
 
 /** Clients still reach all members. */
-function cut(...ids: readonly number[]): Fault {
+export function cut(...ids: readonly number[]): Fault {
   return stage => stage.network.split(ids, othersOf(stage, ids))
 }
 

@@ -33,10 +33,11 @@ export async function startMembers(
   // An observer chooses its master at random. Without a route to member 1, it chooses member 2.
   const observer = scene.observer === 'of member 2' ? network.machine(4) : undefined
   await observer?.ip(`route add unreachable ${addressOf(1)}`)
-  // A bare quorum needs each vote, so it elects its largest id.
-  const quorum = ensemble.members.slice(Math.floor(votersOf(scene) / 2), votersOf(scene))
-  await start(quorum)
-  await start(ensemble.members.filter(member => !quorum.includes(member)))
+  // The largest id wins an election that needs each vote. Without data, our members wait for all
+  // voters. Apache's need each vote only in a bare quorum.
+  const late = ensemble.member(1).kind === 'ours' ? 0 : Math.floor(votersOf(scene) / 2)
+  await start(ensemble.members.slice(late))
+  await start(ensemble.members.slice(0, late))
   assert.equal((await ensemble.leader()).id, votersOf(scene), 'the leader')
   await observer?.ip(`route del unreachable ${addressOf(1)}`)
 }
