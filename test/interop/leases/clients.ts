@@ -12,7 +12,7 @@ import { Session, type SessionPlan } from './session.ts'
 /** The znodes that the sessions write. */
 export const REGISTERS: readonly string[] = Array.from({ length: 11 }, (_, i) => `/registers/${i}`)
 
-const START_MS = 40_000
+const START_MS = 90_000
 
 export class Clients {
   readonly holders: Session[] = []

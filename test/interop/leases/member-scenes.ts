@@ -7,7 +7,7 @@ import type { SessionPlan } from './session.ts'
 
 const ALL = [1, 2, 3]
 
-/** On each member: sessions of 4 to 40 s, half of them idle, and clients that miss silence. */
+/** On each member: sessions of 4 to 40 s, half of them idle, and one of each other kind. */
 function sessions(members: readonly number[], random: Random): readonly SessionPlan[] {
   // Members round an expiry up to a tick. Odd timeouts spread the sessions over the tick.
   const near = (ms: number): number => ms + 100 * random.int(20)
@@ -21,6 +21,7 @@ function sessions(members: readonly number[], random: Random): readonly SessionP
     }),
     { library: 'kazoo', timeoutMs: near(5000), home, traffic: 'reads' },
     { library: 'node', timeoutMs: near(5000), home, traffic: 'idle' },
+    { library: 'c', timeoutMs: near(5000), home, traffic: 'idle' },
     { library: 'own', timeoutMs: near(5000), home, traffic: 'idle' },
   ])
 }

@@ -1,0 +1,42 @@
+/** The comparison with Apache can fail. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { compare } from './compare.ts'
+import type { Outcome, Row } from './outcome.ts'
+
+const UNDISTURBED: Row = {
+  name: '',
+  library: 'go',
+  timeoutMs: 4000,
+  home: 1,
+  traffic: 'writes',
+  toldMs: undefined,
+  movedMs: undefined,
+  expiredMs: undefined,
+  goneMs: undefined,
+  lateMs: undefined,
+  pauseMs: 500,
+  missedEvents: 0,
+}
+
+function outcome(...changes: readonly Partial<Row>[]): Outcome {
+  const rows = changes.map((change, i) => ({ ...UNDISTURBED, name: `session-${i}`, ...change }))
+  return { began: new Date(0), rows, pauseMs: 500, violations: [] }
+}
+
+void test('a session that only Apache keeps counts, also if Apache loses more', () => {
+  const lost = { goneMs: 9000 }
+  const worse = compare(undefined, outcome(lost, {}, {}), outcome({}, lost, lost))
+  assert.deepEqual([...worse.keys()], ['session-0'])
+})
+
+void test('a longer pause and a later end count beyond their tolerances', () => {
+  const pauses = [2500, 2600].map(pauseMs => compare(undefined, outcome({ pauseMs }), outcome({})))
+  const ends = [6000, 6100].map(goneMs =>
+    compare('ends', outcome({ goneMs }), outcome({ goneMs: 5000 })),
+  )
+  assert.deepEqual(
+    [...pauses, ...ends].map(worse => worse.size),
+    [0, 1, 0, 1],
+  )
+})
