@@ -44,6 +44,7 @@ export function attachSession(pipeline: Pipeline, connection: Connection, sessio
   const { id } = session
   pipeline.sessions.attached.get(id)?.close('its session was attached by another connection')
   connection.session = session
+  connection.wanted = undefined
   connection.phase = Phase.attached
   pipeline.sessions.attached.set(id, connection)
   sendConnectResponse(connection, id, session.timeoutMs, pipeline.role === 'readOnly')

@@ -149,6 +149,8 @@ export class Connection implements Watcher, FrameHandler {
   readonly establishedAtMs: number
   phase: Phase = Phase.fresh
   session: Session | undefined = undefined
+  /** The session that it continues, while a learner asks its leader about that. */
+  wanted: Pick<Session, 'id' | 'timeoutMs'> | undefined = undefined
   /** Authenticated identities; `ip` from the start. */
   ids: Id[]
   /** Set from the first SASL token on. */
@@ -258,6 +260,10 @@ export class Connection implements Watcher, FrameHandler {
   hangUp(): void {
     this.#isHungUp = true
     if (!this.#cutter.isPaused) this.close('the client closed its side')
+  }
+
+  get isHungUp(): boolean {
+    return this.#isHungUp
   }
 
   /** Stops reading from the socket, until `resumeSocket` has been called as often. */

@@ -143,6 +143,7 @@ export function revalidate(
   const reason = 'its session is being attached by another connection'
   pipeline.sessions.attached.get(id)?.close(reason)
   pipeline.sentToLeader.closeRevalidating(id, reason)
+  connection.wanted = { id, timeoutMs }
   claimSession(pipeline, connection, id, timeoutMs)
 }
 

@@ -16,6 +16,7 @@ import type { RoleName } from './pipeline.ts'
 import type { EnsemblePort } from './ports.ts'
 import type { EstablishedEpoch } from './role-change.ts'
 import { abandon, assume, loseRole, startServing, useDatabase } from './role-change.ts'
+import { TestEnsemble } from './testing/ensemble.ts'
 import { type Keys, TestMember, type TestMemberSettings } from './testing/member.ts'
 
 function leader(settings: TestMemberSettings = {}): TestMember {
@@ -482,3 +483,21 @@ test('waiting large requests count towards the limit across a change of leader',
   client.cut()
   assert.equal(member.pipeline.limits.largeBytes, 0)
 })
+
+for (const next of [1, 2]) {
+  test(`a session that moves to a learner is attached under the next leader, ${next}`, () => {
+    const ensemble = new TestEnsemble(3)
+    const first = ensemble.leader.open()
+    first.attach()
+    ensemble.settle()
+    const [waiting, gone] = [ensemble.members[1]!.open(), ensemble.members[2]!.open()]
+    for (const client of [waiting, gone]) client.reattach(first.session!)
+    gone.connection.hangUp()
+    const xid = waiting.create('/behind-the-handshake')
+    ensemble.killLeader(0, next)
+    ensemble.settle()
+    assert.equal(waiting.session, first.session)
+    assert.deepEqual([waiting.last.xid, waiting.last.err], [xid, ErrorCode.ok])
+    assert.ok(!gone.isOpen)
+  })
+}

@@ -95,8 +95,8 @@ export function assume(pipeline: Pipeline, role: RoleName, established?: Establi
   pipeline.startOver(pipeline.database)
   const nowMs = ports.clock.monotonicMs()
   for (const connection of connections) {
-    // A fresh connection has sent no request yet.
-    if (connection.phase === Phase.fresh) continue
+    // These connections have sent no request yet.
+    if (connection.phase === Phase.fresh || connection.wanted !== undefined) continue
     const trouble = troubleOf(pipeline, connection, established, nowMs)
     if (trouble !== undefined) connection.close(trouble)
     else if (connection.session !== undefined) {
@@ -118,7 +118,8 @@ export function startServing(pipeline: Pipeline): void {
   pipeline.turn(() => {
     for (const connection of pipeline.connections) {
       askAgain(pipeline, connection)
-      connection.resumeReading(pipeline.limits.heldBack.has(connection))
+      const isAttaching = connection.phase === Phase.attaching
+      connection.resumeReading(isAttaching || pipeline.limits.heldBack.has(connection))
     }
   })
 }
@@ -149,10 +150,11 @@ function troubleOf(
 
 /**
  * A local session ends with its role. A proposal of this member cannot be sent again: its frame
- * is not kept.
+ * is not kept. A client that moves here may come from a leader that hangs, and would go back to it.
  */
 function mayWait({ sentToLeader }: Pipeline, connection: Connection): boolean {
   const { phase, session, waiting } = connection
+  if (connection.wanted !== undefined) return !connection.isHungUp
   if (phase !== Phase.attached || session === undefined) return false
   if (session.isLocal || session.isClosing) return false
   for (let i = 0; i < waiting.length; i++) {
@@ -189,7 +191,12 @@ function claim(
 
 /** Resends what a connection still waits for, in order, before any new frame is read. */
 function askAgain(pipeline: Pipeline, connection: Connection): void {
-  const { waiting } = connection
+  const { waiting, wanted } = connection
+  if (wanted !== undefined) {
+    connection.touchedAtMs = pipeline.time.nowMs
+    pipeline.roleStages.reattach(pipeline, connection, wanted.id, wanted.timeoutMs)
+    return
+  }
   const requests: Waiting[] = []
   for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
     pipeline.limits.answered(next)
