@@ -30,8 +30,8 @@ export interface Recovery {
 }
 
 export interface RecoveryScope {
-  /** Writes that other members accept up to so long after the decision give way, too. */
-  readonly noticeMs: number
+  /** If the chosen member was cut off: the newest zxid of the disks that it knew. Otherwise -1. */
+  readonly cutOffAt: Zxid
   /** So many transactions after the recovery end the former sessions. 0: the sessions go on. */
   readonly closings: number
 }
@@ -81,7 +81,8 @@ export function writeDiskReport(writer: Writer, report: DiskReport): void {
   writeList(writer, recovery.replaced, id => writer.long(id))
   writeList(writer, recovery.voters, id => writer.int(id))
   writeList(writer, recovery.observers, id => writer.int(id))
-  if (recovery.scope !== undefined) writer.int(recovery.scope.noticeMs).int(recovery.scope.closings)
+  if (recovery.scope !== undefined)
+    writer.long(recovery.scope.cutOffAt).int(recovery.scope.closings)
 }
 
 /** Undefined if the rest of the reader holds no report. Bytes behind a report are ignored. */
@@ -131,7 +132,9 @@ function readRecovery(reader: Reader): Recovery {
     replaced: readList(reader, () => reader.long()),
     voters: readList(reader, () => reader.int()),
     observers: readList(reader, () => reader.int()),
-    ...(reader.remaining < 8 ? {} : { scope: { noticeMs: reader.int(), closings: reader.int() } }),
+    ...(reader.remaining < 12
+      ? {}
+      : { scope: { cutOffAt: zxid(reader.long()), closings: reader.int() } }),
   }
 }
 

@@ -9,12 +9,13 @@ import {
   makeZxid,
   type PeerId,
   unseenEpoch,
+  zxid,
 } from '../../lib/wire/ids.ts'
 import { named } from './disk-text.ts'
 import { NO_ID, proposedId } from './ensemble-id.ts'
 import type { RecoveryOrder } from './inputs.ts'
 import type { Members } from './members.ts'
-import { type Disks, NOTICE_MS } from './verdict.ts'
+import type { Disks } from './verdict.ts'
 
 /** Identities that a recovery names. Those of older recoveries are forgotten first. */
 const REPLACED_MAX = 32
@@ -111,7 +112,8 @@ export function planRecovery(
   const others = committed.members.map(({ id }) => id).filter(id => !roles.includes(id))
   // The end of the log may hold a session that the database lacks.
   const closings = keepsSessions(isLeading, former, roles) ? 0 : Math.max(1, sessions)
-  const scope = { noticeMs: isCutOff ? 0 : NOTICE_MS, closings }
+  const newest = disks.map(({ last }) => last).reduce((a, b) => (b > a ? b : a))
+  const scope = { cutOffAt: isCutOff ? newest : zxid(-1n), closings }
   const decided = { epoch, timeMs, replaced, voters: roles, observers: others, scope }
   const membership = withRoles(isReconfigEnabled ? committed : filed, decided)
   const isRecorded = !isReconfigEnabled && membership !== filed

@@ -12,7 +12,7 @@ import { isQuorumOfAll, type QuorumRule } from './quorum.ts'
 import { areDifferent, contains, haveCommonTerm, termOf } from './terms.ts'
 
 /** Members that serve during a recovery accept writes until they hear of it. */
-export const NOTICE_MS = 10_000
+const NOTICE_MS = 10_000
 
 export type Disks = ReadonlyMap<PeerId, DiskReport>
 
@@ -63,7 +63,10 @@ export function replaces(chosen: DiskReport, disk: DiskReport): boolean {
   const isMeant =
     id === NO_ID || recovery.replaced.includes(id) || haveCommonTerm(chosen.terms, disk.terms)
   const termMs = termOf(disk.terms, disk.lastWrite)?.timeMs ?? 0
-  const noticeMs = recovery.scope?.noticeMs ?? NOTICE_MS
+  const cutOffAt = recovery.scope?.cutOffAt ?? -1n
+  // The person took this member for dead, but it has served writes that no table showed.
+  if (cutOffAt >= 0n && !disk.isStarting && disk.lastWrite > cutOffAt) return false
+  const noticeMs = cutOffAt >= 0n ? 0 : NOTICE_MS
   return isMeant && termMs <= recovery.timeMs && disk.lastWriteMs <= recovery.timeMs + noticeMs
 }
 

@@ -171,9 +171,9 @@ export const CONSENSUS: readonly Mutant[] = [
   },
   {
     name: 'the recovery of a member that is cut off replaces later writes',
-    file: 'node/zab/recovery.ts',
-    find: 'isCutOff ? 0 : NOTICE_MS',
-    replace: 'NOTICE_MS',
+    file: 'node/zab/verdict.ts',
+    find: 'disk.lastWrite > cutOffAt',
+    replace: 'false',
     scene: 'a voter is recovered while the others serve',
   },
   {

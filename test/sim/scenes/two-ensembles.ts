@@ -82,10 +82,12 @@ async function recoveredWhileCutOff(ensemble: Ensemble): Promise<void> {
   isolate(ensemble, alone)
   await ensemble.until('it has no leader', () => alone.peer?.phase === 'looking')
   await ensemble.run(RECORDED_MS)
+  await ensemble.settle(rest)
+  // By this clock, all writes of the others precede the decision.
+  alone.wallOffMs = world.random.pick([0, 120_000])
   await recover(ensemble, alone, [alone])
   await serve(ensemble, alone, ...rest)
-  // A follower that has applied no write since the recovery would give way to it.
-  await ensemble.settle(rest)
+  if (world.random.chance(50)) await ensemble.settle(rest)
   for (const property of ensemble.properties) if (property instanceof NoQuestions) property.forget()
   net.heal()
   const all = [alone, ...rest]
