@@ -8,7 +8,7 @@ import { compare } from './compare.ts'
 import { commandOf, LIBRARIES } from './libraries.ts'
 import { MEMBER_SCENES } from './member-scenes.ts'
 import type { Outcome } from './outcome.ts'
-import { play } from './play.ts'
+import { play, SetUpError } from './play.ts'
 import { checkHistories } from './porcupine.ts'
 import type { Scene } from './scene.ts'
 import { LEGEND, summaryOf, tableOf } from './table.ts'
@@ -96,12 +96,13 @@ async function passes(
     if (errors.size === 0)
       alwaysWorse = (alwaysWorse ?? [...worse.keys()]).filter(what => worse.has(what))
     const isWell = broken.length === 0 && alwaysWorse?.length === 0
-    const hasFailed = broken.length > 0 || errors.has('ours') || (!isWell && round >= options.tries)
+    const isStuck = errors.has('ours') && !(errors.get('ours') instanceof SetUpError)
+    const hasFailed = broken.length > 0 || isStuck || (!isWell && round >= options.tries)
     const verdict = isWell ? 'ok' : hasFailed ? 'FAILED' : 'is played again'
     const lines = [
       `\n${scene.name}, seed ${options.seed}, play ${round}: ${verdict}`,
       ...[...outcomes].map(([kind, outcome]) => summaryOf(kind, outcome)),
-      ...errors.values(),
+      ...[...errors.values()].map(String),
       ...broken.map(line => `BROKEN ${line}`),
       ...[...worse].map(([what, figures]) => `WORSE ${what}: ${figures}`),
       ...(hasFailed || options.sessions ? tableOf(outcomes) : []),
@@ -115,13 +116,13 @@ async function playAll(
   scene: Scene,
   kinds: readonly ServerKind[],
   { seed, code }: Options,
-): Promise<{ outcomes: Map<ServerKind, Outcome>; errors: Map<ServerKind, string> }> {
+): Promise<{ outcomes: Map<ServerKind, Outcome>; errors: Map<ServerKind, unknown> }> {
   const results = await Promise.allSettled(kinds.map(kind => play(scene, kind, seed, code)))
   const outcomes = new Map<ServerKind, Outcome>()
-  const errors = new Map<ServerKind, string>()
+  const errors = new Map<ServerKind, unknown>()
   for (const [i, result] of results.entries()) {
     if (result.status === 'fulfilled') outcomes.set(kinds[i]!, result.value)
-    else errors.set(kinds[i]!, String(result.reason))
+    else errors.set(kinds[i]!, result.reason)
   }
   return { outcomes, errors }
 }

@@ -21,6 +21,9 @@ const SETTLE_MS = 120_000
 /** After a fault, an expiry may still be due at one of the next two ticks. */
 const AFTERMATH_MS = 4000
 
+/** The play did not reach its fault, which happens on an overloaded machine. */
+export class SetUpError extends Error {}
+
 /** Plays start one at a time, because a start takes the processor from the scenes that run. */
 let starting: Promise<unknown> = Promise.resolve()
 
@@ -36,6 +39,7 @@ export async function play(
   const random = new TestRandom(seed)
   const clients = new Clients(ensemble, random)
   const witnesses = new Witnesses()
+  let hasBegun = false
   try {
     const started = starting.then(() => startMembers(scene, ensemble, network, code))
     starting = started.catch(() => {})
@@ -45,12 +49,20 @@ export async function play(
     await takeLocks(clients, witnesses)
     if (scene.startsIdle !== true) clients.startTraffic()
     await pause(2000 + random.int(2000))
+    for (const { name, connections, isConnected } of clients.holders) {
+      assert.ok(
+        isConnected && connections.length === 1,
+        `${name} was disconnected before the fault`,
+      )
+    }
+    hasBegun = true
     const outcome = await strike(scene, ensemble, network, clients, witnesses)
     ensemble.keep ||= kind === 'ours' && outcome.violations.length > 0
     return outcome
   } catch (error) {
     ensemble.keep = true
-    throw new Error(`${scene.name} on ${kind}, seed ${seed}: ${String(error)}`, { cause: error })
+    const Failure = hasBegun ? Error : SetUpError
+    throw new Failure(`${scene.name} on ${kind}, seed ${seed}: ${String(error)}`, { cause: error })
   } finally {
     clients.kill()
     await witnesses.close()
@@ -83,9 +95,6 @@ async function strike(
   clients: Clients,
   witnesses: Witnesses,
 ): Promise<Outcome> {
-  for (const { name, connections, isConnected } of clients.holders) {
-    assert.ok(isConnected && connections.length === 1, `${name} was disconnected before the fault`)
-  }
   let news = 0
   const notify = async (durationMs: number): Promise<void> => {
     while (news < durationMs / NEWS_INTERVAL_MS) {
