@@ -142,7 +142,7 @@ export class MemberView implements AdminView {
   }
 
   isServing(): boolean {
-    return this.#pipeline.isServing
+    return this.#pipeline.isServing && this.#ensemble?.isWithoutLease !== true
   }
 
   mode(): ServerMode {

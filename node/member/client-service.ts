@@ -22,6 +22,8 @@ const ELECTION_WAIT_MS = 1000
 const ROLE_WAIT_MS = 4000
 /** Clients wait this long for a new lease. After a pause of the process it may come at once. */
 const LEASE_WAIT_TICKS = 0.25
+/** A learner leaves a silent leader when its lease ends, and clients can stay for that election. */
+const SILENT_LEADER_WAIT_TICKS = 1.5
 
 export interface ServiceEvents {
   /**
@@ -50,6 +52,7 @@ export class ClientService {
   readonly #events: ServiceEvents
   readonly #alarms = new Map<Wait, Alarm>()
   #state: State = 'suspended'
+  #isWithoutLease = false
 
   constructor(
     pipeline: Pipeline,
@@ -64,9 +67,15 @@ export class ClientService {
     this.#events = events
   }
 
+  /** The wait for a lease is over, and the role still lasts. */
+  get isWithoutLease(): boolean {
+    return this.#isWithoutLease
+  }
+
   /** A role begins, or ends with `looking`. */
   become(role: Role, why: string): void {
     this.#cancel('readOnly')
+    this.#isWithoutLease = false
     if (role !== 'looking') {
       if (this.#state === 'lingering') this.#suspend()
       if (this.#pipeline.isServing) abandon(this.#pipeline, 'this member is in a quorum again')
@@ -80,10 +89,10 @@ export class ClientService {
       // the network may return, and no other member may serve yet.
       this.#state = 'lingering'
       this.#pipeline.isServing = false
-    } else if (this.#state !== 'lingering') {
-      this.#suspend()
-      this.#wait('election', ELECTION_WAIT_MS, () => this.#disconnect('there is no leader'))
-    }
+    } else if (this.#state !== 'lingering') this.#suspend()
+    this.#wait('election', ELECTION_WAIT_MS, () => {
+      if (this.#state === 'suspended') this.#disconnect('there is no leader')
+    })
   }
 
   /** The leader is about to hand over. */
@@ -145,20 +154,27 @@ export class ClientService {
 
   #checkLease(): void {
     const leftMs = this.#leases.endMs - this.#pipeline.time.nowMs
-    const reason = 'no leader with a quorum has renewed the lease of this member'
-    if (leftMs > 0) {
-      this.#cancel('lease')
-      if (Number.isFinite(leftMs))
-        this.#wait('leaseEnd', Math.ceil(leftMs), () => this.#checkLease())
-    } else if (this.#state === 'lingering') {
-      this.#disconnect(reason)
-      this.#suspend()
-    } else {
-      // A learner is about to leave a silent leader, and its clients can stay for that election.
-      const ticks = LEASE_WAIT_TICKS + (this.#leases.isLeaderSilent ? 0.5 : 0)
-      const waitMs = ticks * this.#pipeline.config.tickTimeMs
-      this.#wait('lease', waitMs, () => this.#disconnect(reason))
+    if (leftMs <= 0) {
+      this.#onLeaseEnd()
+      return
     }
+    this.#cancel('lease')
+    if (this.#isWithoutLease) this.#pipeline.ports.log.info('has a lease again')
+    this.#isWithoutLease = false
+    if (Number.isFinite(leftMs)) this.#wait('leaseEnd', Math.ceil(leftMs), () => this.#checkLease())
+  }
+
+  #onLeaseEnd(): void {
+    const reason = 'no leader with a quorum has renewed the lease of this member'
+    if (this.#state === 'lingering') {
+      if (!this.#alarms.has('election')) this.#disconnect(reason)
+      this.#suspend()
+    }
+    const ticks = this.#leases.isLeaderSilent ? SILENT_LEADER_WAIT_TICKS : LEASE_WAIT_TICKS
+    this.#wait('lease', ticks * this.#pipeline.config.tickTimeMs, () => {
+      this.#isWithoutLease = this.#state === 'serving'
+      this.#disconnect(reason)
+    })
   }
 
   /** Silence is not enough, because some clients do not notice it. */

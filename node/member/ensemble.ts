@@ -281,6 +281,11 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     this.#input({ on: 'answer', link, packet: sent })
   }
 
+  /** This member has a role, and refuses clients because it has no lease. */
+  get isWithoutLease(): boolean {
+    return this.#clients.isWithoutLease
+  }
+
   get isLeaseOverdue(): boolean {
     return this.#leases.isOverdue
   }
@@ -337,6 +342,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
 
   onPackets(link: LinkId, packets: readonly QuorumPacket[]): void {
     this.#pipeline.turn(() => {
+      this.#leases.heard(link, this.#pipeline.time.nowMs)
       for (let at = 0; at < packets.length; ) {
         const first = packets[at]!
         const notes = concernsLeases(first) ? readPingNotes(first.authinfo) : undefined

@@ -139,6 +139,11 @@ export class Leases {
     return sent.type === PacketType.newLeader ? sent : this.#withGrant(sent, learner)
   }
 
+  /** Packets of any kind have arrived. */
+  heard(link: LinkId, nowMs: number): void {
+    this.#learners.get(link)?.heard(nowMs)
+  }
+
   received(link: LinkId, received: QuorumPacket, notes: PingNotes): void {
     const nowMs = this.#options.nowMs()
     if (this.#role === 'looking') return

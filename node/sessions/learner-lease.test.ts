@@ -25,6 +25,14 @@ test('a delayed answer shortens the lease, and proves only the time of its ping'
   assert.equal(lease.grant(15_000), 60_000)
 })
 
+test('a follower that acknowledges keeps its lease while pings wait behind proposals', () => {
+  const lease = joined()
+  lease.pingSent(3000)
+  lease.heard(10_000)
+  assert.equal(lease.grant(20_000), 70_000)
+  assert.equal(lease.reportedToMs, 2000)
+})
+
 test('a learner that tells no clock gets no lease', () => {
   assert.equal(new LearnerLease(11_000, undefined, 0).grant(1000), undefined)
 })

@@ -60,13 +60,18 @@ export class LearnerLease {
     if (this.#member !== undefined) this.#pings.push(nowMs)
   }
 
+  /** Any packet counts, because pings reach a follower late while proposals queue before them. */
+  heard(nowMs: number): void {
+    if (this.#member !== undefined) this.#heardAtMs = nowMs
+  }
+
   /** `lagMs`: how old the reports of the learner's observers were. */
   pingAnswered(clockMs: number | undefined, lagMs: number, nowMs: number): void {
     const sentAtMs = this.#pings.shift()
     if (sentAtMs === undefined) return
     this.#followedAtMs = sentAtMs
     this.#reportedToMs = Math.max(this.#reportedToMs, sentAtMs - lagMs)
-    this.#heardAtMs = nowMs
+    this.heard(nowMs)
     if (clockMs !== undefined) this.#offsetMs = clockMs - nowMs
   }
 

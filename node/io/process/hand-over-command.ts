@@ -69,7 +69,7 @@ async function awaitChange(
       return 0
     }
   }
-  say(`member ${before} is the leader again: no other voter was synchronised in time`)
+  say(`member ${before} is still the leader: no successor took over in time. Its log says why`)
   return 1
 }
 

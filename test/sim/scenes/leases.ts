@@ -10,7 +10,16 @@ import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
 import type { Scene } from './scene.ts'
-import { anotherLeads, connected, leaderOf, others, scene, serve, within } from './stage.ts'
+import {
+  anotherLeads,
+  connected,
+  leaderOf,
+  members,
+  others,
+  scene,
+  serve,
+  within,
+} from './stage.ts'
 
 const TICK_MS = 200
 const SYNC_LIMIT_MS = 5 * TICK_MS
@@ -81,6 +90,9 @@ async function minorityWakesUp(ensemble: Ensemble): Promise<void> {
   for (const { process } of minority) process?.pause()
   await ensemble.run(LONG_MS)
   for (const { process } of minority) process?.resume()
+  await ensemble.run(2 * TICK_MS)
+  const isReady = minority.some(({ server }) => server?.view.isServing())
+  expect(!isReady, 'a member without a lease reports that it serves')
   await ensemble.run(2 * SYNC_LIMIT_MS)
   await ensemble.rest()
 }
@@ -212,6 +224,26 @@ async function shortCut(ensemble: Ensemble): Promise<void> {
   }
 }
 
+/** The lease of the followers ends at about the moment when they give the leader up. */
+async function leaderHangs(ensemble: Ensemble): Promise<void> {
+  await ensemble.run(ensemble.world.random.between(3000, 5000))
+  const leader = leaderOf(ensemble)
+  const clients = ensemble.clients.filter(({ machine }) => machine !== leader)
+  const sockets = clients.map(({ socket }) => socket)
+  leader.process?.pause()
+  // Timers of a busy machine are late, so a follower counts its ticks slowly.
+  for (const { process } of others(ensemble, leader)) {
+    process?.pause()
+    ensemble.world.after(1200, () => process?.resume())
+  }
+  await anotherLeads(ensemble, leader)
+  await serve(ensemble, ...others(ensemble, leader))
+  expect(
+    clients.every(({ socket }, i) => socket === sockets[i]),
+    'a client lost its connection',
+  )
+}
+
 /** Apache needs the timeout, a tick, and half a tick for each member that passes a report on. */
 async function deadClients(ensemble: Ensemble): Promise<void> {
   for (const isHandedOver of [false, true]) {
@@ -268,6 +300,10 @@ export const LEASES: readonly Scene[] = [
   scene('a deposed leader meets a newer session', unknownSession, {
     size: { voters: 3, observers: 0, clients: 9 },
     settings: ['syncLimit=10'],
+  }),
+  scene('clients stay while a leader that hangs is replaced', leaderHangs, {
+    size: { ...members(3, 0), timeoutsMs: [18_000] },
+    settings: ['tickTime=2000', 'forceSnapshotSync=false'],
   }),
   scene('sessions of dead clients end in time', deadClients, { size: size(3, 1, true) }),
 ]
