@@ -82,3 +82,16 @@ test('members that were not asked are not counted', () => {
   assert.equal(late.hasQuorum, false)
   assert.match(statusText(up), /There is a quorum; no way there\.$/)
 })
+
+test('a standalone server beside a leader is a split, in which no member is behind', () => {
+  const modes = ['standalone', 'follower', 'leader']
+  const status = judge(modes.map((mode, i) => member(i + 1, srvr(mode, '0x5'))))
+  assert.match(status.split ?? '', /zk1:2181 runs standalone/)
+  assert.ok(status.members.every(({ behind }) => behind === undefined))
+  assert.equal(judge([member(1, srvr('standalone', '0x5'))]).split, undefined)
+})
+
+test('the voters that the leader states count, not those of a file', () => {
+  const answers = [member(1, srvr('leader', '0x5')), member(2, ''), member(3, '')]
+  assert.match(statusText(judge(answers, { voterIds: [1] })), /^Quorum: 1 of 1 voters/m)
+})

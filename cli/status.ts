@@ -99,6 +99,8 @@ export function behindOf(own: bigint | undefined, leader: bigint | undefined): n
 
 /** Facts that the answers do not contain. */
 export interface Circumstances {
+  /** The voters as the leader states them. A file may be older than a reconfig or a recovery. */
+  readonly voterIds?: readonly number[] | undefined
   /** The ensemble has a hierarchical quorum, so majorities do not count. */
   readonly hasGroups?: boolean | undefined
   /**
@@ -114,10 +116,12 @@ export interface Circumstances {
 
 export function judge(
   answers: readonly MemberAnswer[],
-  { hasGroups = false, gap, isRefusing = false }: Circumstances = {},
+  { hasGroups = false, gap, isRefusing = false, voterIds }: Circumstances = {},
 ): EnsembleStatus {
   const leader = answers.find(answer => ['leader', 'standalone'].includes(roleOf(answer)))
-  const leaderZxid = leader && zxidOf(leader)
+  const split = splitOf(answers)
+  // The zxids of two histories cannot be compared.
+  const leaderZxid = split === undefined ? leader && zxidOf(leader) : undefined
   const members = answers.map((answer): MemberStatus => {
     const { disk, id, memory, server, isVoter, refusal, srvr } = answer
     const role = roleOf(answer)
@@ -126,7 +130,7 @@ export function judge(
     return {
       id,
       server,
-      isVoter: isVoter && role !== 'observer',
+      isVoter: (voterIds?.some(voter => voter === id) ?? isVoter) && role !== 'observer',
       role,
       isServing: WORKING.has(role) || role.startsWith('serving'),
       zxid: zxid === undefined ? undefined : `0x${zxid.toString(16)}`,
@@ -141,7 +145,6 @@ export function judge(
   const serving = voters.filter(({ isServing }) => isServing).length
   const majority = Math.floor(voters.length / 2) + 1
   const isCounted = !hasGroups && gap === undefined
-  const split = splitOf(answers)
   return {
     ...(split === undefined ? {} : { split }),
     members,
@@ -160,12 +163,25 @@ export function judge(
 function splitOf(answers: readonly MemberAnswer[]): string | undefined {
   const said = answers.find(({ split }) => split !== undefined)?.split
   if (said !== undefined) return `The member of the AdminServer ${said.admin} says: ${said.reason}.`
+  const alone = answers.find(answer => roleOf(answer) === 'standalone')
+  const isBeside = (other: MemberAnswer): boolean =>
+    roleOf(other) === 'standalone'
+      ? other.id !== undefined && other.server !== alone?.server
+      : WORKING.has(roleOf(other))
+  if (alone !== undefined && answers.some(isBeside)) return standaloneText(alone.server)
   // Two addresses without ids may be those of one member.
   const leaders = answers.filter(answer => answer.id !== undefined && roleOf(answer) === 'leader')
   if (leaders.length < 2) return undefined
   return (
     `Members ${leaders.map(({ id }) => id).join(' and ')} each lead. If that lasts, the members are ` +
     'split into two ensembles, and `zk recover` decides (docs/operations/two-ensembles.md).'
+  )
+}
+
+export function standaloneText(server: string): string {
+  return (
+    `The members are split into two ensembles: ${server} runs standalone, and accepts writes of ` +
+    'its own. Stop it. Then see docs/operations/two-ensembles.md#a-standalone-server.'
   )
 }
 

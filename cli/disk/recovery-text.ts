@@ -2,7 +2,6 @@
 import type { DiskReport } from '../../lib/wire/disk-report.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { lastWriteTime, named } from '../../node/zab/disk-text.ts'
-import { isForeign } from '../../node/zab/ensemble-id.ts'
 import { keepsSessions, stateToken } from '../../node/zab/recovery.ts'
 import { contains } from '../../node/zab/terms.ts'
 import { shownName } from '../shown.ts'
@@ -31,19 +30,6 @@ export function isServing({ state }: MemberDisk): boolean {
   return state === 'leads' || state === 'serves'
 }
 
-/** Undefined unless these members serve as two ensembles. */
-export function splitOf(disks: readonly MemberDisk[]): string | undefined {
-  const witness = disks.find(({ split }) => split !== undefined)
-  if (witness !== undefined)
-    return `Member ${witness.member} says: ${shownName(witness.split ?? '')}.`
-  const serving = disks.filter(isServing)
-  const areApart = (a: MemberDisk, b: MemberDisk): boolean =>
-    isForeign(a.report.ensembleId, b.report.ensembleId) ||
-    (a !== b && a.state === 'leads' && b.state === 'leads')
-  if (!serving.some(a => serving.some(b => areApart(a, b)))) return undefined
-  return 'The members are split into two ensembles, with different leaders (docs/operations/two-ensembles.md).'
-}
-
 /** What a person must know beside the table. */
 export function noticesOf(disks: readonly MemberDisk[]): readonly string[] {
   const waiting = disks.filter(({ state }) => state === 'chosen, no quorum')
@@ -51,11 +37,10 @@ export function noticesOf(disks: readonly MemberDisk[]): readonly string[] {
     setAside.map(folder => `Member ${member} has set data aside in ${shownName(folder)}.`),
   )
   const wayBack =
-    'That data is not in the table, and --member does not bring it back. To return to it: stop that member, replace ' +
-    'its version-2 by the one in the folder, create an empty file `recover` beside it, and start it ' +
-    '(docs/operations/set-aside.md).'
+    'That data is not in the table, and --member does not bring it back. To return to it: stop ' +
+    'that member, replace its version-2 by the one in the folder, write the ids of the voters ' +
+    '(such as 1,2,3) into a file `recover` beside it, and start it (docs/operations/set-aside.md).'
   return [
-    splitOf(disks) ?? [],
     waiting.map(({ member }) => standingText(member)),
     folders.length === 0 ? [] : [...folders, wayBack],
   ].flat()
@@ -64,7 +49,8 @@ export function noticesOf(disks: readonly MemberDisk[]): readonly string[] {
 export function standingText(member: PeerId): string {
   return (
     `Member ${member} has recorded the decision for its data, and waits for a quorum of its voters. ` +
-    'The decision stands after Ctrl-C and after a restart. Only a decision for another member replaces it.'
+    'The decision stands after Ctrl-C and after a restart. A decision for another member ' +
+    'replaces it. If other members accept writes meanwhile, you may have to decide again.'
   )
 }
 
@@ -130,19 +116,21 @@ export function disksText(disks: readonly MemberDisk[]): readonly string[] {
   return tableOf([['MEMBER', 'STATE', 'ZNODES', 'ZXID', 'LAST WRITE', 'ENSEMBLE'], ...rows])
 }
 
-/** One sentence for each other disk. `voters`: those of the ensemble until now. */
+/** One sentence for each other disk. `members`: the ids that a configuration names. */
 export function lossesOf(
   chosen: MemberDisk,
   disks: readonly MemberDisk[],
-  voters: readonly PeerId[],
+  members: readonly PeerId[],
 ): readonly string[] {
-  const unknown = voters.filter(id => !disks.some(({ member }) => member === id))
+  const unknown = [...new Set(members)].filter(id => !disks.some(({ member }) => member === id))
   return [
     ...disks.filter(disk => disk !== chosen).map(disk => lossOf(chosen, disk)),
-    ...unknown.map(id => {
-      return `The disk of member ${id} is unknown. What member ${chosen.member} lacks of it is lost.`
-    }),
+    ...unknown.map(id => `The disk of member ${id} is unknown. ${riskText(chosen)}`),
   ]
+}
+
+function riskText(chosen: MemberDisk): string {
+  return `What member ${chosen.member} lacks of it may be lost.`
 }
 
 function areDifferent(a: MemberDisk, b: MemberDisk): boolean {
@@ -159,6 +147,10 @@ function isKeptBy(chosen: MemberDisk, disk: MemberDisk): boolean | undefined {
 
 function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
   const { member, report } = disk
+  if (disk.state === 'not reached') {
+    const old = `Member ${member} was not reached, so its disk may hold more than the table shows.`
+    return `${old} ${riskText(chosen)}`
+  }
   const { terms } = chosen.report
   const [isDifferent, isKept] = [areDifferent(chosen, disk), isKeptBy(chosen, disk)]
   if (isKept === true) return `Member ${member} loses nothing.`
@@ -178,12 +170,21 @@ export function votersText(
   voters: readonly PeerId[],
   former: readonly PeerId[],
   reached: readonly PeerId[],
+  disks: readonly MemberDisk[],
 ): readonly string[] {
   const lines = [`The voters are ${voters.join(', ')}.`]
   const dropped = former.filter(id => !voters.includes(id))
   if (dropped.length > 0) {
+    lines.push(`Members without a vote from now on: ${dropped.join(', ')}.`)
+  }
+  // Only zkcluster's members report a disk.
+  const unknown = dropped.filter(id => !disks.some(({ member }) => member === id))
+  if (unknown.length > 0) {
+    const all = [...voters, ...dropped].sort((a, b) => a - b).join(',')
     lines.push(
-      `Members without a vote from now on: ${dropped.join(', ')}. They follow as observers.`,
+      `If Apache ZooKeeper runs on ${named(unknown)}: such members keep their former voters, and ` +
+        'can form a second ensemble. Keep them stopped. To bring them back, recover again with ' +
+        `--voters ${all}, then start them one by one.`,
     )
   }
   if (former.filter(id => !reached.includes(id)).length * 2 > former.length) {

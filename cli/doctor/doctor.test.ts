@@ -126,8 +126,9 @@ test('a certificate is named in its last month, but not before its usual renewal
 })
 
 test('a lost voter, in a text that escapes what others wrote', () => {
+  const follower = { ...SERVING, id: 2, srvr: 'Mode: follower\n' }
   const gone = { id: 3, server: 'zk3:2181', isVoter: true, srvr: '', failure: '\x1b[2J' }
-  const text = reportText(checkEnsemble(judge([SERVING, { ...SERVING, id: 2 }, gone])))
+  const text = reportText(checkEnsemble(judge([SERVING, follower, gone])))
   assert.match(text, /^Problem: Member 3 does not serve \(not reachable: \\x1b\[2J\)\. If one more/)
   assert.match(text, /\n\nFound 1 problem and no warnings\.$/)
 })

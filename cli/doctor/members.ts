@@ -67,8 +67,7 @@ export function checkEnsemble({
   if (split !== undefined) {
     const decide = 'Decide now. The writes of one side will be lost.'
     findings.push({ level: 'problem', check: 'quorum', text: split, remedy: decide })
-  }
-  if (!hasQuorum) {
+  } else if (!hasQuorum) {
     findings.push({
       level: 'problem',
       check: 'quorum',

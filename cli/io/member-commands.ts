@@ -6,7 +6,7 @@ import { memberArguments, whyUnhealthy } from '../../node/io/process/health-chec
 import { environmentOf } from '../../node/io/process/member-config.ts'
 import type { Given, Result } from '../command.ts'
 import { integerOf } from '../given.ts'
-import { findEnsemble, namedMembers, portFor } from './members.ts'
+import { type Ensemble, findEnsemble, namedMembers, portFor } from './members.ts'
 import type { ToolWorld } from './tool.ts'
 
 /** A zoo.cfg comes first, then the servers that the user named, then the member that runs here. */
@@ -38,7 +38,7 @@ export async function passLead(
   if (to !== undefined) integerOf('--to', to, 0)
   const said: string[] = []
   const exitCode = await handOver({
-    admins: admins?.split(',') ?? (await adminsOf(settings, undefined, adminPorts)),
+    admins: admins?.split(',') ?? adminsOf(await findEnsemble(settings, undefined), adminPorts),
     to,
     auth: adminAuth(settings),
     say: line => void said.push(line),
@@ -54,12 +54,10 @@ export async function passLead(
   }
 }
 
-export async function adminsOf(
-  settings: ToolWorld['settings'],
-  zooCfg: string | undefined,
+export function adminsOf(
+  { members, adminPort }: Ensemble,
   adminPorts: readonly number[] | undefined,
-): Promise<readonly string[]> {
-  const { members, adminPort } = await findEnsemble(settings, zooCfg)
+): readonly string[] {
   const places = members.map(({ place: { host } }, i) => {
     return printHostPort({ host, port: portFor(adminPorts ?? [adminPort], i) })
   })

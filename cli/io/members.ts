@@ -18,6 +18,7 @@ import {
   type Membership,
   parseMembership,
   printHostPort,
+  votersOf,
 } from '../../lib/wire/config-string.ts'
 import { saysNotServing, srvrMode } from '../../lib/wire/srvr.ts'
 import { parseProperties } from '../../node/config/properties.ts'
@@ -56,12 +57,8 @@ export async function ensembleStatus(
   zooCfg: string | undefined,
   adminPorts: readonly number[] | undefined,
 ): Promise<EnsembleStatus> {
+  if (zooCfg !== undefined) return await statusByFile(fromFile(zooCfg), options, adminPorts)
   const tls = tlsOf(options)
-  if (zooCfg !== undefined) {
-    const ensemble = fromFile(zooCfg)
-    const answers = await askAll(ensemble.members, tls, adminPorts ?? [ensemble.adminPort])
-    return judge(answers, { hasGroups: ensemble.hasGroups })
-  }
   const given = namedIn(server)
   const first = await askAll(given, tls, adminPorts ?? [ADMIN_PORT])
   const serving = first.filter(({ srvr }) => srvr !== '' && !saysNotServing(srvr))
@@ -82,6 +79,33 @@ export async function ensembleStatus(
   // says nothing about the members.
   if (answers.every(({ srvr }) => srvr === '')) return judge(first, { gap: OUTSIDE })
   return judge(answers, { hasGroups: membership.groups.length > 0 })
+}
+
+/** The file says where the members are. A leader knows better which of them vote. */
+async function statusByFile(
+  { members, hasGroups, adminPort }: Ensemble,
+  options: ConnectOptions,
+  adminPorts: readonly number[] = [adminPort],
+): Promise<EnsembleStatus> {
+  const tls = tlsOf(options)
+  const answers = await askAll(members, tls, adminPorts)
+  const filed = judge(answers, { hasGroups })
+  // The file may not list the leader. Its learners have the same configuration.
+  const [source] = ['leader', 'follower', 'observer'].flatMap(mode =>
+    filed.members.filter(({ id, role }) => id !== undefined && role === mode),
+  )
+  if (source === undefined || filed.split !== undefined) return filed
+  const stated = await configOf(source.server, options)
+    .then(text => parseMembership(text, true))
+    .catch(() => undefined)
+  if (stated === undefined || stated.members.length === 0) return filed
+  const present = membersOf(stated, members[0]?.place.port)
+  const added = present.filter(({ id }) => !members.some(member => member.id === id))
+  const ports = added.map((_, i) => portFor(adminPorts, members.length + i))
+  return judge([...answers, ...(await askAll(added, tls, ports))], {
+    hasGroups: stated.groups.length > 0,
+    voterIds: votersOf(stated).map(({ id }) => id),
+  })
 }
 
 /** With the data of an ensemble, a standalone server still lists the members of that ensemble. */

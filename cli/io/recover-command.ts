@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { askHttp, askJson } from '../../lib/base/io/ask.ts'
+import { printHostPort } from '../../lib/wire/config-string.ts'
 import { parseReport } from '../../lib/wire/disk-report.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { srvrMode } from '../../lib/wire/srvr.ts'
@@ -16,14 +17,22 @@ import {
   type MemberDisk,
   meaningOf,
   noticesOf,
-  splitOf,
   standingText,
   votersText,
 } from '../disk/recovery-text.ts'
+import {
+  noDiskAdvice,
+  type Remainder,
+  remainderOf,
+  type Server,
+  type Sides,
+  splitOf,
+  votersWith,
+} from '../disk/sides.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
 import { adminAuth, adminsOf } from './member-commands.ts'
-import { askSrvr, findEnsemble, tlsOf } from './members.ts'
+import { type Asked, askSrvr, findEnsemble, tlsOf } from './members.ts'
 import type { ToolWorld } from './tool.ts'
 
 const ANSWER_MS = 3000
@@ -31,6 +40,8 @@ const ANSWER_MS = 3000
 const RECOVER_MS = 30_000
 /** Time for an election and for the snapshots of the other voters. */
 const SERVE_MS = 30_000
+/** A leader that has lost its followers serves until syncLimit, which is usually 10 s. */
+const GIVE_WAY_MS = 15_000
 const POLL_MS = 200
 const LOOK_AGAIN = 'run `zk recover` to see the present state'
 
@@ -43,6 +54,11 @@ interface Answer {
   /** Members of version 0.2.0 have neither of these. */
   readonly token: string | undefined
   readonly whyNoRecovery: string | undefined
+}
+
+/** What `zk` sees at one time. */
+interface View extends Sides {
+  readonly answers: readonly Answer[]
 }
 
 export async function recover(
@@ -61,44 +77,53 @@ export async function recover(
     throw new CommandError('--voters needs --member', 'name the member whose data is right')
   }
   const [where] = given.words
-  const admins = isList(where)
-    ? where!.split(',')
-    : await adminsOf(world.settings, where, adminPorts)
-  const answers = await askAll(admins)
-  const disks = disksOf(answers)
-  const json = { disks: disks.map(diskJson), split: splitOf(disks) ?? null }
-  const table = [...disksText(disks), '', ...noticesOf(disks)]
-  if (member === undefined) return { text: [...table, adviceOf(disks)].join('\n'), json }
-  const chosen = chosenOf(answers, member, named)
-  await checkObjections(chosen, where, world)
-  const losses = lossesOf(chosen.own, disks, chosen.voters)
+  const ensemble = isList(where) ? undefined : await findEnsemble(world.settings, where)
+  const admins = ensemble === undefined ? where!.split(',') : adminsOf(ensemble, adminPorts)
+  const look = (): Promise<View> => viewOf(admins, ensemble?.members, world)
+  const view = await look()
+  const { answers, disks, servers } = view
+  const split = splitOf(view)
+  const exitCode = split === undefined ? 0 : 1
+  const json = { disks: disks.map(diskJson), split: split ?? null }
+  const table = [disksText(disks), '', split ?? [], noticesOf(disks)].flat()
+  if (member === undefined) return { text: [...table, adviceOf(view)].join('\n'), json, exitCode }
+  const chosen = chosenOf(view, member, named)
+  checkObjections(chosen, servers)
   const voters = named ?? chosen.voters
-  const reached = answers.map(({ own }) => own.member)
+  const listed = ensemble?.members.flatMap(({ id }) => id ?? []) ?? []
+  const losses = lossesOf(chosen.own, disks, [...chosen.voters, ...voters, ...listed])
+  const reached = [
+    ...answers.map(({ own }) => own.member),
+    ...servers.flatMap(({ id }) => id ?? []),
+  ]
   const plan = [
     ...table,
     `The data of member ${member} becomes that of the ensemble.`,
     ...losses,
-    ...votersText(voters, chosen.voters, reached),
+    ...votersText(voters, chosen.voters, reached, disks),
     // Members of version 0.2.0 end no session.
     ...(chosen.token === undefined ? [] : clientsText(chosen.own, disks, chosen.voters, voters)),
   ]
   const planned = { ...json, member, voters, losses }
   if (flags.has('dry-run')) {
+    checkListed(voters, listed, view)
     return {
       text: [...plan, 'Nothing was changed.'].join('\n'),
       json: { ...planned, isDone: false },
+      exitCode,
     }
   }
   if (!world.wantsJson) world.terminal.print(plan.join('\n'))
   if (!flags.has('yes')) {
     await world.confirm(`Keep the data of member ${member}?`)
-    if (meaningOf(member, disksOf(await askAll(admins))) !== meaningOf(member, disks)) {
+    const now = await look()
+    if (meaningOf(member, now.disks) !== meaningOf(member, disks)) {
       throw new CommandError(
         'Nothing was changed: the members are no longer as they were shown',
         LOOK_AGAIN,
       )
     }
-    await checkObjections(chosen, where, world)
+    checkObjections(chosen, now.servers)
   }
   await order(chosen, named, world)
   if (world.wantsJson) world.terminal.printError(standingText(member))
@@ -106,11 +131,26 @@ export async function recover(
   const hasQuorum = await serves(chosen)
   const outcome = hasQuorum
     ? `Member ${member} serves with a quorum.`
-    : `Member ${member} has no quorum yet. The decision stands: start its voters, or decide again.`
+    : `Member ${member} has no quorum yet. Start its voters, or decide again.`
+  const left = hasQuorum ? await awaitLosers(chosen.own, view, look) : undefined
+  const isSplit = left?.isSplit === true
   return {
-    text: outcome,
-    json: { ...planned, isDone: true, isServing: hasQuorum },
-    exitCode: hasQuorum ? 0 : 1,
+    text: [outcome, left?.text ?? []].flat().join('\n'),
+    json: { ...planned, isDone: true, isServing: hasQuorum, remainder: left ?? null },
+    exitCode: hasQuorum && !isSplit ? 0 : 1,
+  }
+}
+
+async function awaitLosers(
+  chosen: MemberDisk,
+  before: View,
+  look: () => Promise<View>,
+): Promise<Remainder | undefined> {
+  const endMs = performance.now() + GIVE_WAY_MS
+  for (;;) {
+    const left = remainderOf(chosen, before, await look())
+    if (left === undefined || performance.now() >= endMs) return left
+    await pause(POLL_MS)
   }
 }
 
@@ -119,14 +159,51 @@ function isList(where: string | undefined): boolean {
   return where !== undefined && /:\d+$/.test(where) && !existsSync(where)
 }
 
-async function askAll(admins: readonly string[]): Promise<readonly Answer[]> {
+/** `members`: undefined if only the AdminServers are known. */
+async function viewOf(
+  admins: readonly string[],
+  members: readonly Asked[] | undefined,
+  world: ToolWorld,
+): Promise<View> {
   const urls = admins.map(admin => (admin.includes('://') ? admin : `http://${admin}`))
-  const answers = (await Promise.all(urls.map(ask))).filter(answer => answer !== undefined)
-  if (answers.length > 0) return answers
+  const [told, running] = await Promise.all([
+    Promise.all(urls.map(ask)),
+    Promise.all(members?.map(member => askClientPort(member, world)) ?? urls.map(askMode)),
+  ])
+  const answers = told.filter(answer => answer !== undefined)
+  const servers = running
+    .filter(server => server !== undefined)
+    .filter(
+      ({ id, address }) => !answers.some(({ own, url }) => own.member === id || url === address),
+    )
+  if (answers.length > 0) return { answers, disks: disksOf(answers), servers }
   throw new CommandError(
     `no member of an ensemble shows its disk at ${admins.join(', ')}`,
     'name the AdminServers: zk recover host:port,host:port. Without one, a file `recover` in dataDir decides',
   )
+}
+
+async function askClientPort(
+  { id, place }: Asked,
+  { settings }: ToolWorld,
+): Promise<Server | undefined> {
+  const { text } = await askSrvr(place, tlsOf(settings.options))
+  return text === '' ? undefined : serverOf(id, printHostPort(place), srvrMode(text), text)
+}
+
+async function askMode(url: string): Promise<Server | undefined> {
+  const { server_stats: stats, version } = (await askJson(`${url}/commands/srvr`, ANSWER_MS)) ?? {}
+  const { server_state: mode } = Object(stats) as Record<string, unknown>
+  return typeof mode === 'string' ? serverOf(undefined, url, mode, String(version)) : undefined
+}
+
+function serverOf(
+  id: PeerId | undefined,
+  address: string,
+  mode: string | undefined,
+  version: string,
+): Server {
+  return { id, address, mode, isApache: mode !== undefined && !version.includes('-zkcluster') }
 }
 
 /** Undefined for Apache's members, standalone members and those of version 0.1.0. */
@@ -168,47 +245,58 @@ function disksOf(answers: readonly Answer[]): readonly MemberDisk[] {
   )
 }
 
-function adviceOf(disks: readonly MemberDisk[]): string {
-  if (disks.every(isServing) && splitOf(disks) === undefined) {
+function adviceOf(view: View): string {
+  if (view.disks.every(isServing) && splitOf(view) === undefined) {
     return 'These members serve one history. There is nothing to decide.'
   }
   return 'To see what it costs to keep the data of member N, add: --member N --dry-run'
 }
 
 function chosenOf(
-  answers: readonly Answer[],
+  { answers, disks, servers }: View,
   member: PeerId,
   named: readonly PeerId[] | undefined,
 ): Answer {
   const chosen = answers.findLast(({ own }) => own.member === member)
   if (chosen === undefined) {
     throw new CommandError(
-      `the AdminServer of member ${member} was not reached`,
-      'start that member, and name its AdminServer: zk recover host:port --member N',
+      `no AdminServer shows the disk of member ${member}`,
+      noDiskAdvice(member, servers),
     )
   }
   if ((named ?? chosen.voters).includes(member)) return chosen
-  const voters = [...(named ?? chosen.voters), member].sort((a, b) => a - b).join(',')
+  const voters = votersWith(chosen.own, disks, named ?? chosen.voters).join(',')
   throw new CommandError(`member ${member} must lead, so it needs a vote`, `add --voters ${voters}`)
 }
 
+/** For a dry run. In a real one the chosen member checks the ids, by its own server lines. */
+function checkListed(
+  voters: readonly PeerId[],
+  listed: readonly PeerId[],
+  { answers, disks }: View,
+): void {
+  if (listed.length === 0) return
+  const known = [
+    ...listed,
+    ...answers.flatMap(each => each.voters),
+    ...disks.map(each => each.member),
+  ]
+  const unknown = voters.find(id => !known.includes(id))
+  if (unknown === undefined) return
+  throw new CommandError(
+    `--voters names ${unknown}, which has no server line`,
+    `the members are ${listed.join(', ')}`,
+  )
+}
+
 /** A member that is cut off does not know that Apache's members serve, so `zk` asks them too. */
-async function checkObjections(
-  { own, voters, whyNoRecovery }: Answer,
-  where: string | undefined,
-  { settings }: ToolWorld,
-): Promise<void> {
+function checkObjections({ own, voters, whyNoRecovery }: Answer, servers: readonly Server[]): void {
   const refusal = (why: string): CommandError => new CommandError(`Nothing was changed: ${why}`)
   if (whyNoRecovery !== undefined) throw refusal(whyNoRecovery)
-  if (isServing(own) || isList(where)) return
-  const { members } = await findEnsemble(settings, where)
-  const found = members.map(async ({ id, place }) => {
-    if (id === undefined || !voters.includes(id)) return []
-    const { text } = await askSrvr(place, tlsOf(settings.options))
-    const hasLeader = ['leader', 'follower'].includes(srvrMode(text) ?? '')
-    return hasLeader && !text.includes('-zkcluster') ? [id] : []
-  })
-  const apache = (await Promise.all(found)).flat()
+  if (isServing(own)) return
+  const apache = servers
+    .filter(({ isApache, mode }) => isApache && (mode === 'leader' || mode === 'follower'))
+    .flatMap(({ id }) => (id !== undefined && voters.includes(id) ? [id] : []))
   if (apache.length * 2 > voters.length) throw refusal(apacheObjection(own.member, apache))
 }
 

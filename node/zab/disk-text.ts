@@ -53,18 +53,30 @@ export function otherVotersText(ids: readonly number[], voters: readonly number[
   )
 }
 
+/** A member that keeps the voters of a recovery would lead an empty tree, and spread it. */
+export function giveUpText(whom: string): string {
+  return (
+    `To give it up, stop ${whom}, and reset both its data and its list of members as ` +
+    'docs/operations/wrong-disk.md#give-up-one-member says'
+  )
+}
+
 export function splitText(
   ownLeader: number,
   otherLeader: number,
   rivals: readonly number[],
   areApache: boolean,
 ): string {
+  const page = '(docs/operations/two-ensembles.md)'
   const remedy = areApache
-    ? `To keep the data here, stop ${named(rivals)}`
-    : 'To decide: `zk recover` shows the disks, and `zk recover --member N` keeps the data of member N'
+    ? `To keep the data here, stop ${named(rivals)} and all others of that side. Prepare their ` +
+      `return before you start them ${page}. ` +
+      giveUpText('each member of this side')
+    : 'To decide: `zk recover` shows the disks, and `zk recover --member N` keeps the data of ' +
+      `member N ${page}`
   return (
     `the members are split into two ensembles, and both accept writes. Member ${ownLeader} leads ` +
-    `here, and member ${otherLeader} leads the other one (heard from ${named(rivals)}). ${remedy} (docs/operations/two-ensembles.md)`
+    `here, and member ${otherLeader} leads the other one (heard from ${named(rivals)}). ${remedy}`
   )
 }
 

@@ -11,7 +11,7 @@ import {
   unseenEpoch,
   zxid,
 } from '../../lib/wire/ids.ts'
-import { named } from './disk-text.ts'
+import { giveUpText, named } from './disk-text.ts'
 import { NO_ID, proposedId } from './ensemble-id.ts'
 import type { RecoveryOrder } from './inputs.ts'
 import type { Members } from './members.ts'
@@ -71,7 +71,7 @@ export function apacheObjection(me: PeerId, ids: readonly PeerId[]): string {
   return (
     `Apache ZooKeeper takes no decision, and would go on with its own data on ${named(ids)}. ` +
     `To keep the data of member ${me}, stop ${named(ids)} first. ` +
-    `To give it up, stop member ${me}, move its version-2 away, and start it`
+    giveUpText(`member ${me}`)
   )
 }
 

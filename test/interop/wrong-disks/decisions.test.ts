@@ -120,7 +120,9 @@ void test('a member is recovered while the others serve', async t => {
       },
     )
     await t.test('the session of a lock that the recovery drops ends', async () => {
-      await zk(ensemble, 'recover --member 1 --voters 1 --yes', 0, /All sessions end/)
+      await zk(ensemble, 'recover --member 1 --voters 1,7 --dry-run', 1, /7, which has no server/)
+      const says = /All sessions end[^]*still two ensembles.*Stop member 2, member 3/
+      await zk(ensemble, 'recover --member 1 --voters 1 --yes', 1, says)
       await create(one, '/of-one')
       await assert.rejects(async () =>
         ok(await (await one.connect(holder.credentials)).exists('/')),
@@ -132,7 +134,7 @@ void test('a member is recovered while the others serve', async t => {
       route.heal(false)
       for (const member of ensemble.members) await logs(member, 'two ensembles')
       await zk(ensemble, 'status', 1, /split into two ensembles, and both accept writes/)
-      await zk(ensemble, 'recover', 0, /split into two ensembles.*\n.*--member N --dry-run/)
+      await zk(ensemble, 'recover', 1, /split into two ensembles.*\n.*--member N --dry-run/)
       assert.equal(await gauge(), 1)
     })
     await t.test('a decision applies only to the state that was shown', async () => {

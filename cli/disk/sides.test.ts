@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { splitText } from '../../node/zab/disk-text.ts'
+import { diskOf } from '../../node/zab/testing/disks.ts'
+import {
+  apacheObjection,
+  lossesOf,
+  type MemberDisk,
+  noticesOf,
+  votersText,
+} from './recovery-text.ts'
+import { noDiskAdvice, remainderOf, type Server, type Sides, splitOf, votersWith } from './sides.ts'
+
+function disk(member: number, state: MemberDisk['state'], ensembleId = 0xabn): MemberDisk {
+  return { member, state, report: diskOf('1a:9', { ensembleId }) }
+}
+
+function server(mode: string, isApache = false): Server {
+  return { id: 2, address: 'zk2:2181', mode, isApache }
+}
+
+const ONE = disk(1, 'leads')
+
+test('the advice to give up a member covers its voters, too', () => {
+  for (const text of [apacheObjection(1, [2, 3]), splitText(1, 3, [3], true)]) {
+    assert.match(text, /To keep .* To give it up, .*data and its list of members.*#give-up-one/)
+  }
+})
+
+test('a plan promises nothing about a member that was not reached', () => {
+  const losses = lossesOf(ONE, [ONE, disk(2, 'not reached'), disk(3, 'serves')], [1, 4, 4])
+  assert.match(losses.join('\n'), /^Member 2 was not .*lost\.\n.*3 loses nothing\.\n.*4 is unk.*$/)
+  const plan = (disks: readonly MemberDisk[]): string => votersText([1], [1, 2], [1], disks).join()
+  assert.match(plan([ONE]), /Apache ZooKeeper runs on member 2.*--voters 1,2/)
+  assert.doesNotMatch(plan([ONE, disk(2, 'no leader')]), /Apache/)
+})
+
+test('the way back to a folder names the voters', () => {
+  assert.match(noticesOf([{ ...ONE, setAside: ['/a'] }]).join(), /ids of the voters/)
+})
+
+test('a server without a disk report may be a second ensemble', () => {
+  const beside = (other: Server): string => splitOf({ disks: [ONE], servers: [other] }) ?? ''
+  assert.match(beside(server('standalone')), /zk2:2181 runs standalone/)
+  assert.match(beside(server('leader', true)), /different leaders/)
+  assert.equal(beside(server('follower', true)), '')
+  assert.match(noDiskAdvice(2, [server('leader', true)]), /runs Apache/)
+})
+
+test('a decision is complete when the losing side follows', () => {
+  const sides = (other: MemberDisk): Sides => ({ disks: [ONE, other], servers: [] })
+  const before = sides(disk(2, 'leads', 0xcdn))
+  assert.equal(remainderOf(ONE, before, before)?.isSplit, true)
+  assert.match(remainderOf(ONE, before, before)?.text ?? '', /Stop member 2 now.*zoo\.cfg/)
+  assert.equal(remainderOf(ONE, before, sides(disk(2, 'no leader', 0xcdn)))?.isSplit, false)
+  assert.equal(remainderOf(ONE, before, sides(disk(2, 'serves'))), undefined)
+})
+
+test('the suggested voters include the side of the chosen member, but no plain observer', () => {
+  const suggested = (id: bigint): readonly number[] => {
+    const chosen = disk(2, 'waits for you', id)
+    return votersWith(chosen, [ONE, chosen, disk(3, 'waits for you', id)], [1])
+  }
+  assert.deepEqual(suggested(0xcdn), [1, 2, 3])
+  assert.deepEqual(suggested(0xabn), [1, 2])
+})

@@ -1,0 +1,116 @@
+/** Whether the members that `zk recover` reaches are one ensemble, before and after a decision. */
+import type { PeerId } from '../../lib/wire/ids.ts'
+import { named } from '../../node/zab/disk-text.ts'
+import { isForeign } from '../../node/zab/ensemble-id.ts'
+import { shownName } from '../shown.ts'
+import { standaloneText } from '../status.ts'
+import { isServing, type MemberDisk } from './recovery-text.ts'
+
+/** A server that runs, but shows no disk. */
+export interface Server {
+  /** Undefined if only its address is known. */
+  readonly id: PeerId | undefined
+  readonly address: string
+  /** As `srvr` names it. Undefined: it does not serve, or does not say. */
+  readonly mode: string | undefined
+  readonly isApache: boolean
+}
+
+export interface Sides {
+  readonly disks: readonly MemberDisk[]
+  readonly servers: readonly Server[]
+}
+
+const PAGE = '(docs/operations/two-ensembles.md)'
+
+/** Undefined unless these members serve as two ensembles. */
+export function splitOf(sides: Sides): string | undefined {
+  const { disks, servers } = sides
+  const witness = disks.find(({ split }) => split !== undefined)
+  if (witness !== undefined)
+    return `Member ${witness.member} says: ${shownName(witness.split ?? '')}.`
+  if (disks.filter(isServing).every(disk => rivalsOf(disk, sides).length === 0)) return undefined
+  const alone = servers.find(({ mode }) => mode === 'standalone')
+  if (alone !== undefined) return standaloneText(shownName(alone.address))
+  return `The members are split into two ensembles, with different leaders ${PAGE}.`
+}
+
+function servesApart(own: MemberDisk, other: MemberDisk): boolean {
+  if (own.member === other.member || !isServing(other)) return false
+  const bothLead = own.state === 'leads' && other.state === 'leads'
+  return bothLead || isForeign(own.report.ensembleId, other.report.ensembleId)
+}
+
+/** The names of those that serve, but not together with `own`. */
+function rivalsOf(own: MemberDisk, { disks, servers }: Sides): readonly string[] {
+  const isRival = ({ id, isApache, mode }: Server): boolean => {
+    // One of our leaders without an id may be `own` at another address.
+    const isOther = id !== undefined || isApache
+    return mode === 'standalone' || (mode === 'leader' && own.state === 'leads' && isOther)
+  }
+  return [
+    ...disks.filter(disk => servesApart(own, disk)).map(({ member }) => `member ${member}`),
+    ...servers
+      .filter(isRival)
+      .map(({ id, address }) => (id === undefined ? shownName(address) : `member ${id}`)),
+  ]
+}
+
+/** What is left to do after a decision. */
+export interface Remainder {
+  readonly isSplit: boolean
+  readonly text: string
+}
+
+/** `chosen` is its disk of `before`. Undefined: nothing is left, as far as `zk` sees. */
+export function remainderOf(chosen: MemberDisk, before: Sides, now: Sides): Remainder | undefined {
+  const own = now.disks.find(({ member }) => member === chosen.member)
+  const rivals = own === undefined ? [] : rivalsOf(own, now)
+  const mend = 'Check the network, and that the zoo.cfg of each member lists all members.'
+  if (rivals.length > 0) {
+    const names = rivals.join(', ')
+    const text =
+      `There are still two ensembles: clients get other data from ${names}. Stop ${names} now. ` +
+      `${mend} Then start what you stopped, and run \`zk recover\` again ${PAGE}.`
+    return { isSplit: true, text }
+  }
+  const split = splitOf(now)
+  if (split !== undefined) return { isSplit: true, text: split }
+  const missing = before.disks
+    .filter(disk => servesApart(chosen, disk))
+    .map(({ member }) => member)
+    .filter(id => !now.disks.some(disk => disk.member === id && isServing(disk)))
+  if (missing.length === 0) return undefined
+  return { isSplit: false, text: `The ensemble still lacks ${named(missing)}. ${mend}` }
+}
+
+/** The voters to suggest if `chosen` has no vote. A recovery took those of its whole side. */
+export function votersWith(
+  chosen: MemberDisk,
+  disks: readonly MemberDisk[],
+  voters: readonly PeerId[],
+): readonly PeerId[] {
+  const side = disks
+    .filter(({ state }) => state !== 'not reached')
+    .filter(({ report }) => report.ensembleId === chosen.report.ensembleId)
+    .map(({ member }) => member)
+  // Members without a vote on the side of the voters are ordinary observers.
+  const added = side.some(id => voters.includes(id)) ? [chosen.member] : side
+  return [...voters, ...added].sort((a, b) => a - b)
+}
+
+/** What to do if `member` was chosen, but shows no disk. */
+export function noDiskAdvice(member: PeerId, servers: readonly Server[]): string {
+  const server = servers.find(({ id }) => id === member)
+  if (server?.isApache === true) {
+    return (
+      `member ${member} runs Apache ZooKeeper, which takes no decision. To keep its data, give ` +
+      'up that of the members that differ (docs/operations/wrong-disk.md#give-up-one-member)'
+    )
+  }
+  if (server?.mode === 'standalone') {
+    return `member ${member} runs standalone: restart it with the server lines of all members`
+  }
+  const start = server === undefined ? 'start that member if it is down' : 'that member runs'
+  return `${start}. If it is zkcluster's, name its AdminServer: zk recover host:port --member N`
+}
