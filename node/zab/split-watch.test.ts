@@ -58,3 +58,15 @@ test('a split ends when the rival follows this leader, or falls silent', () => {
     assert.equal(watch.text, undefined)
   }
 })
+
+test('an observer that a master serves in this epoch may name a former leader', () => {
+  const config = membership(3, 1)
+  const options = { ...OPTIONS, hasObserverMasters: true }
+  const rivals = [1n, 2n].map(peerEpoch => {
+    const state = { ...emptyState(1), ensembleId: OURS }
+    const watch = new SplitWatch(new Core(options, state, config, config), 1)
+    pass(watch, 20, { ...following(2n, OURS), state: SenderState.observing, peerEpoch })
+    return watch.rivals
+  })
+  assert.deepEqual(rivals, [[], [3]])
+})

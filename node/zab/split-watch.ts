@@ -67,7 +67,7 @@ export class SplitWatch {
     }
     this.#looking.delete(from)
     const leader = Number(vote.leader)
-    if (leader === this.#leader) {
+    if (leader === this.#leader || this.#isSameThroughMaster(vote)) {
       this.#forget(from)
       return
     }
@@ -101,6 +101,15 @@ export class SplitWatch {
     const notification = this.#core.notification(QUESTION, SenderState.looking)
     this.#core.emit({ do: 'notify', to, notification })
     return to
+  }
+
+  /** A master tells its observer the epoch, but not the leader, which may have changed. */
+  #isSameThroughMaster({ ensembleId, peerEpoch, state }: Notification): boolean {
+    const { disk, isObserver, options } = this.#core
+    if (!options.hasObserverMasters || isForeign(ensembleId, disk.ensembleId)) return false
+    return (
+      (isObserver || state === SenderState.observing) && Number(peerEpoch) === disk.currentEpoch
+    )
   }
 
   /** A member of this ensemble may name a former leader until its limits have passed. */
