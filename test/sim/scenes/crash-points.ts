@@ -134,8 +134,8 @@ async function prepareFounding(ensemble: Ensemble): Promise<Stage> {
   leader.keepOff(true)
   third.keepOff(true)
   start(leader, joiner)
-  // Until the joiner follows, there is nothing to lose.
-  await ensemble.until('it follows', () => joiner.peer?.role === 'following')
+  // Until the joiner has reached its leader, there is nothing to lose.
+  await ensemble.until('it is connected', () => (leader.peer?.learners.length ?? 0) > 0)
   return { joiner, leader, third }
 }
 
