@@ -95,3 +95,10 @@ test('the voters that the leader states count, not those of a file', () => {
   const answers = [member(1, srvr('leader', '0x5')), member(2, ''), member(3, '')]
   assert.match(statusText(judge(answers, { voterIds: [1] })), /^Quorum: 1 of 1 voters/m)
 })
+
+test('a voter that observes the present epoch counts as a voter', () => {
+  const answers = ['observer', 'follower', 'leader'].map((mode, i) => {
+    return { id: i + 1, server: `host${i}:2181`, isVoter: true, srvr: `Mode: ${mode}\n` }
+  })
+  assert.match(statusText(judge(answers, { voterIds: [1, 2, 3] })), /^Quorum: 3 of 3 voters/m)
+})

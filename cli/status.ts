@@ -130,7 +130,8 @@ export function judge(
     return {
       id,
       server,
-      isVoter: (voterIds?.some(voter => voter === id) ?? isVoter) && role !== 'observer',
+      // A voter that has promised a later epoch observes, and votes as soon as it is needed.
+      isVoter: voterIds?.some(voter => voter === id) ?? (isVoter && role !== 'observer'),
       role,
       isServing: WORKING.has(role) || role.startsWith('serving'),
       zxid: zxid === undefined ? undefined : `0x${zxid.toString(16)}`,

@@ -162,7 +162,8 @@ function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
   const time = lastWriteTime(report)
   const range = `its changes${after} up to ${hex(report.lastWrite)}${time ? ` (${time})` : ''}`
   const verb = isKept === undefined ? 'may lose' : 'loses'
-  return `Member ${member} ${verb} ${range}. It keeps a copy in its folder set-aside.`
+  const later = isServing(disk) ? ', and all that it accepts until it hears of the decision' : ''
+  return `Member ${member} ${verb} ${range}${later}. It keeps a copy in its folder set-aside.`
 }
 
 /** `former`: the voters until now. `reached`: the members that are known to run. */

@@ -78,7 +78,8 @@ export async function ensembleStatus(
   // If no member can be reached, their names may be valid only inside the ensemble's network. That
   // says nothing about the members.
   if (answers.every(({ srvr }) => srvr === '')) return judge(first, { gap: OUTSIDE })
-  return judge(answers, { hasGroups: membership.groups.length > 0 })
+  const voterIds = votersOf(membership).map(({ id }) => id)
+  return judge(answers, { hasGroups: membership.groups.length > 0, voterIds })
 }
 
 /** The file says where the members are. A leader knows better which of them vote. */
@@ -266,7 +267,10 @@ async function troublesOf(
   const textOf = (value: unknown): string | undefined => {
     return typeof value === 'string' ? value.slice(0, REFUSAL_MAX) : undefined
   }
-  const [reason, trouble] = [textOf(state['refusal']), textOf(state['disk_trouble'])]
+  const [reason, trouble] = [
+    textOf(state['refusal'] ?? state['decision']),
+    textOf(state['disk_trouble']),
+  ]
   const shortage = textOf(state['memory_trouble'])
   const setAside = Array.isArray(state['set_aside']) ? state['set_aside'].map(String) : []
   const split = textOf(state['split'])

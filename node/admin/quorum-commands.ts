@@ -76,6 +76,9 @@ function clientAddressText(member: MemberView | undefined): string {
   return member?.clientAddress === undefined ? '' : addressText(member.clientAddress)
 }
 
+const PENDING_DECISION =
+  'a recovery has chosen the data of this member, and takes effect when it has a quorum. `zk recover` shows the disks'
+
 /** Apache has none of these. They appear whether the member serves or not. */
 function troubleFields(view: AdminView): JsonObject {
   const { setAside, trouble } = view.disk()
@@ -83,6 +86,7 @@ function troubleFields(view: AdminView): JsonObject {
   const split = view.quorum()?.split
   return {
     ...(split === undefined ? {} : { split }),
+    ...(view.quorum()?.isChosen === true ? { decision: PENDING_DECISION } : {}),
     ...(setAside.length === 0 ? {} : { set_aside: setAside }),
     ...(trouble === undefined ? {} : { disk_trouble: trouble }),
     ...(memoryTrouble === undefined ? {} : { memory_trouble: memoryTrouble }),

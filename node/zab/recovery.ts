@@ -70,7 +70,7 @@ export function stateToken(disks: Disks, isServing: boolean): string {
 export function apacheObjection(me: PeerId, ids: readonly PeerId[]): string {
   return (
     `Apache ZooKeeper takes no decision, and would go on with its own data on ${named(ids)}. ` +
-    `To keep the data of member ${me}, stop ${named(ids)} first. ` +
+    `To keep the data of member ${me}, stop ${named(ids)} first, and wait ten ticks. ` +
     giveUpText(`member ${me}`)
   )
 }

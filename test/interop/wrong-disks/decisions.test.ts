@@ -117,6 +117,7 @@ void test('a member is recovered while the others serve', async t => {
         const type = await zkUntil(ensemble, 'recover --member 1 --yes', /stands after Ctrl-C/)
         await type('\x03')
         await zk(ensemble, 'recover', 0, /^1 +chosen, no quorum/m)
+        await zk(ensemble, 'status', 0, /a recovery has chosen the data of this member/)
       },
     )
     await t.test('the session of a lock that the recovery drops ends', async () => {
