@@ -227,6 +227,7 @@ test('session touches and REVALIDATE in a capture of an observer', () => {
   assert.deepEqual(readRevalidate(revalidate!.data!), {
     session: 0x02000013a47b0000n,
     timeoutMs: 8000,
+    isMove: true,
   })
   const pings = packets.filter(packet => packetName(packet.type) === 'PING')
   assert.ok(pings.some(ping => ping.data!.length === 12))
