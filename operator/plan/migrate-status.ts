@@ -8,7 +8,8 @@ import { isOldMember, memoryFor } from '../desired/migrate.ts'
 import { type Observed, type ObservedMigration, type ObservedPod } from '../ports/observed.ts'
 import { findObstacles, obstacle, type Target } from '../ports/obstacles.ts'
 import { leadingPod } from './gate.ts'
-import { oldMembersRemedy, splitText, TWO_ENSEMBLES } from './split.ts'
+import { splitText, TWO_ENSEMBLES } from './split.ts'
+import { oldMembersRemedy } from './split-remedy.ts'
 import { isCommittedVoter, knownVoters, listed, voterPods } from './world.ts'
 
 export function isAccepted({ cluster }: Observed, name: string): boolean {

@@ -14,7 +14,8 @@ import { type Observed, type ObservedPod } from '../ports/observed.ts'
 import { leadingPod, quorumOf } from './gate.ts'
 import { isAccepted, reachedStage } from './migrate-status.ts'
 import { isUnmarked, lostText } from './repair.ts'
-import { oldMembersRemedy, splitText, TWO_ENSEMBLES } from './split.ts'
+import { splitText, TWO_ENSEMBLES } from './split.ts'
+import { oldMembersRemedy } from './split-remedy.ts'
 import {
   hasClaims,
   hasOldVoters,

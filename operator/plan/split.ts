@@ -1,7 +1,5 @@
 /** Describes a split (observe/leaders.ts) for users. */
-import { isOldMember } from '../desired/migrate.ts'
 import type { Observed } from '../ports/observed.ts'
-import { hasOldVoters, knownVoters, listed } from './world.ts'
 
 export const TWO_ENSEMBLES = 'TwoEnsembles'
 
@@ -16,23 +14,4 @@ export function splitText(observed: Observed): string | undefined {
     return `${name} leads voters ${voters.join(',')}${but}`
   })
   return sides && `the ensemble is split: ${sides.join('; ')}`
-}
-
-/** Undefined outside a migration, or if the split is between pods of this cluster. */
-export function oldMembersRemedy(observed: Observed): string | undefined {
-  const { cluster, migration, pods, split } = observed
-  if (migration === undefined || split === undefined) return undefined
-  const own = split.filter(({ name }) => pods.some(pod => pod.name === name))
-  if (own.length > 1 || own.some(({ isStray }) => isStray)) return undefined
-  if (knownVoters(observed).every(voter => isOldMember(cluster.meta, voter))) {
-    return 'No new member votes. Stop the old members whose data you give up.'
-  }
-  const steps = [
-    'stop all old members for good',
-    'lead their clients to the new ones',
-    'set migrateFrom.stage to Finish with MemberDown in migrateFrom.accept',
-    ...(hasOldVoters(observed) ? ['decide with spec.recover if no quorum is left'] : []),
-  ]
-  const loss = 'What the old members wrote on their own is lost'
-  return `To keep the data of the new members, ${listed(steps)}. ${loss}: see docs/operations/migrate.md.`
 }

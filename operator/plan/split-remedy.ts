@@ -1,0 +1,23 @@
+/** What a user can do about a split between the old and the new members of a migration. */
+import { isOldMember } from '../desired/migrate.ts'
+import type { Observed } from '../ports/observed.ts'
+import { hasOldVoters, knownVoters, listed } from './world.ts'
+
+/** Undefined outside a migration, or if the split is between pods of this cluster. */
+export function oldMembersRemedy(observed: Observed): string | undefined {
+  const { cluster, migration, pods, split } = observed
+  if (migration === undefined || split === undefined) return undefined
+  const own = split.filter(({ name }) => pods.some(pod => pod.name === name))
+  if (own.length > 1 || own.some(({ isStray }) => isStray)) return undefined
+  if (knownVoters(observed).every(voter => isOldMember(cluster.meta, voter))) {
+    return 'No new member votes. Stop the old members whose data you give up.'
+  }
+  const steps = [
+    'stop all old members for good',
+    'lead their clients to the new ones',
+    'set migrateFrom.stage to Finish with MemberDown in migrateFrom.accept',
+    ...(hasOldVoters(observed) ? ['decide with spec.recover if no quorum is left'] : []),
+  ]
+  const loss = 'What the old members wrote on their own is lost'
+  return `To keep the data of the new members, ${listed(steps)}. ${loss}: see docs/operations/migrate.md.`
+}
