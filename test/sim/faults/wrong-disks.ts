@@ -20,8 +20,10 @@ type Harm = (volume: Volume, random: SeededRandom) => void
 function victimOf({ machines }: Ensemble, random: SeededRandom): Machine | undefined {
   // Whatever a leader has synchronised is whole again.
   for (const machine of machines) if (machine.serving !== undefined) machine.isHarmed = false
-  const [some] = machines.filter(({ serving }) => serving !== undefined)
-  const members = some?.server?.ensemble?.describe().committedConfig.members ?? []
+  if (machines.every(({ serving }) => serving === undefined)) return undefined
+  // A member that serves may not have heard of the newest reconfig yet.
+  const configs = machines.flatMap(({ peer }) => peer?.committedConfig ?? [])
+  const { members } = configs.reduce((a, b) => (b.version > a.version ? b : a))
   const voters = members.filter(({ role }) => role === 'participant').length
   const harmed = machines.filter(({ isHarmed, hasRot }) => isHarmed || hasRot).length
   if (harmed + 1 > (voters - 1) >> 1) return undefined
