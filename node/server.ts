@@ -465,6 +465,7 @@ export class Server {
       if (role === 'following') hadSuccessor = true
       // If all members stop at once, the successor has stopped too, and no leader will come.
       if (hadSuccessor && role === 'looking') return true
+      if (role === 'leading' && !ensemble.isQuorumWithoutThis) return true
       if (clock.monotonicMs() < endMs) return false
       log.warn('no other voter has taken the leadership over', { waitedMs: HAND_OVER_MAX_MS })
       return true

@@ -245,6 +245,16 @@ async function lostSuccessor(ensemble: Ensemble): Promise<void> {
   await ensemble.rest()
 }
 
+/** The followers end before they answer the leader that wants to hand over. */
+async function allStop(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  for (const client of ensemble.clients) client.socket?.break()
+  leader.stop()
+  for (const follower of others(ensemble, leader)) follower.keepOff(false)
+  await within(ensemble, 400, 'the leader ends', () => !leader.isRunning)
+  await ensemble.rest()
+}
+
 const SLOW_TICK = { settings: ['tickTime=2000'] }
 
 export const LEADERS: readonly Scene[] = [
@@ -257,6 +267,7 @@ export const LEADERS: readonly Scene[] = [
   scene('2959: observers give no quorum', observersDoNotCount, { size: members(3, 2) }),
   scene('hand-over within 100 ms', handOver),
   scene('a successor that is out of reach', lostSuccessor, { ...SLOW_TICK, size: members(5, 0) }),
+  scene('all members stop at once', allStop, SLOW_TICK),
   scene('fail-over without waiting', failOver),
   scene('the link of a bare quorum breaks', bareQuorum, SLOW_TICK),
   scene('a leader that opens its port late', latePort, SLOW_TICK),
