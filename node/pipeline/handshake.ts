@@ -77,7 +77,7 @@ function refusalOf(
   { listener }: Connection,
   request: ConnectRequest,
 ): string | undefined {
-  if (!pipeline.isServing || !pipeline.gate.hasLease) {
+  if (!pipeline.isServing || pipeline.ports.ensemble?.isWithoutLease === true) {
     pipeline.metrics.cnxn_closed_without_zk_server_running.value++
     return 'not serving'
   }

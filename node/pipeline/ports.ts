@@ -31,6 +31,8 @@ export interface EnsemblePort {
   mayExpire(session: Session, nowMs: number): boolean
   /** Whether no quorum has confirmed the leader lately, so that it may have a successor. */
   readonly isLeaseOverdue?: boolean
+  /** The member has waited in vain for a lease. Until then, new clients wait with the others. */
+  readonly isWithoutLease?: boolean
   /** Leader: an answer to a learner. */
   answer(link: number, packet: QuorumPacket): void
   /** Leader: a sync of its own client (no link) or of a learner's client. */

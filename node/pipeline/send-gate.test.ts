@@ -62,7 +62,7 @@ test('a late reply is sent without a ping, and restarts the timeout', () => {
   assert.equal(member.undelivered, 0)
 })
 
-test('without a lease a member sends nothing and takes no client, until it is renewed', () => {
+test('without a lease a member sends nothing, also to a new client, until it is renewed', () => {
   const member = new TestMember()
   const { clock, pipeline } = member
   const client = member.connect()
@@ -73,8 +73,10 @@ test('without a lease a member sends nothing and takes no client, until it is re
   assert.deepEqual(client.replies, [])
   const late = member.open()
   late.attach()
-  assert.ok(!late.isOpen)
+  member.settle()
+  assert.equal(late.session, undefined)
   renew()
+  assert.notEqual(late.session, undefined)
   assert.equal(client.last.xid, xid)
 })
 

@@ -33,12 +33,12 @@ export class SendGate {
     this.#tickMs = owner.config.tickTimeMs
   }
 
-  get hasLease(): boolean {
+  get #hasLease(): boolean {
     return this.#owner.time.nowMs < this.#endMs
   }
 
   openUntil(endMs: number, asksLeader: boolean): void {
-    const hadLease = this.hasLease
+    const hadLease = this.#hasLease
     this.#endMs = endMs
     this.#asksLeader = asksLeader
     if (!hadLease) for (const connection of this.#waiting) connection.retryOutput()
@@ -71,7 +71,7 @@ export class SendGate {
   isOpen({ doubt, session, touchedAtMs }: Connection): boolean {
     // Such a session owns no znode.
     if (session === undefined || session.isLocal || session.isGone) return true
-    if (!this.hasLease || (doubt !== undefined && this.#asksLeader)) return false
+    if (!this.#hasLease || (doubt !== undefined && this.#asksLeader)) return false
     return this.#isInWindow(touchedAtMs, session)
   }
 
@@ -82,7 +82,7 @@ export class SendGate {
    */
   tryOpen(connection: Connection, hasReply: boolean): boolean {
     const { session } = connection
-    if (session !== undefined && this.hasLease && !this.isOpen(connection)) {
+    if (session !== undefined && this.#hasLease && !this.isOpen(connection)) {
       if (hasReply && !this.#isInWindow(connection.touchedAtMs, session)) {
         this.#owner.touch(connection, session)
       }
