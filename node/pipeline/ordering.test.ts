@@ -191,6 +191,8 @@ test('a watch reports the first change only', () => {
         }
       })
       for (const { asker, naive } of twins) {
+        // Events for a silent client wait for its next request.
+        if (asker.client.isOpen) asker.client.ping()
         const { events, isOpen } = asker.client
         // A disconnected client got the events up to that moment.
         assert.deepEqual(events, isOpen ? naive.events : naive.events.slice(0, events.length))
