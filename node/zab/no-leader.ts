@@ -76,8 +76,12 @@ export function questionOf(
     unfit.has(id) && (id === core.me || confirming.has(id))
   if (areQuorum(isStillUnfit) && ![core.me, ...fit].some(stands)) {
     const what = `the newest data is that of ${named(fit)}, and no voter in this election has it`
-    if (away.length === 0) return ask('histories conflict', `no leader is elected: ${what}`)
-    return ask('data is lost', `no leader is elected: ${what}. Start ${named(away)} first`)
+    // A voter that has fallen silent may have written that data after its last report.
+    const silent = core.members.voters.filter(
+      id => away.includes(id) || (unfit.has(id) && !isStillUnfit(id)),
+    )
+    if (silent.length === 0) return ask('histories conflict', `no leader is elected: ${what}`)
+    return ask('data is lost', `no leader is elected: ${what}. Start ${named(silent)} first`)
   }
   if (isEarly) return undefined
   const { ignored } = core.otherVoters

@@ -47,6 +47,16 @@ test('another leader is a split soon with another identity, and otherwise after 
   assert.match(late.text ?? '', /Member 1 leads here, and member 4 leads the other one/)
 })
 
+test('an old vote that is repeated before the next question is no split', () => {
+  const watch = watchOf(2)
+  watch.hear(3, following(4n, FOREIGN))
+  pass(watch, 1)
+  watch.hear(3, following(4n, FOREIGN))
+  assert.deepEqual(watch.rivals, [])
+  pass(watch, 1, following(4n, FOREIGN))
+  assert.deepEqual(watch.rivals, [3])
+})
+
 test('a split ends when the rival follows this leader, or falls silent', () => {
   for (const [ticks, answer] of [
     [2, following(1n, OURS)],

@@ -32,6 +32,7 @@ export class SplitWatch {
   /** Members that have looked for a leader since the last question. They ask by themselves. */
   readonly #looking = new Set<PeerId>()
   #halfTicks = 0
+  #askedAt = 0
 
   constructor(core: Core, leader: PeerId) {
     this.#core = core
@@ -73,7 +74,9 @@ export class SplitWatch {
     }
     const [former, lastAt] = [this.#sightings.get(from), this.#halfTicks]
     const firstAt = former?.leader === leader ? former.firstAt : lastAt
-    const isRival = former?.isRival === true || lastAt - firstAt >= this.#patience(from, vote)
+    // A new connection repeats an old vote. Only the answer to a question is known to be recent.
+    const isConfirmed = firstAt < this.#askedAt && lastAt - firstAt >= this.#patience(from, vote)
+    const isRival = former?.isRival === true || isConfirmed
     const isNews = isRival && this.rivals.length === 0
     this.#sightings.set(from, { leader, firstAt, lastAt, isRival })
     if (isNews) this.#warn()
@@ -97,6 +100,7 @@ export class SplitWatch {
       .map(({ id }) => id)
       .filter(id => isAway(id) || this.#sightings.has(id))
     this.#looking.clear()
+    this.#askedAt = this.#halfTicks
     if (to.length === 0) return to
     const notification = this.#core.notification(QUESTION, SenderState.looking)
     this.#core.emit({ do: 'notify', to, notification })

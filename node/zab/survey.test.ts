@@ -68,6 +68,25 @@ test('voters that know of newer data on a voter that is away ask for its start, 
   assert.match(question.text, /the newest data is that of member 2, .* Start member 2 first/)
 })
 
+test('a voter that has fallen silent may hold the newer data of an observer', () => {
+  const options = { ...DEFAULT_ZAB_OPTIONS, me: 3, isEmptyTrusted: true }
+  const peer = new Peer(options, emptyState(0), membership(3, 1))
+  peer.step({ on: 'start' })
+  const say = (from: number, terms: string, state: SenderState): void => {
+    const disk = diskOf(terms)
+    const vote = { leader: BigInt(from), zxid: disk.last, round: 1n, peerEpoch: 1n }
+    const rest = { state, version: 2, ensembleId: disk.ensembleId, disk }
+    peer.step({ on: 'vote', from, notification: { ...vote, ...rest } as never })
+  }
+  say(2, '1a:5', SenderState.leading)
+  say(4, '1a:9', SenderState.looking)
+  for (let i = 0; i < 10; i++) {
+    say(1, '1a:2', SenderState.looking)
+    peer.step({ on: 'alarm', name: AlarmName.notify })
+  }
+  assert.match(peer.describe().question?.text ?? '', /that of member 4, .* Start member 2 first/)
+})
+
 test('newer data on a voter that has a leader is no question', () => {
   assert.equal(questionBehind('following'), undefined)
 })
