@@ -124,7 +124,7 @@ export class S3Store implements Store {
   }
 }
 
-/** The variables of backups.md "Stores". The SDK reads its other variables and files itself. */
+/** The variables of stores.md. The SDK reads its other variables and files itself. */
 function configOf(env: Environment): S3ClientConfig {
   const endpoint = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']
   const region = env['AWS_REGION'] || env['AWS_DEFAULT_REGION']

@@ -48,7 +48,7 @@ function literal(text: string): string {
   return text.replaceAll('$', '$$$$')
 }
 
-/** What a pod needs to reach an archive (backups.md "Stores"). */
+/** What a pod needs to reach an archive (stores.md). */
 function accessTo(place: BackupDestination): Access {
   const { url = '', claimName, path, secretName, caSecretName } = place
   if (claimName !== undefined) {
