@@ -20,6 +20,10 @@ export function damaged(object: string, what: string): ArchiveError {
   return new ArchiveError('damaged', `${object}: ${what}`)
 }
 
+export function inColdStorage(object: string): ArchiveError {
+  return damaged(object, 'is in a cold storage class; restore it in the store first')
+}
+
 export function isDamage(error: unknown): error is ArchiveError {
   return error instanceof ArchiveError && error.kind === 'damaged'
 }

@@ -2,13 +2,26 @@
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
+/** What a listing says about an object. */
+export interface Listed {
+  readonly key: string
+  readonly bytes: number
+  /** By the clock of the store. A tool that copies the archive may renew it. */
+  readonly writtenMs: number
+  /** Its storage class may need a request, and hours, before it can be read. */
+  readonly isCold: boolean
+}
+
 /** Keys are relative to `location`. Every call rejects with ArchiveError. */
 export interface Store {
   /** `s3://bucket/prefix` or a folder, without a slash at the end. */
   readonly location: string
-  /** The keys of all objects below a prefix that ends with a slash, in any order. */
-  list(prefix: string): Promise<readonly string[]>
-  /** A missing object is `damaged`. */
+  /**
+   * The objects below a prefix that ends with a slash, in any order. Keys that do not sort after
+   * `after` may be left out.
+   */
+  list(prefix: string, after?: string): Promise<readonly Listed[]>
+  /** An object that is missing, or in cold storage, is `damaged`. */
   read(key: string): AsyncIterable<Uint8Array>
   /** The object appears whole and durable, or not at all. Chunks must not change afterwards. */
   write(key: string, chunks: Chunks): Promise<void>

@@ -5,11 +5,12 @@ import { mkdir, readdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/prom
 import { dirname, join, relative, resolve, sep } from 'node:path'
 import { syncDir } from '../../node/io/disk/sync-dir.ts'
 import { ArchiveError, damaged, messageOf } from '../errors.ts'
-import { type Chunks, placeOf, type Store } from '../store.ts'
+import { type Chunks, type Listed, placeOf, type Store } from '../store.ts'
 
 const UNFINISHED = /\.[0-9a-f]{8}\.unfinished$/
 /** No archiver still writes a file that has not changed for so long. */
 const ABANDONED_MS = 3_600_000
+const STATS_AT_ONCE = 64
 
 export class FolderStore implements Store {
   readonly location: string
@@ -18,17 +19,30 @@ export class FolderStore implements Store {
     this.location = resolve(folder)
   }
 
-  async list(prefix: string): Promise<readonly string[]> {
+  async list(prefix: string, after: string = ''): Promise<readonly Listed[]> {
     return await this.#call(prefix, async () => {
       // A volume that is not mounted must not look like an empty archive.
       await stat(this.location)
       const how = { recursive: true, withFileTypes: true } as const
       const entries = await readdir(this.#path(prefix), how).catch(unlessMissing)
-      return (entries ?? [])
+      const keys = (entries ?? [])
         .filter(entry => entry.isFile() && !UNFINISHED.test(entry.name))
         .map(entry => relative(this.location, join(entry.parentPath, entry.name)))
         .map(path => path.replaceAll(sep, '/'))
+        .filter(key => key > after)
+      const objects: Listed[] = []
+      for (let at = 0; at < keys.length; at += STATS_AT_ONCE) {
+        const some = keys.slice(at, at + STATS_AT_ONCE).map(key => this.#describe(key))
+        objects.push(...(await Promise.all(some)).flatMap(each => each ?? []))
+      }
+      return objects
     })
+  }
+
+  /** Undefined: the file was deleted meanwhile. */
+  async #describe(key: string): Promise<Listed | undefined> {
+    const found = await stat(this.#path(key)).catch(unlessMissing)
+    return found && { key, bytes: found.size, writtenMs: Math.floor(found.mtimeMs), isCold: false }
   }
 
   async *read(key: string): AsyncGenerator<Uint8Array> {

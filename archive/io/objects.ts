@@ -31,7 +31,10 @@ export function sha256(bytes: Uint8Array): string {
 }
 
 export async function readCatalog(store: Store): Promise<Catalog> {
-  return catalogOf(store.location, await store.list(ROOT))
+  return catalogOf(
+    store.location,
+    (await store.list(ROOT)).map(({ key }) => key),
+  )
 }
 
 async function readAll(store: Store, key: string): Promise<Buffer> {

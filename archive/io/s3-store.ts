@@ -16,8 +16,8 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
 import { readText } from '../../node/io/disk/text-file.ts'
-import { ArchiveError, damaged, messageOf } from '../errors.ts'
-import { type Chunks, placeOf, type Store } from '../store.ts'
+import { ArchiveError, damaged, inColdStorage, messageOf } from '../errors.ts'
+import { type Chunks, type Listed, placeOf, type Store } from '../store.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
@@ -40,20 +40,27 @@ export class S3Store implements Store {
     this.#client = new S3Client(configOf(env))
   }
 
-  async list(prefix: string): Promise<readonly string[]> {
-    const keys: string[] = []
-    const input = { Bucket: this.#bucket, Prefix: this.#prefix + prefix }
+  async list(prefix: string, after?: string): Promise<readonly Listed[]> {
+    const objects: Listed[] = []
+    const StartAfter = after && this.#prefix + after
+    const input = { Bucket: this.#bucket, Prefix: this.#prefix + prefix, StartAfter }
     let token: string | undefined
     do {
       const command = new ListObjectsV2Command({ ...input, ContinuationToken: token })
       const page = await this.#call(prefix, this.#client.send(command))
-      for (const { Key = '/' } of page.Contents ?? []) {
+      for (const { Key = '/', Size = 0, LastModified, StorageClass } of page.Contents ?? []) {
         // Some tools create an empty object for each folder.
-        if (!Key.endsWith('/')) keys.push(Key.slice(this.#prefix.length))
+        if (Key.endsWith('/')) continue
+        objects.push({
+          key: Key.slice(this.#prefix.length),
+          bytes: Size,
+          writtenMs: LastModified?.getTime() ?? 0,
+          isCold: StorageClass === 'GLACIER' || StorageClass === 'DEEP_ARCHIVE',
+        })
       }
       token = page.IsTruncated === true ? page.NextContinuationToken : undefined
     } while (token !== undefined)
-    return keys
+    return objects
   }
 
   async *read(key: string): AsyncGenerator<Uint8Array> {
@@ -119,6 +126,7 @@ export class S3Store implements Store {
     if (error instanceof ArchiveError) return error
     const { name, code } = error as NodeJS.ErrnoException
     if (name === 'NoSuchKey') return damaged(placeOf(this, key), 'is missing')
+    if (name === 'InvalidObjectState') return inColdStorage(placeOf(this, key))
     const words = [name === 'Error' ? undefined : name, messageOf(error) || code]
     return new ArchiveError('store', `${placeOf(this, key)}: ${words.filter(Boolean).join(': ')}`)
   }
