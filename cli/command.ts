@@ -1,6 +1,7 @@
 /** The types of commands and of their environment. */
 import type { ZkClient } from '../client/client.ts'
 import type { Watcher } from '../client/watches.ts'
+import type { Options } from './options.ts'
 
 /** The arguments of a command. */
 export interface Given {
@@ -75,8 +76,7 @@ export interface Command {
   readonly usage: string
   /** The description in `help`. */
   readonly does: string
-  /** Options by name; `value` takes the next word. */
-  readonly options?: Readonly<Record<string, 'flag' | 'value'>>
+  readonly options?: Options
   /** Minimum and maximum number of words. */
   readonly words: readonly [number, number]
   /** Index of the word that is a path, which may be relative. */

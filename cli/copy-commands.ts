@@ -6,6 +6,7 @@ import { CommandError, withOutcome } from './errors.ts'
 import { atTop, belowTop, printExport, type Znode } from './export-file.ts'
 import { integerOf } from './given.ts'
 import { readExport } from './import-file.ts'
+import { flag, valued } from './options.ts'
 import { shownName } from './shown.ts'
 import { isWithin } from './subtree.ts'
 import { deletablePaths, deleteUnchanged } from './subtree-delete.ts'
@@ -161,7 +162,14 @@ async function deleteOriginals(job: Job, znodes: readonly ReadZnode[], to: strin
 }
 
 const USAGE = '[--dry-run] [--overwrite] [--counters steps]'
-const OPTIONS = { 'dry-run': 'flag', overwrite: 'flag', counters: 'value' } as const
+const OPTIONS = {
+  'dry-run': flag('only lists what would change'),
+  overwrite: flag('also changes existing znodes that have other data or another ACL'),
+  counters: valued(
+    'steps',
+    'raises a sequence counter by at most this number; default: 10 million',
+  ),
+} as const
 
 export const COPY_COMMANDS: Readonly<Record<string, Command>> = {
   export: {

@@ -9,6 +9,7 @@ import {
 import type { Command, Given, World } from './command.ts'
 import { CommandError } from './errors.ts'
 import { integerOf } from './given.ts'
+import { flag, valued } from './options.ts'
 import { statJson, statText } from './stat-text.ts'
 
 /** The line `version host:port,host:port` with the client addresses of the ensemble. */
@@ -73,8 +74,12 @@ const RECONFIG_USAGE =
 export const ENSEMBLE_COMMANDS: Readonly<Record<string, Command>> = {
   config: {
     usage: '[-c] [-w] [-s]',
-    does: 'prints the members of the ensemble: -c as clients need them',
-    options: { c: 'flag', w: 'flag', s: 'flag' },
+    does: 'prints the members of the ensemble',
+    options: {
+      c: flag('prints only the version and the client addresses'),
+      w: flag('prints the next change'),
+      s: flag('also prints the stat'),
+    },
     words: [0, 0],
     run: async ({ flags }, { zk, watch, dateText }) => {
       const config = await zk.getConfig({ watch: flags.has('w') ? watch : undefined })
@@ -87,12 +92,12 @@ export const ENSEMBLE_COMMANDS: Readonly<Record<string, Command>> = {
     usage: RECONFIG_USAGE,
     does: 'changes the members of the ensemble',
     options: {
-      s: 'flag',
-      v: 'value',
-      file: 'value',
-      members: 'value',
-      add: 'value',
-      remove: 'value',
+      s: flag('also prints the stat'),
+      v: valued('version', 'only if the configuration has this version, in hexadecimal'),
+      file: valued('path', 'replaces all members by the server lines of this file'),
+      members: valued('line,line', 'replaces all members by these server lines'),
+      add: valued('line,line', 'adds or changes these members'),
+      remove: valued('id,id', 'removes these members'),
     },
     words: [0, 0],
     run: async (given, world) => {

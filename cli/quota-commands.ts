@@ -4,6 +4,7 @@ import { LIMITS_NAME, QUOTA_PATH } from '../lib/wire/paths.ts'
 import type { Command, Given, World } from './command.ts'
 import { CommandError } from './errors.ts'
 import { integerOf } from './given.ts'
+import { flag, valued } from './options.ts'
 import { isQuotaEnforced, refuseNested } from './quotas.ts'
 import { shownName } from './shown.ts'
 
@@ -66,8 +67,13 @@ async function setQuota({ words, values }: Given, world: World): Promise<QuotaLi
 export const QUOTA_COMMANDS: Readonly<Record<string, Command>> = {
   setquota: {
     usage: '-n|-b|-N|-B val path',
-    does: 'limits the znodes (-n) or bytes (-b) of a subtree; -N and -B are refused beyond it',
-    options: { n: 'value', b: 'value', N: 'value', B: 'value' },
+    does: 'limits the znodes or bytes of a subtree',
+    options: {
+      n: valued('count', 'servers log a warning above so many znodes'),
+      b: valued('bytes', 'servers log a warning above so many bytes'),
+      N: valued('count', 'servers refuse more znodes, with enforceQuota=true'),
+      B: valued('bytes', 'servers refuse more bytes, with enforceQuota=true'),
+    },
     words: [1, 1],
     pathAt: 0,
     run: async (given, world) => {
@@ -97,7 +103,12 @@ export const QUOTA_COMMANDS: Readonly<Record<string, Command>> = {
   delquota: {
     usage: '[-n|-b|-N|-B] path',
     does: 'ends the limits of a subtree, or one of them',
-    options: { n: 'flag', b: 'flag', N: 'flag', B: 'flag' },
+    options: {
+      n: flag('only the soft limit of znodes'),
+      b: flag('only the soft limit of bytes'),
+      N: flag('only the hard limit of znodes'),
+      B: flag('only the hard limit of bytes'),
+    },
     words: [1, 1],
     pathAt: 0,
     run: async ({ words: [path = ''], flags }, { zk }) => {

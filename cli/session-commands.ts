@@ -6,6 +6,7 @@ import { aclJson, parseAcl, permsText } from './acl-text.ts'
 import type { Command } from './command.ts'
 import { CommandError, withOutcome } from './errors.ts'
 import { versionOf } from './given.ts'
+import { choice, flag, valued } from './options.ts'
 import { shownName } from './shown.ts'
 import { statJson, statText } from './stat-text.ts'
 import { mapMany, pathsOf, readSubtree, unlessSkipped } from './subtree.ts'
@@ -50,7 +51,7 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
   getAcl: {
     usage: '[-s] path',
     does: 'prints the ACL',
-    options: { s: 'flag' },
+    options: { s: flag('also prints the stat') },
     words: [1, 1],
     pathAt: 0,
     run: async ({ words: [path = ''], flags }, { zk, dateText }) => {
@@ -65,8 +66,12 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
   },
   setAcl: {
     usage: '[-s] [-v version] [-R] path acl',
-    does: 'changes the ACL: -R also those of all descendants',
-    options: { s: 'flag', v: 'value', R: 'flag' },
+    does: 'changes the ACL',
+    options: {
+      s: flag('also prints the stat'),
+      v: valued('version', 'only if the ACL has this version'),
+      R: flag('also changes all descendants'),
+    },
     words: [2, 2],
     pathAt: 0,
     run: async (given, world) => {
@@ -97,7 +102,9 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
       '[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is ' +
       'PERSISTENT_RECURSIVE',
     does: 'prints every event at a path and below it',
-    options: { m: 'value' },
+    options: {
+      m: choice(['PERSISTENT', 'PERSISTENT_RECURSIVE'], 'watches only the znode, or its subtree'),
+    },
     words: [1, 1],
     pathAt: 0,
     run: async ({ words: [path = ''], values }, { zk, watch }) => {
@@ -112,7 +119,14 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
   removewatches: {
     usage: 'path [-c|-d|-p|-r|-a] [-l]',
     does: 'ends the watches at a path: of its children, data, persistent, recursive, all',
-    options: { c: 'flag', d: 'flag', p: 'flag', r: 'flag', a: 'flag', l: 'flag' },
+    options: {
+      c: flag('watches of the children'),
+      d: flag('watches of the data'),
+      p: flag('persistent watches'),
+      r: flag('recursive watches'),
+      a: flag('all watches; the default'),
+      l: flag('also without a connection to a server'),
+    },
     words: [1, 1],
     pathAt: 0,
     run: async ({ words: [path = ''], flags }, { zk, printEvent: tell }) => {

@@ -1,6 +1,7 @@
 /** Commands for subtrees that zkCli.sh does not have. */
 import type { Command, Given, Result, World } from './command.ts'
 import { integerOf } from './given.ts'
+import { flag, valued } from './options.ts'
 import { shownName } from './shown.ts'
 import { type Branch, mapMany, pathsOf, readSubtree, unlessSkipped } from './subtree.ts'
 import { deletablePaths, deleteSubtree } from './subtree-delete.ts'
@@ -63,7 +64,7 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
   tree: {
     usage: '[--depth levels] [path]',
     does: 'draws a subtree',
-    options: { depth: 'value' },
+    options: { depth: valued('levels', 'draws only so many levels') },
     words: [0, 1],
     pathAt: 0,
     isHereByDefault: true,
@@ -78,7 +79,10 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
   find: {
     usage: '[--name pattern] [--data text] path',
     does: 'lists znodes by name (* stands for any text) and by text in their data',
-    options: { name: 'value', data: 'value' },
+    options: {
+      name: valued('pattern', 'only znodes with this name; * stands for any text'),
+      data: valued('text', 'only znodes whose data contains this text'),
+    },
     words: [1, 1],
     pathAt: 0,
     isHereByDefault: true,
@@ -86,8 +90,8 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   rm: {
     usage: '[--dry-run] [-f] path',
-    does: 'deletes a znode and everything below it; --dry-run only lists them, -f does not ask',
-    options: { 'dry-run': 'flag', f: 'flag' },
+    does: 'deletes a znode and everything below it',
+    options: { 'dry-run': flag('only lists the znodes'), f: flag('does not ask') },
     words: [1, 1],
     pathAt: 0,
     run: async (given, world) => {

@@ -11,6 +11,7 @@ import { bytesOfBase64, dataJson } from './data-text.ts'
 import { CommandError } from './errors.ts'
 import { integerOf, versionOf } from './given.ts'
 import { hexDump } from './hex-dump.ts'
+import { flag, valued } from './options.ts'
 import { shownName } from './shown.ts'
 import { statJson, statText } from './stat-text.ts'
 import { listedPaths, readSubtree } from './subtree.ts'
@@ -110,8 +111,15 @@ export function dataResult(
 export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   create: {
     usage: '[-s] [-e] [-c] [-t ttl] path [data] [acl] [-p] [--file file]',
-    does: 'creates a znode: -s with a number, -e for this session, -c a container, -t for so many ms, -p with its parents; --file has the data',
-    options: { s: 'flag', e: 'flag', c: 'flag', t: 'value', p: 'flag', file: 'value' },
+    does: 'creates a znode',
+    options: {
+      s: flag('appends a sequence number to the name'),
+      e: flag('ephemeral: deleted when this session ends'),
+      c: flag('container: deleted after its last child'),
+      t: valued('ttl', 'deleted after so many ms without a change or a child'),
+      p: flag('also creates missing parents'),
+      file: valued('file', 'reads the data from a file; - is the standard input'),
+    },
     words: [1, 3],
     pathAt: 0,
     run: create,
@@ -119,7 +127,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   delete: {
     usage: '[-v version] path',
     does: 'deletes a znode that has no children',
-    options: { v: 'value' },
+    options: { v: valued('version', 'only if the znode has this version') },
     words: [1, 2],
     pathAt: 0,
     run: async (given, { zk, note }) => {
@@ -136,8 +144,11 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   deleteall: {
     usage: 'path [-b batch size] [-f]',
-    does: 'deletes a znode and everything below it; -f does not ask',
-    options: { b: 'value', f: 'flag' },
+    does: 'deletes a znode and everything below it',
+    options: {
+      b: valued('size', 'znodes that one request deletes; default: 1000'),
+      f: flag('does not ask'),
+    },
     words: [1, 1],
     pathAt: 0,
     run: async (given, world) => {
@@ -150,8 +161,14 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   get: {
     usage: '[-s] [-w] [-b] [-x] path [--raw]',
-    does: 'prints the data: -s with the stat, -b as Base64, -x as hex dump, --raw as bytes; -w watches it',
-    options: { s: 'flag', w: 'flag', b: 'flag', x: 'flag', raw: 'flag' },
+    does: 'prints the data',
+    options: {
+      s: flag('also prints the stat'),
+      w: flag('prints the next change'),
+      b: flag('prints Base64'),
+      x: flag('prints a hex dump'),
+      raw: flag('prints exactly the bytes'),
+    },
     words: [1, 2],
     pathAt: 0,
     run: async (given, world) => {
@@ -164,8 +181,13 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   set: {
     usage: SET_USAGE,
-    does: 'changes the data: -b takes Base64, -v only if it has this version; --file file instead of data reads a file, or - the standard input',
-    options: { s: 'flag', v: 'value', b: 'flag', file: 'value' },
+    does: 'changes the data',
+    options: {
+      s: flag('also prints the stat'),
+      v: valued('version', 'only if the znode has this version'),
+      b: flag('the data is Base64'),
+      file: valued('file', 'reads the data from a file; - is the standard input'),
+    },
     words: [1, 2],
     pathAt: 0,
     run: async (given, world) => {
@@ -178,8 +200,12 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   ls: {
     usage: '[-s] [-w] [-R] path',
-    does: 'lists the children: -R with all that is below them; -w watches them',
-    options: { s: 'flag', w: 'flag', R: 'flag' },
+    does: 'lists the children',
+    options: {
+      s: flag('also prints the stat'),
+      w: flag('prints the next change'),
+      R: flag('lists all descendants'),
+    },
     words: [1, 2],
     pathAt: 0,
     isHereByDefault: true,
@@ -202,7 +228,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   stat: {
     usage: '[-w] path',
     does: 'prints the stat of a znode',
-    options: { w: 'flag' },
+    options: { w: flag('prints the next change') },
     words: [1, 2],
     pathAt: 0,
     run: async (given, world) => {

@@ -2,9 +2,9 @@
 import { parseArgs } from 'node:util'
 import type { Command, Given } from '../command.ts'
 import { CommandError } from '../errors.ts'
+import { JSON_OPTION, type Options, spelled } from '../options.ts'
+import { shownName } from '../shown.ts'
 import { resolvePath } from '../working-path.ts'
-
-export type Options = NonNullable<Command['options']>
 
 /**
  * Rewrites what `parseArgs` does not support: long names after a single dash, and values that begin
@@ -16,13 +16,13 @@ function asGnu(words: readonly string[], options: Options): readonly string[] {
     const word = words[i] ?? ''
     if (word === '--') return [...result, ...words.slice(i)]
     const name = /^--?([a-z][a-z-]*)$/i.exec(word)?.[1] ?? ''
-    const kind = Object.hasOwn(options, name) ? options[name] : undefined
+    const option = Object.hasOwn(options, name) ? options[name] : undefined
     const value = words[i + 1]
-    if (kind === 'value' && value !== undefined) {
+    if (option?.value !== undefined && value !== undefined) {
       result.push(`--${name}=${value}`)
       i++
     } else {
-      result.push(kind === undefined ? word : `--${name}`)
+      result.push(option === undefined ? word : `--${name}`)
     }
   }
   return result
@@ -30,27 +30,48 @@ function asGnu(words: readonly string[], options: Options): readonly string[] {
 
 /** Throws CommandError with `usage`. */
 export function parseWords(words: readonly string[], options: Options, usage: string): Given {
-  const known = Object.entries(options).map(([name, kind]) => {
-    const type = kind === 'flag' ? ('boolean' as const) : ('string' as const)
+  const known = Object.entries(options).map(([name, { value }]) => {
+    const type = value === undefined ? ('boolean' as const) : ('string' as const)
     return [name, name.length === 1 ? { type, short: name } : { type }] as const
   })
-  try {
-    const { values, positionals } = parseArgs({
-      args: [...asGnu(words, options)],
-      options: Object.fromEntries(known),
-      allowPositionals: true,
-    })
-    const given = Object.entries(values)
-    return {
-      words: positionals,
-      flags: new Set(given.flatMap(([name, value]) => (value === true ? [name] : []))),
-      values: new Map(
-        given.flatMap(([name, value]) => (typeof value === 'string' ? [[name, value]] : [])),
-      ),
+  const args = [...asGnu(words, options)]
+  // Not strict, because the messages of Node.js name neither the command nor its options.
+  const parsed = parseArgs({
+    args,
+    options: Object.fromEntries(known),
+    strict: false,
+    tokens: true,
+  })
+  const [flags, values] = [new Set<string>(), new Map<string, string>()]
+  for (const token of parsed.tokens) {
+    if (token.kind !== 'option') continue
+    const { name, rawName, value, index } = token
+    const option = Object.hasOwn(options, name) ? options[name] : undefined
+    if (option === undefined) throw unknownOption(rawName, args[index] ?? '', usage)
+    const isNextOption = token.inlineValue === false && /^-./.test(token.value)
+    if (isNextOption || (option.value === undefined) !== (value === undefined)) {
+      const fault = option.value === undefined ? 'takes no value' : `needs a value: ${option.value}`
+      throw new CommandError(`${spelled(name, usage)} ${fault}`, usage)
     }
-  } catch (error) {
-    throw new CommandError((error as Error).message, usage)
+    if (value === undefined) flags.add(name)
+    else values.set(name, value)
   }
+  return { words: parsed.positionals, flags, values }
+}
+
+function unknownOption(option: string, word: string, usage: string): CommandError {
+  const [command] = usage.replace(/^usage: /, '').split(' ')
+  // A word such as -rf is a group of letters. A longer one is rather a misspelt name.
+  const shown = /^-[a-z]{2,3}$/i.test(word) ? option : word.replace(/=.*/s, '')
+  const hint = /^-[a-z-]/i.test(word)
+    ? `\`${command} --help\` explains the options`
+    : 'put text that begins with a dash after --'
+  return new CommandError(`${command} has no option ${shownName(shown)}`, `${usage}\n  ${hint}`)
+}
+
+/** `-h` counts only alone: beside other words, the user may have meant a host or data. */
+export function asksForHelp(words: readonly string[]): boolean {
+  return hasOption(words, '--help') || (words.length === 1 && /^-(h|help)$/.test(words[0] ?? ''))
 }
 
 /** Whether the words have this option, not as text after `--`. */
@@ -67,7 +88,7 @@ export function parseCommand(
   here?: string,
 ): Given & { readonly isJson: boolean } {
   const usage = `${name} ${command.usage}`.trimEnd()
-  const typed = parseWords(words, { ...command.options, json: 'flag' }, usage)
+  const typed = parseWords(words, { ...command.options, ...JSON_OPTION }, usage)
   const isHere = here !== undefined && command.isHereByDefault === true && typed.words.length === 0
   const full = typed.words.map((word, i) => (i === command.pathAt ? resolvePath(here, word) : word))
   const given = { ...typed, words: isHere ? [here] : full }

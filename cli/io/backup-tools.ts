@@ -1,9 +1,18 @@
 /** The commands for backups and for the past. Each loads its code only when it runs. */
+
+import { flag, valued } from '../options.ts'
 import type { Tool } from './tool.ts'
 
-const HISTORY = { from: 'value', logs: 'value', timeline: 'value' } as const
+const HISTORY = {
+  from: valued('archive|dataDir', 'the source of the past; default: ZK_ARCHIVE'),
+  logs: valued('dataLogDir', 'the logs, if they are not in the data directory'),
+  timeline: valued('name', 'uses this timeline of the archive'),
+} as const
 const FROM = '[--from archive|dataDir] [--logs dataLogDir] [--timeline name]'
-const MOMENT = { at: 'value', before: 'value' } as const
+const MOMENT = {
+  at: valued('time|zxid', 'the state at this time, so long ago (15m), or after this transaction'),
+  before: valued('zxid', 'the state just before this transaction'),
+} as const
 const AT = '--at time|zxid | --before zxid'
 
 export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
@@ -12,11 +21,11 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
       '[--schedule cron] [--retention 7d] [--interval 5s] [--buffer MiB] [--listen host:port] s3://bucket/path|folder zoo.cfg|host:port,host:port',
     does: 'backs an ensemble up continuously, until it is stopped; takes quorum ports',
     options: {
-      schedule: 'value',
-      retention: 'value',
-      interval: 'value',
-      buffer: 'value',
-      listen: 'value',
+      schedule: valued('cron', 'when full copies are taken, in UTC; default: daily'),
+      retention: valued('duration', 'how long each moment stays restorable; default: 7d'),
+      interval: valued('duration', 'how long a transaction waits for its upload; default: 5s'),
+      buffer: valued('MiB', 'transactions that may wait in memory; default: 64'),
+      listen: valued('host:port', 'serves status and metrics there'),
     },
     words: [2, 2],
     run: async (given, world) => await (await import('./archive-command.ts')).archive(given, world),
@@ -24,7 +33,11 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
   backups: {
     usage: '[--verify] [--timeline name] [archive]',
     does: 'shows which moments an archive can restore; --verify restores every chain',
-    options: { verify: 'flag', timeline: 'value', from: 'value' },
+    options: {
+      verify: flag('restores every chain in memory'),
+      timeline: valued('name', 'uses this timeline of the archive'),
+      from: valued('archive', 'instead of the argument; default: ZK_ARCHIVE'),
+    },
     words: [0, 1],
     run: async given => await (await import('./restore-command.ts')).backups(given),
   },
@@ -33,14 +46,14 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
     does: 'writes the data directory of a new ensemble, with the newest state or an earlier one',
     options: {
       ...MOMENT,
-      snapshot: 'value',
-      timeline: 'value',
-      logs: 'value',
-      'keep-sessions': 'flag',
-      myid: 'value',
-      'or-empty': 'flag',
-      'if-missing': 'flag',
-      report: 'value',
+      snapshot: valued('name', 'restores this snapshot of a bucket'),
+      timeline: valued('name', 'uses this timeline of the archive'),
+      logs: valued('dataLogDir', 'the logs, if they are not in the data directory'),
+      'keep-sessions': flag('sessions continue until they expire'),
+      myid: valued('id', 'also writes the file myid'),
+      'or-empty': flag('an archive without a backup gives an empty tree'),
+      'if-missing': flag('succeeds if an earlier restore has written the directory'),
+      report: valued('file', 'writes zxid, time and digest as JSON'),
     },
     words: [2, 2],
     run: async (given, world) => await (await import('./restore-command.ts')).restore(given, world),
@@ -48,7 +61,12 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
   blame: {
     usage: `[--exact] [--since time] [--audit file,file] ${FROM} path`,
     does: 'lists each change of a subtree with time, zxid, session and client; --exact of the znode only',
-    options: { ...HISTORY, exact: 'flag', since: 'value', audit: 'value' },
+    options: {
+      ...HISTORY,
+      exact: flag('only this znode, not its subtree'),
+      since: valued('time', 'only changes after this time or age'),
+      audit: valued('file,file', 'audit logs, which name the clients'),
+    },
     words: [1, 1],
     pathAt: 0,
     run: async (given, world) => await (await import('./past-commands.ts')).blame(given, world),
@@ -58,13 +76,19 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
     does: 'brings a subtree back as it was then, or before it was deleted; later changes stay unless --overwrite or --prune',
     options: {
       ...HISTORY,
-      to: 'value',
-      before: 'value',
-      overwrite: 'flag',
-      prune: 'flag',
-      'dry-run': 'flag',
-      yes: 'flag',
-      counters: 'value',
+      to: valued(
+        'time|zxid',
+        'the state at this time, so long ago (15m), or after this transaction',
+      ),
+      before: valued('zxid', 'the state just before this transaction'),
+      overwrite: flag('also reverts znodes that were changed since'),
+      prune: flag('also deletes znodes that were created since'),
+      'dry-run': flag('only lists what would change'),
+      yes: flag('does not ask'),
+      counters: valued(
+        'steps',
+        'raises a sequence counter by at most this number; default: 10 million',
+      ),
     },
     words: [1, 1],
     pathAt: 0,
@@ -78,7 +102,14 @@ export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
   get: {
     usage: `${AT} ${FROM} [-s] [-b] [-x] path [--raw]`,
     does: 'prints the data that the znode had then',
-    options: { ...HISTORY, ...MOMENT, s: 'flag', b: 'flag', x: 'flag', raw: 'flag' },
+    options: {
+      ...HISTORY,
+      ...MOMENT,
+      s: flag('also prints the stat'),
+      b: flag('prints Base64'),
+      x: flag('prints a hex dump'),
+      raw: flag('prints exactly the bytes'),
+    },
     words: [1, 1],
     pathAt: 0,
     run: async (given, world) => await (await import('./past-commands.ts')).getAt(given, world),

@@ -1,12 +1,15 @@
 /** What Tab completes in the shell. */
+
+import { spelledOptions } from '../help.ts'
 import { shownName } from '../shown.ts'
 import { resolvePath } from '../working-path.ts'
-import { COMMAND_NAMES, type Session } from './session.ts'
+import { COMMAND_NAMES, formsOf } from './catalog.ts'
+import type { Session } from './session.ts'
 
 const ANSWER_MS = 2000
 const SHOWN_MAX = 100
 
-/** Completes commands and paths. `onMany` gets the number of paths if they are too many to list. */
+/** Completes commands, options and paths. `onMany` gets the number of paths that are too many. */
 export async function completions(
   session: Session,
   line: string,
@@ -14,6 +17,13 @@ export async function completions(
 ): Promise<[string[], string]> {
   const word = /\S*$/.exec(line)?.[0] ?? ''
   if (word === line.trimStart()) return [COMMAND_NAMES.filter(name => name.startsWith(word)), word]
+  if (word.startsWith('-')) {
+    const [command = ''] = line.trim().split(/\s/)
+    return [
+      [...spelledOptions(formsOf(command)).keys()].filter(name => name.startsWith(word)),
+      word,
+    ]
+  }
   const folder = word.slice(0, word.lastIndexOf('/') + 1)
   const parent = resolvePath(session.here, folder.replace(/(?<=.)\/$/, '') || '.')
   const signal = AbortSignal.timeout(ANSWER_MS)

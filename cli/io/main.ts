@@ -2,18 +2,16 @@
 import { readFileSync } from 'node:fs'
 import { COMMANDS } from '../commands.ts'
 import { EXIT_STOPPED } from '../errors.ts'
-import { hasOption, parseWords } from './arguments.ts'
+import { detailText, listText } from '../help.ts'
+import { asksForHelp, hasOption, parseWords } from './arguments.ts'
+import { FORMS, PROGRAM } from './catalog.ts'
 import { historyPath } from './history-file.ts'
 import { isTerminal, Keyboard, type Streams } from './keyboard.ts'
 import { runProgram } from './program.ts'
-import { helpText, Session } from './session.ts'
+import { Session } from './session.ts'
 import { type Settings, START_OPTIONS, settingsOf } from './settings.ts'
 import { runShell } from './shell.ts'
 import type { Terminal } from './terminal.ts'
-
-const USAGE =
-  '[-server host:port,host:port/chroot] [-timeout ms] [-r] [-client-configuration file] [--json] ' +
-  '[command arguments]'
 
 /** `isClassic`: prints exactly what zkCli.sh prints. */
 export async function main(args: readonly string[], isClassic: boolean): Promise<void> {
@@ -26,10 +24,14 @@ async function run(
   terminal: Terminal,
 ): Promise<number> {
   const at = commandAt(args)
-  const given = parseWords(args.slice(0, at), START_OPTIONS, `${nameOf(isClassic)} ${USAGE}`)
+  const name = nameOf(isClassic)
+  const start = at === args.length && asksForHelp(args) ? ['--help'] : args.slice(0, at)
+  const given = parseWords(start, START_OPTIONS, `${name} ${PROGRAM.usage}`)
   const command = args.slice(at)
   if (given.flags.has('help')) {
-    terminal.print(`${nameOf(isClassic)} ${USAGE}\n${helpText()}`)
+    terminal.print(
+      `${detailText([{ ...PROGRAM, name }]).trimStart()}\n\nCommands:\n${listText(FORMS)}`,
+    )
     return 0
   }
   const settings: Settings = await settingsOf(given, process.env)
@@ -89,7 +91,7 @@ function commandAt(args: readonly string[]): number {
   for (let at = 0; at < args.length; at++) {
     const name = /^--?(.+)$/.exec(args[at] ?? '')?.[1]
     if (name === undefined) return at
-    if (Object.hasOwn(START_OPTIONS, name) && START_OPTIONS[name] === 'value') at++
+    if (Object.hasOwn(START_OPTIONS, name) && START_OPTIONS[name]?.value !== undefined) at++
   }
   return args.length
 }

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { COMMAND_NAMES } from './session.ts'
+import { spelledOptions } from '../help.ts'
+import { COMMAND_NAMES, FORMS, PROGRAM } from './catalog.ts'
 import { typed } from './testing/run.ts'
 
 test('the documentation lists every command', () => {
@@ -13,11 +14,40 @@ test('the documentation lists every command', () => {
 })
 
 test('help describes one command, without a connection', async () => {
-  for (const line of ['help cp', 'cp --help', 'cp /a --help']) {
+  for (const line of ['help cp', 'cp --help', 'cp -h', 'cp /a --help']) {
     const { out, exitCode } = await typed('', [line])
-    assert.match(out, /^\tcp \[--dry-run\] .*\n\t\tcopies a subtree.*\n$/, line)
+    assert.match(
+      out,
+      /^\tcp \[--dry-run\] .*\n\t\tcopies a subtree.*\n\n\t--dry-run +only lists/,
+      line,
+    )
     assert.equal(exitCode, 0)
   }
   const unknown = await typed('', ['help fly'])
   assert.match(unknown.err, /^Command not found: fly\n/)
+})
+
+test('help explains every option of a usage line', () => {
+  for (const form of [PROGRAM, ...FORMS]) {
+    const options = spelledOptions([form])
+    for (const word of form.usage.split(/[\s[\]|]/).filter(each => /^--?\w/.test(each))) {
+      assert.ok(options.get(word)?.does, `${form.name} ${word}`)
+    }
+  }
+})
+
+test('a wrong option gets a message with the usage of its command', async () => {
+  for (const [line, message] of [
+    ['rm -rf /a', /^rm has no option -r\n {2}rm \[--dry-run\].*\n {2}`rm --help` explains/],
+    ['rm --force=1 /a', /^rm has no option --force\n/],
+    ['ls --constructor /', /^ls has no option --constructor\n/],
+    ['set /a -h', /^set has no option -h\n/],
+    ['set /a -5', /begins with a dash after --\n$/],
+    ['rm --dry-run=no /a', /^--dry-run takes no value\n/],
+    ['tree --depth', /^--depth needs a value: levels\n/],
+  ] as const) {
+    const { err, exitCode } = await typed('', [line])
+    assert.match(err, message)
+    assert.equal(exitCode, 1)
+  }
 })

@@ -8,14 +8,18 @@ import {
   type ZkClient,
 } from '../../client/io/index.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
-import type { Command, Result, World } from '../command.ts'
+import type { Result, World } from '../command.ts'
 import { COMMANDS } from '../commands.ts'
+import { completionScript, SHELLS } from '../completion-script.ts'
 import { CommandError, commandError, EXIT_FAILED, EXIT_NO_COMMAND, errorText } from '../errors.ts'
+import { choiceOf } from '../given.ts'
+import { detailText, listText } from '../help.ts'
 import { shownJson, shownName } from '../shown.ts'
 import { isThere } from '../transfer-plan.ts'
 import { resolvePath } from '../working-path.ts'
-import { hasOption, parseCommand } from './arguments.ts'
+import { asksForHelp, hasOption, parseCommand } from './arguments.ts'
 import { PAST_TOOLS } from './backup-tools.ts'
+import { COMMAND_NAMES, FORMS, formsOf, LOCAL, type LocalName, PROGRAM } from './catalog.ts'
 import { openText, readBytes, writeNew } from './files.ts'
 import { Run } from './run.ts'
 import type { Settings } from './settings.ts'
@@ -54,33 +58,6 @@ const EVENTS: Readonly<Record<WatchEvent['type'], string>> = {
 
 const EXPIRED =
   'The session has expired, with its ephemeral znodes. A new one begins when a server answers.'
-
-/** Commands about the session itself. */
-const LOCAL = {
-  cd: {
-    usage: '[path]',
-    does: 'chooses the znode at which relative paths begin; - goes back',
-    words: [0, 1],
-  },
-  pwd: { usage: '', does: 'prints the znode that `cd` has chosen', words: [0, 0] },
-  close: { usage: '', does: 'ends the session', words: [0, 0] },
-  connect: { usage: 'host:port', does: 'begins another session', words: [0, 1] },
-  help: { usage: '[command]', does: 'lists the commands', words: [0, 1] },
-  printwatches: { usage: 'on|off', does: 'whether events are printed', words: [0, 1] },
-  version: { usage: '', does: 'prints the version', words: [0, 0] },
-} as const satisfies Record<string, Omit<Command, 'run'>>
-
-/** All commands. The shell runs the last three itself. */
-const KNOWN: Readonly<Record<string, Omit<Command, 'run'>>> = {
-  ...COMMANDS,
-  ...LOCAL,
-  ...TOOLS,
-  history: { usage: '', does: 'lists the last commands', words: [0, 0] },
-  redo: { usage: 'cmdno', does: 'repeats one of them', words: [1, 1] },
-  quit: { usage: '', does: 'ends the shell', words: [0, 0] },
-}
-
-export const COMMAND_NAMES: readonly string[] = Object.keys(KNOWN).sort()
 
 export class Session {
   readonly #options: SessionOptions
@@ -199,12 +176,12 @@ export class Session {
     run: Run,
   ): Promise<Result & { wantsJson: boolean }> {
     const { terminal } = run
-    if (hasOption(words, '--help') && COMMAND_NAMES.includes(name)) {
+    if (asksForHelp(words) && COMMAND_NAMES.includes(name)) {
       return await this.#run('help', [name], run)
     }
     if (Object.hasOwn(LOCAL, name)) {
-      const given = parseCommand(name, LOCAL[name as keyof typeof LOCAL], words)
-      const result = await this.#runLocal(name as keyof typeof LOCAL, given.words, run)
+      const given = parseCommand(name, LOCAL[name as LocalName], words)
+      const result = await this.#runLocal(name as LocalName, given.words, run)
       return { ...result, wantsJson: given.isJson }
     }
     const isPast = words.some(word => /^--(at|before)(=|$)/.test(word))
@@ -240,7 +217,7 @@ export class Session {
     }
     const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined
     if (command === undefined) {
-      if (this.isClassic) terminal.printError(helpText())
+      if (this.isClassic) terminal.printError(listText(FORMS))
       throw notFound(name)
     }
     const given = parseCommand(name, command, words, this.#here)
@@ -271,7 +248,7 @@ export class Session {
     return { json: { path } }
   }
 
-  async #runLocal(name: keyof typeof LOCAL, [word]: readonly string[], run: Run): Promise<Result> {
+  async #runLocal(name: LocalName, [word]: readonly string[], run: Run): Promise<Result> {
     switch (name) {
       case 'cd':
         return await this.#changeHere(word ?? '/', run)
@@ -280,13 +257,17 @@ export class Session {
       case 'close':
         await this.#zk?.close()
         return {}
+      case 'completion': {
+        const script = completionScript(choiceOf('The shell', word, SHELLS), PROGRAM, FORMS)
+        return { text: script, json: { script } }
+      }
       case 'connect':
         await this.connect(word ?? this.#server, run.signal)
         return { json: { server: this.#server } }
       case 'help':
         if (word !== undefined && !COMMAND_NAMES.includes(word)) throw notFound(word)
         return {
-          text: helpText(word),
+          text: word === undefined ? listText(FORMS) : detailText(formsOf(word)),
           json: { commands: word === undefined ? COMMAND_NAMES : [word] },
         }
       case 'printwatches':
@@ -382,13 +363,4 @@ interface Opened {
 function notFound(name: string): CommandError {
   const advice = '`help` lists the commands'
   return new CommandError(`Command not found: ${shownName(name)}`, advice, EXIT_NO_COMMAND)
-}
-
-/** Describes all commands, or one. */
-export function helpText(only?: string): string {
-  return [...Object.entries(KNOWN), ...Object.entries(PAST_TOOLS)]
-    .filter(([name]) => only === undefined || name === only)
-    .sort(([a], [b]) => (a === b ? 0 : a < b ? -1 : 1))
-    .map(([name, { usage, does }]) => `\t${`${name} ${usage}`.trimEnd()}\n\t\t${does}`)
-    .join('\n')
 }

@@ -18,17 +18,17 @@ import { STRONG } from '../../node/io/tls/weakness.ts'
 import type { Given } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
-import type { Options } from './arguments.ts'
+import { flag, JSON_OPTION, type Options, valued } from '../options.ts'
 
 export const START_OPTIONS: Options = {
-  server: 'value',
-  timeout: 'value',
-  r: 'flag',
-  waitforconnection: 'flag',
-  'client-configuration': 'value',
-  json: 'flag',
-  help: 'flag',
-  version: 'flag',
+  server: valued('host:port,host:port/chroot', 'default: ZK_SERVER, or localhost:2181'),
+  timeout: valued('ms', 'the session timeout; default: 30000'),
+  r: flag('also reads from a server without a quorum'),
+  waitforconnection: flag('looks for a server for as long as -timeout, not for 5 seconds'),
+  'client-configuration': valued('file', 'a properties file for TLS and SASL'),
+  ...JSON_OPTION,
+  help: flag('prints this text'),
+  version: flag('prints the version'),
 }
 
 export interface Settings {

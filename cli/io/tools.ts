@@ -5,6 +5,7 @@
 import { clusterText } from '../cluster-status.ts'
 import type { Given, Result } from '../command.ts'
 import { integerOf } from '../given.ts'
+import { choice, flag, valued } from '../options.ts'
 import { statusText } from '../status.ts'
 import { BACKUP_TOOLS } from './backup-tools.ts'
 import type { Tool } from './tool.ts'
@@ -15,8 +16,18 @@ function adminPortsOf({ values }: Given): readonly number[] | undefined {
   return ports?.map(port => integerOf('--admin-port', port, 1, 0xffff))
 }
 
+const ADMIN_PORTS = valued(
+  'port,port',
+  'the port of all AdminServers, or one for each member; default: that of zoo.cfg, or 8080',
+)
+
 /** Options that name the members. */
-const PLACES = { 'admin-port': 'value', cluster: 'value', n: 'value', namespace: 'value' } as const
+const PLACES = {
+  'admin-port': ADMIN_PORTS,
+  cluster: valued('name', 'asks the members of this ZkCluster, through Kubernetes'),
+  n: valued('namespace', 'short for --namespace'),
+  namespace: valued('namespace', 'of the ZkCluster; default: that of the current context'),
+} as const
 
 function namespaceOf({ values }: Given): string | undefined {
   return values.get('n') ?? values.get('namespace')
@@ -51,7 +62,16 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     usage:
       '[--once] [--interval seconds] [--by requests|writes|bytes|watches|events] [--rows count] [--admin-port port,port] [zoo.cfg] | --cluster name [-n namespace]',
     does: 'shows the load of members, clients and paths until you press q; s changes the order',
-    options: { once: 'flag', interval: 'value', by: 'value', rows: 'value', ...PLACES },
+    options: {
+      once: flag('prints the tables once'),
+      interval: valued('seconds', 'the time between two tables; default: 1'),
+      by: choice(
+        ['requests', 'writes', 'bytes', 'watches', 'events'],
+        'the order of clients and paths',
+      ),
+      rows: valued('count', 'the number of clients and of paths'),
+      ...PLACES,
+    },
     words: [0, 1],
     run: async (given, world) => {
       const [{ top }, sources] = await Promise.all([import('./top.ts'), import('./top-sources.ts')])
@@ -67,7 +87,12 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   du: {
     usage: '[--by bytes|znodes] [--rows count] [--depth levels] [--snapshot file] [path]',
     does: 'lists the largest subtrees, values and child lists, of the ensemble or of a snapshot',
-    options: { by: 'value', rows: 'value', depth: 'value', snapshot: 'value' },
+    options: {
+      by: choice(['bytes', 'znodes'], 'the order of the subtrees; default: the first'),
+      rows: valued('count', 'rows of each list; default: 10'),
+      depth: valued('levels', 'lists subtrees only down to this level'),
+      snapshot: valued('file', 'reads a snapshot, or the newest one of a folder'),
+    },
     words: [0, 1],
     pathAt: 0,
     isHereByDefault: true,
@@ -75,8 +100,8 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   },
   doctor: {
     usage: '[--quick] [--admin-port port,port] [zoo.cfg]',
-    does: 'says what will go wrong next, and what to do; --quick does not read every znode',
-    options: { quick: 'flag', 'admin-port': 'value' },
+    does: 'says what will go wrong next, and what to do',
+    options: { quick: flag('does not read every znode'), 'admin-port': ADMIN_PORTS },
     words: [0, 1],
     run: async (given, world) => {
       const { doctor } = await import('./doctor-command.ts')
@@ -86,7 +111,10 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   migrate: {
     usage: '--check [--admin-port port]',
     does: 'lists what is in the way of a live migration of this ensemble to a ZkCluster',
-    options: { check: 'flag', 'admin-port': 'value' },
+    options: {
+      check: flag('only checks, and changes nothing; required'),
+      'admin-port': valued('port', 'the port of the AdminServers; default: 8080'),
+    },
     words: [0, 0],
     run: async (given, world) => {
       const { checkMigration } = await import('./migrate-command.ts')
@@ -102,7 +130,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   'hand-over': {
     usage: '[--to id] [--admin-port port,port] [host:port,host:port]',
     does: 'hands the leadership over to another voter, before you stop the leader; takes AdminServers',
-    options: { to: 'value', 'admin-port': 'value' },
+    options: { to: valued('id', 'the voter that becomes the leader'), 'admin-port': ADMIN_PORTS },
     words: [0, 1],
     run: async (given, world) => {
       const { passLead } = await import('./member-commands.ts')
@@ -114,11 +142,11 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       '[--member id [--voters id,id] [--dry-run] [--yes]] [--admin-port port,port] [zoo.cfg | host:port,host:port]',
     does: 'shows what each disk holds, and makes the data of one member that of the ensemble',
     options: {
-      member: 'value',
-      voters: 'value',
-      'dry-run': 'flag',
-      yes: 'flag',
-      'admin-port': 'value',
+      member: valued('id', 'the member whose data the ensemble continues with'),
+      voters: valued('id,id', 'the voters after the recovery'),
+      'dry-run': flag('only shows what would happen'),
+      yes: flag('does not ask'),
+      'admin-port': ADMIN_PORTS,
     },
     words: [0, 1],
     run: async (given, world) => {
@@ -129,14 +157,23 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   log: {
     usage: '[--check] [--path path] file… | --compare file file',
     does: 'prints and checks transaction logs, or compares those of two members',
-    options: { check: 'flag', path: 'value', compare: 'flag' },
+    options: {
+      check: flag('prints only how much is readable'),
+      path: valued('path', 'only transactions in this subtree'),
+      compare: flag('says which transactions both have, and whether they contradict'),
+    },
     words: [1, Number.POSITIVE_INFINITY],
     run: async (given, world) => await (await import('./log-command.ts')).readLogs(given, world),
   },
   snapshot: {
     usage: '[--check] [--path path] [--export] file… | --compare [--path path] file file',
     does: 'prints and checks snapshots, compares two, or writes what `import` reads',
-    options: { check: 'flag', path: 'value', export: 'flag', compare: 'flag' },
+    options: {
+      check: flag('prints only how much is readable'),
+      path: valued('path', 'only this subtree'),
+      export: flag('writes what `import` reads'),
+      compare: flag('lists the znodes that differ'),
+    },
     words: [1, Number.POSITIVE_INFINITY],
     run: async (given, world) => {
       return await (await import('./snapshot-command.ts')).readSnapshots(given, world)

@@ -13,26 +13,25 @@ import {
 import { apacheTxnText } from '../disk/apache-text.ts'
 import { type LogEntry, logEntries, txnOf } from '../disk/log-entries.ts'
 import { CommandError } from '../errors.ts'
+import { flag, type Options, valued } from '../options.ts'
 import { parseWords } from './arguments.ts'
 import { DISK, sizeOf } from './disk-files.ts'
 import { shortDateText, type Terminal } from './terminal.ts'
 
-const OPTIONS = {
-  c: 'flag',
-  chop: 'flag',
-  d: 'flag',
-  dump: 'flag',
-  h: 'flag',
-  help: 'flag',
-  r: 'flag',
-  recover: 'flag',
-  v: 'flag',
-  verbose: 'flag',
-  y: 'flag',
-  yes: 'flag',
-  z: 'value',
-  zxid: 'value',
-} as const
+/** Each also has its first letter as a name. */
+const LONG_OPTIONS: Options = {
+  chop: flag('writes a shorter copy'),
+  dump: flag('prints all transactions'),
+  help: flag('prints the usage'),
+  recover: flag('writes a copy with correct checksums'),
+  verbose: flag('prints all transactions during a recovery'),
+  yes: flag('does not ask'),
+  zxid: valued('zxid', 'the last transaction of the copy'),
+}
+const OPTIONS: Options = {
+  ...LONG_OPTIONS,
+  ...Object.fromEntries(Object.entries(LONG_OPTIONS).map(([name, each]) => [name.charAt(0), each])),
+}
 
 const USAGE = `usage: TxnLogToolkit [-dhrvc] <txn_log_file_name> (-z <zxid>)
  -c,--chop         Write a copy that ends with the transaction of -z.
@@ -54,7 +53,7 @@ export async function runTxnLogToolkit(
   input: NodeJS.ReadableStream,
 ): Promise<number> {
   const { words, flags, values } = parseWords(args, OPTIONS, USAGE)
-  const has = (name: keyof typeof OPTIONS): boolean => flags.has(name) || flags.has(name.charAt(0))
+  const has = (name: string): boolean => flags.has(name) || flags.has(name.charAt(0))
   const [file] = words
   if (has('help') || file === undefined) {
     terminal.print(USAGE)

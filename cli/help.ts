@@ -1,0 +1,33 @@
+/** The texts of `help`. */
+import type { Command } from './command.ts'
+import { JSON_OPTION, type Option, spelled } from './options.ts'
+import { tableOf } from './table.ts'
+
+/** One form of a command. `get` and `export` have a second one, which reads the past. */
+export interface Form extends Pick<Command, 'usage' | 'does' | 'options'> {
+  readonly name: string
+}
+
+/** The usage and description of each form. */
+export function listText(forms: readonly Form[]): string {
+  return forms
+    .map(({ name, usage, does }) => `\t${`${name} ${usage}`.trimEnd()}\n\t\t${does}`)
+    .join('\n')
+}
+
+/** The options of all forms, by their names with dashes. */
+export function spelledOptions(forms: readonly Form[]): ReadonlyMap<string, Option> {
+  return new Map(
+    [...forms, { usage: '', options: JSON_OPTION }].flatMap(({ usage, options = {} }) => {
+      return Object.entries(options).map(([name, each]) => [spelled(name, usage), each] as const)
+    }),
+  )
+}
+
+/** The forms of one command, and a line for each option. */
+export function detailText(forms: readonly Form[]): string {
+  const rows = [...spelledOptions(forms)].map(([name, { value = '', does }]) => {
+    return [`${name} ${value}`.trimEnd(), does]
+  })
+  return [listText(forms), '', ...tableOf(rows).map(line => `\t${line}`)].join('\n')
+}

@@ -1,0 +1,70 @@
+/** The names and descriptions of all commands. */
+import type { Command } from '../command.ts'
+import { COMMANDS } from '../commands.ts'
+import type { Form } from '../help.ts'
+import { PAST_TOOLS } from './backup-tools.ts'
+import { START_OPTIONS } from './settings.ts'
+import { TOOLS } from './tools.ts'
+
+export const PROGRAM: Form = {
+  name: 'zk',
+  usage:
+    '[-server host:port,host:port/chroot] [-timeout ms] [-r] [-waitforconnection] [-client-configuration file] [--json] [command arguments]',
+  does: 'runs one command, or a shell without one; `help command` explains its options',
+  options: START_OPTIONS,
+}
+
+export type LocalName =
+  | 'cd'
+  | 'pwd'
+  | 'close'
+  | 'completion'
+  | 'connect'
+  | 'help'
+  | 'printwatches'
+  | 'version'
+
+/** Commands about the session itself. */
+export const LOCAL: Readonly<Record<LocalName, Omit<Command, 'run'>>> = {
+  cd: {
+    usage: '[path]',
+    does: 'chooses the znode at which relative paths begin; - goes back',
+    words: [0, 1],
+  },
+  pwd: { usage: '', does: 'prints the znode that `cd` has chosen', words: [0, 0] },
+  close: { usage: '', does: 'ends the session', words: [0, 0] },
+  completion: {
+    usage: 'bash|zsh',
+    does: 'prints the script with which that shell completes commands and options',
+    words: [1, 1],
+  },
+  connect: { usage: 'host:port', does: 'begins another session', words: [0, 1] },
+  help: {
+    usage: '[command]',
+    does: 'lists the commands, or explains the options of one',
+    words: [0, 1],
+  },
+  printwatches: { usage: 'on|off', does: 'whether events are printed', words: [0, 1] },
+  version: { usage: '', does: 'prints the version', words: [0, 0] },
+}
+
+/** All commands. The shell runs the last three itself. */
+const KNOWN: Readonly<Record<string, Omit<Command, 'run'>>> = {
+  ...COMMANDS,
+  ...LOCAL,
+  ...TOOLS,
+  history: { usage: '', does: 'lists the last commands', words: [0, 0] },
+  redo: { usage: 'cmdno', does: 'repeats one of them', words: [1, 1] },
+  quit: { usage: '', does: 'ends the shell', words: [0, 0] },
+}
+
+export const COMMAND_NAMES: readonly string[] = Object.keys(KNOWN).sort()
+
+/** Sorted by name. */
+export const FORMS: readonly Form[] = COMMAND_NAMES.flatMap(formsOf)
+
+export function formsOf(name: string): readonly Form[] {
+  return [KNOWN, PAST_TOOLS].flatMap(table =>
+    Object.hasOwn(table, name) ? [{ ...table[name]!, name }] : [],
+  )
+}

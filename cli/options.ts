@@ -1,0 +1,35 @@
+/** The options of a command. The parser, `help` and completion all read these declarations. */
+
+export interface Option {
+  /** The name of its value in `help`. Undefined: it takes no value. */
+  readonly value?: string
+  /** The values that completion offers. */
+  readonly choices?: readonly string[]
+  /** The description in `help`. */
+  readonly does: string
+}
+
+/** By name, without dashes. */
+export type Options = Readonly<Record<string, Option>>
+
+export function flag(does: string): Option {
+  return { does }
+}
+
+/** An option that takes the next word. */
+export function valued(value: string, does: string): Option {
+  return { value, does }
+}
+
+export function choice(choices: readonly string[], does: string): Option {
+  return { value: choices.join('|'), choices, does }
+}
+
+/** Every command has this option. */
+export const JSON_OPTION: Options = { json: flag('prints results and errors as JSON') }
+
+/** Long options take one dash or two. This returns the form that the usage line has. */
+export function spelled(name: string, usage: string): string {
+  const hasOneDash = name.length === 1 || usage.split(/[\s[\]|]/).includes(`-${name}`)
+  return `${hasOneDash ? '-' : '--'}${name}`
+}
