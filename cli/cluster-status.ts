@@ -1,7 +1,8 @@
 /** `zk status --cluster`: a ZkCluster as its members and the operator describe it. */
+
+import { shownName } from '../lib/base/shown.ts'
 import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
 import { reportedRole, reportedZxid } from './admin-answers.ts'
-import { shownName } from './shown.ts'
 import { behindOf } from './status.ts'
 import { tableOf } from './table.ts'
 

@@ -1,5 +1,6 @@
 /** The types of commands and of their environment. */
 import type { ZkClient } from '../client/client.ts'
+import type { Job } from '../client/subtree/job.ts'
 import type { Watcher } from '../client/watches.ts'
 import type { Options } from './options.ts'
 
@@ -11,25 +12,8 @@ export interface Given {
   readonly values: ReadonlyMap<string, string>
 }
 
-/**
- * `what` happens to `done` of `total` znodes. It throws after the user has stopped the command, so
- * long work calls it between its requests.
- */
-export type Progress = (what: string, done: number, total: number | undefined) => void
-
 /** Each call reads the file from its beginning. */
 export type FileText = () => AsyncIterable<string> | Iterable<string>
-
-/** The environment of work on many znodes. */
-export interface Job {
-  readonly zk: ZkClient
-  /** Prints a message for the user, separate from the result. */
-  readonly note: (line: string) => void
-  /** Shows how far the command is, on a terminal. */
-  readonly progress: Progress
-  /** Warns that a znode is left out for lack of a permission. That changes the exit code. */
-  readonly skip: (path: string, reason?: string) => void
-}
 
 /** The environment of a command. */
 export interface World extends Job {

@@ -1,29 +1,13 @@
-/** Znode data in JSON: as text if it is valid text, else as Base64. */
-import { base64 as base64Of } from '../lib/wire/digest-id.ts'
-import { decodeUtf8, plainUtf8Bytes } from '../lib/wire/utf8.ts'
+/** Reads znode data that is given as text or as Base64. */
+
+import type { DataJson } from '../client/subtree/znode-json.ts'
+import { plainUtf8Bytes } from '../lib/wire/utf8.ts'
 import { CommandError } from './errors.ts'
-
-export interface DataJson {
-  /** Servers distinguish null from empty data. */
-  readonly data?: string | null | undefined
-  readonly base64?: string | undefined
-}
-
-export function dataJson(data: Uint8Array | null): DataJson {
-  if (data === null) return { data }
-  const text = decodeUtf8(data, 0, data.length)
-  return isSame(plainUtf8Bytes(text), data) ? { data: text } : { base64: base64Of(data) }
-}
 
 /** Throws CommandError. */
 export function dataOf({ data, base64 }: DataJson): Uint8Array | null {
   if (base64 !== undefined) return bytesOfBase64(base64)
   return typeof data === 'string' ? plainUtf8Bytes(data) : null
-}
-
-export function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  if (a === null || b === null) return a === b
-  return a.length === b.length && a.every((byte, i) => byte === b[i])
 }
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'

@@ -1,7 +1,8 @@
 /** The result of `zk du`: the largest subtrees, values and child lists. */
+
+import { shownBytes, shownCount } from '../lib/base/amounts.ts'
 import { Largest } from '../lib/base/largest.ts'
-import { shownBytes, shownCount } from './amounts.ts'
-import { shownName } from './shown.ts'
+import { shownName } from '../lib/base/shown.ts'
 import type { SeenSubtree, SeenZnode, Size, Visitor } from './survey.ts'
 import { tableOf } from './table.ts'
 

@@ -1,6 +1,7 @@
 /** Errors of commands: the message of zkCli.sh, and advice on what to do next. */
 import { ZkError, type ZkErrorCode } from '../client/errors.ts'
-import { shownJson, shownName } from './shown.ts'
+import { SubtreeError, UnfinishedError } from '../client/subtree/job.ts'
+import { shownJson, shownName } from '../lib/base/shown.ts'
 
 export const EXIT_FAILED = 1
 /** A walk has left out znodes that the user may not read. */
@@ -86,6 +87,8 @@ const FILE_FAULTS: ReadonlyMap<unknown, string> = new Map([
 /** Converts any thrown value to a CommandError. */
 export function commandError(error: unknown): CommandError {
   if (error instanceof CommandError) return error
+  if (error instanceof UnfinishedError) return withOutcome(error.cause, error.outcome, error.advice)
+  if (error instanceof SubtreeError) return new CommandError(error.message, error.advice)
   if (!(error instanceof ZkError)) {
     return new CommandError(error instanceof Error ? messageOf(error) : String(error))
   }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
+import { FORMAT, printExport, type Znode } from '../client/subtree/export-file.ts'
 import { CommandError } from './errors.ts'
-import { FORMAT, printExport, type Znode } from './export-file.ts'
 import { readExport } from './import-file.ts'
 import { JsonPieces } from './json-pieces.ts'
 

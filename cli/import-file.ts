@@ -1,13 +1,15 @@
 /** Reads the exports of `zk`, zk-shell and ZooNavigator, part by part. */
+
+import { atTop, belowTop, FORMAT, type Znode } from '../client/subtree/export-file.ts'
+import { isCopied, isHidden } from '../client/subtree/read.ts'
+import { aclJson } from '../client/subtree/znode-json.ts'
 import { OPEN } from '../client/znodes.ts'
-import { aclJson } from './acl-text.ts'
+import { shownName } from '../lib/base/shown.ts'
+import { isWithin } from '../lib/wire/paths.ts'
 import type { FileText } from './command.ts'
 import { CommandError, commandError } from './errors.ts'
-import { atTop, belowTop, FORMAT, parseZnode, type Znode } from './export-file.ts'
+import { parseZnode } from './import-entry.ts'
 import { JsonPieces, type Keys, type Piece } from './json-pieces.ts'
-import { shownName } from './shown.ts'
-import { isWithin } from './subtree.ts'
-import { isCopied, isHidden } from './subtree-read.ts'
 
 /** Converts a piece of the file. Undefined: it is no znode to import. */
 type Convert = (piece: Piece) => Znode | undefined

@@ -1,12 +1,12 @@
 /** Commands of zkCli.sh about quotas. */
 import type { QuotaLimits } from '../client/quota.ts'
+import { shownName } from '../lib/base/shown.ts'
 import { LIMITS_NAME, QUOTA_PATH } from '../lib/wire/paths.ts'
 import type { Command, Given, World } from './command.ts'
 import { CommandError } from './errors.ts'
 import { integerOf } from './given.ts'
 import { flag, valued } from './options.ts'
 import { isQuotaEnforced, refuseNested } from './quotas.ts'
-import { shownName } from './shown.ts'
 
 const LIMITS = {
   n: ['count', 1],

@@ -2,37 +2,13 @@
 import type { ZkClient } from '../client/client.ts'
 import { op } from '../client/multi.ts'
 import { hasCode, unless } from '../client/persist.ts'
-import type { QuotaLimits } from '../client/quota.ts'
-import {
-  LIMITS_NAME,
-  parentOf,
-  QUOTA_PATH,
-  quotaSubject,
-  STATS_NAME,
-  SYSTEM_PATH,
-} from '../lib/wire/paths.ts'
+import { atTop } from '../client/subtree/export-file.ts'
+import { quotasWithin } from '../client/subtree/read.ts'
+import { failureOf } from '../client/subtree/requests.ts'
+import { shownName } from '../lib/base/shown.ts'
+import { LIMITS_NAME, parentOf, QUOTA_PATH, STATS_NAME, SYSTEM_PATH } from '../lib/wire/paths.ts'
 import { printQuota } from '../lib/wire/quota-text.ts'
 import { CommandError } from './errors.ts'
-import { atTop, belowTop } from './export-file.ts'
-import { shownName } from './shown.ts'
-import { failureOf, pathsOf, readSubtree, unlessGone } from './subtree.ts'
-
-/** The quotas at and below a znode, by the paths that this client uses. */
-export async function quotasWithin(
-  zk: ZkClient,
-  top: string,
-): Promise<ReadonlyMap<string, QuotaLimits>> {
-  const [root, chroot] = [zk.withChroot(''), zk.chroot || '/']
-  const tree = await unlessGone(readSubtree({ zk: root }, atTop(QUOTA_PATH, atTop(chroot, top))))
-  const quotas = new Map<string, QuotaLimits>()
-  for (const path of tree === undefined ? [] : pathsOf(tree)) {
-    const subject = quotaSubject(path, LIMITS_NAME)
-    if (subject === undefined || subject === '') continue
-    const quota = await root.getQuota(subject)
-    if (quota !== undefined) quotas.set(belowTop(subject, chroot), quota.limits)
-  }
-  return quotas
-}
 
 /** Servers update only one quota for each znode, so quotas must not be nested. */
 export async function refuseNested(zk: ZkClient, below: string): Promise<void> {

@@ -1,15 +1,18 @@
 /** Commands of zkCli.sh for permissions, watches and the session. */
 
+import { unlessSkipped } from '../client/subtree/job.ts'
+import { pathsOf, readSubtree } from '../client/subtree/paths.ts'
+import { mapMany } from '../client/subtree/requests.ts'
+import { aclJson, permsText } from '../client/subtree/znode-json.ts'
 import type { WatchKind } from '../client/watches.ts'
 import type { WatchType } from '../client/watching.ts'
-import { aclJson, parseAcl, permsText } from './acl-text.ts'
+import { shownName } from '../lib/base/shown.ts'
+import { parseAcl } from './acl-text.ts'
 import type { Command } from './command.ts'
 import { CommandError, withOutcome } from './errors.ts'
 import { versionOf } from './given.ts'
 import { choice, flag, valued } from './options.ts'
-import { shownName } from './shown.ts'
 import { statJson, statText } from './stat-text.ts'
-import { mapMany, pathsOf, readSubtree, unlessSkipped } from './subtree.ts'
 
 /** The options of `removewatches`. Only the first one given counts. */
 const WATCH_TYPES: readonly (readonly [string, WatchType])[] = [

@@ -1,8 +1,8 @@
 /** The result of `zk status`, computed from the answers of the members. */
 
+import { shownName } from '../lib/base/shown.ts'
 import { saysNotAllowed, saysNotServing, srvrField, srvrMode } from '../lib/wire/srvr.ts'
 import { zxidFrom } from './admin-answers.ts'
-import { shownName } from './shown.ts'
 import { tableOf } from './table.ts'
 
 /** Why a member does not serve because of its disk, from /commands/zabstate of its AdminServer. */

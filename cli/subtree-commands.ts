@@ -1,10 +1,13 @@
 /** Commands for subtrees that zkCli.sh does not have. */
+
+import { deletablePaths, deleteSubtree } from '../client/subtree/delete.ts'
+import { unlessSkipped } from '../client/subtree/job.ts'
+import { type Branch, pathsOf, readSubtree } from '../client/subtree/paths.ts'
+import { mapMany } from '../client/subtree/requests.ts'
+import { shownName } from '../lib/base/shown.ts'
 import type { Command, Given, Result, World } from './command.ts'
 import { integerOf } from './given.ts'
 import { flag, valued } from './options.ts'
-import { shownName } from './shown.ts'
-import { type Branch, mapMany, pathsOf, readSubtree, unlessSkipped } from './subtree.ts'
-import { deletablePaths, deleteSubtree } from './subtree-delete.ts'
 
 function drawn({ children }: Branch, indent: string = ''): readonly string[] {
   return children.flatMap((child, i) => {

@@ -2,10 +2,12 @@
  * Visits every znode of a subtree, and sums up each subtree in it. It keeps only the child lists
  * on the way to the present znodes, so the tree may have any size.
  */
+
+import { childOf } from '../client/chroot.ts'
+import type { Job } from '../client/subtree/job.ts'
+import { unlessSkipped } from '../client/subtree/job.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import { plainUtf8Bytes } from '../lib/wire/utf8.ts'
-import type { Job } from './command.ts'
-import { below, unlessSkipped } from './subtree.ts'
 
 export interface Size {
   readonly znodes: number
@@ -83,7 +85,7 @@ class Survey {
     while (places.length < AT_ONCE) {
       const parent = this.#open.at(-1)
       if (parent === undefined) break
-      places.push(new Place(below(parent.path, parent.children[parent.taken++]!), parent))
+      places.push(new Place(childOf(parent.path, parent.children[parent.taken++]!), parent))
       if (parent.taken === parent.children.length) this.#open.pop()
     }
     return places

@@ -1,7 +1,8 @@
 /** The tables of clients and paths in `zk top`. */
+
+import { shownBytes } from '../lib/base/amounts.ts'
+import { shownName } from '../lib/base/shown.ts'
 import { FIGURES, type Figure, type Rates, shownPath, type Top } from '../lib/wire/top.ts'
-import { shownBytes } from './amounts.ts'
-import { shownName } from './shown.ts'
 import { tableOf } from './table.ts'
 
 /** The room that names need beside the figures. A narrow terminal shows fewer figures. */

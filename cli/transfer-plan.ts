@@ -1,16 +1,16 @@
 /** Compares the znodes of a copy with the ensemble, before anything is written. */
 import type { ZkClient } from '../client/client.ts'
 import { hasCode } from '../client/persist.ts'
+import type { Znode } from '../client/subtree/export-file.ts'
+import type { Job } from '../client/subtree/job.ts'
+import { isHidden } from '../client/subtree/read.ts'
+import { mapMany, unlessGone } from '../client/subtree/requests.ts'
+import { sequenceAfter, sequenceOf } from '../client/subtree/sequence.ts'
+import { isSame } from '../client/subtree/znode-json.ts'
 import type { AclEntry } from '../client/znodes.ts'
+import { shownName } from '../lib/base/shown.ts'
 import { parentOf } from '../lib/wire/paths.ts'
-import type { Job } from './command.ts'
-import { isSame } from './data-text.ts'
 import { CommandError } from './errors.ts'
-import type { Znode } from './export-file.ts'
-import { sequenceAfter, sequenceOf } from './sequence.ts'
-import { shownName } from './shown.ts'
-import { mapMany, unlessGone } from './subtree.ts'
-import { isHidden } from './subtree-read.ts'
 
 /** Each call yields all znodes again, parents first. They need not fit into memory. */
 export type Source = () => AsyncIterable<readonly Znode[]> | Iterable<readonly Znode[]>

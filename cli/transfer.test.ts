@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ZkClient } from '../client/client.ts'
 import { ZkError } from '../client/errors.ts'
-import type { Job } from './command.ts'
+import type { Job } from '../client/subtree/job.ts'
 import { progressText } from './progress.ts'
 import { writeZnodes } from './transfer.ts'
 

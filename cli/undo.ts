@@ -1,10 +1,13 @@
 /** Brings an earlier state of a subtree back into the live ensemble. */
+
+import { deleteUnchanged } from '../client/subtree/delete.ts'
+import type { Job } from '../client/subtree/job.ts'
+import { pathsOf, readSubtree } from '../client/subtree/paths.ts'
+import { isCopied } from '../client/subtree/read.ts'
+import { mapMany, unlessGone } from '../client/subtree/requests.ts'
+import { shownName } from '../lib/base/shown.ts'
 import { parentOf } from '../lib/wire/paths.ts'
-import type { Job, Result, World } from './command.ts'
-import { shownName } from './shown.ts'
-import { mapMany, pathsOf, readSubtree, unlessGone } from './subtree.ts'
-import { deleteUnchanged } from './subtree-delete.ts'
-import { isCopied } from './subtree-read.ts'
+import type { Result, World } from './command.ts'
 import { writeZnodes } from './transfer.ts'
 import { planOf, type Source, type State } from './transfer-plan.ts'
 

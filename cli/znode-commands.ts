@@ -1,22 +1,23 @@
 /** Commands of zkCli.sh for znodes and their data. */
 
 import { ZkError } from '../client/errors.ts'
+import { DELETE_BATCH, deleteSubtree } from '../client/subtree/delete.ts'
+import { listedPaths, readSubtree } from '../client/subtree/paths.ts'
+import { dataJson } from '../client/subtree/znode-json.ts'
 import type { CreateOptions } from '../client/znodes.ts'
+import { hexDump } from '../lib/base/hex-dump.ts'
+import { shownName } from '../lib/base/shown.ts'
 import { base64 } from '../lib/wire/digest-id.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import { decodeUtf8, plainUtf8Bytes } from '../lib/wire/utf8.ts'
 import { parseAcl } from './acl-text.ts'
 import type { Command, Given, Result, World } from './command.ts'
-import { bytesOfBase64, dataJson } from './data-text.ts'
+import { bytesOfBase64 } from './data-text.ts'
 import { CommandError } from './errors.ts'
 import { integerOf, versionOf } from './given.ts'
-import { hexDump } from './hex-dump.ts'
 import { flag, valued } from './options.ts'
-import { shownName } from './shown.ts'
 import { statJson, statText } from './stat-text.ts'
-import { listedPaths, readSubtree } from './subtree.ts'
 import { confirmDelete } from './subtree-commands.ts'
-import { DELETE_BATCH, deleteSubtree } from './subtree-delete.ts'
 
 /** Servers store 40 bits. */
 const TTL_MS_MAX = 0xff_ffff_ffff

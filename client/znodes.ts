@@ -164,3 +164,8 @@ const FLAGS = {
 function badOptions(reason: string, asked: Asked): ZkError {
   return new ZkError('badArguments', asked, { reason })
 }
+
+/** Whether all clients have these permissions. */
+export function isOpenFor(acl: readonly AclEntry[], wanted: number): boolean {
+  return acl.some(({ scheme, perms }) => scheme === 'world' && (perms & wanted) === wanted)
+}

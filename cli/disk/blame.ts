@@ -3,8 +3,8 @@ import type { History } from '../../archive/history.ts'
 import type { Target } from '../../archive/target.ts'
 import { hex, type SessionId, type Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
+import { isWithin } from '../../lib/wire/paths.ts'
 import type { SingleTxn, Txn } from '../../lib/wire/records/txn.ts'
-import { isWithin } from '../subtree.ts'
 
 /** The parts of a transaction that have changed a znode. A failed multi has none. */
 export function changesOf({ body }: Txn): readonly SingleTxn[] {

@@ -1,6 +1,7 @@
 /** Compares the logs of two members, transaction by transaction. */
+
+import { isSame } from '../../client/subtree/znode-json.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
-import { isSame } from '../data-text.ts'
 import type { LogEntry } from './log-entries.ts'
 
 /** Transactions that follow each other and have the same answer. */

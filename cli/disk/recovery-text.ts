@@ -1,10 +1,11 @@
 /** What `zk recover` shows: the disks of the members, and what a decision for one of them costs. */
+
+import { shownName } from '../../lib/base/shown.ts'
 import type { DiskReport } from '../../lib/wire/disk-report.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { lastWriteTime, named } from '../../node/zab/disk-text.ts'
 import { keepsSessions, stateToken } from '../../node/zab/recovery.ts'
 import { contains } from '../../node/zab/terms.ts'
-import { shownName } from '../shown.ts'
 import { tableOf } from '../table.ts'
 
 export { apacheObjection } from '../../node/zab/recovery.ts'

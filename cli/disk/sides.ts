@@ -1,8 +1,9 @@
 /** Whether the members that `zk recover` reaches are one ensemble, before and after a decision. */
+
+import { shownName } from '../../lib/base/shown.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { named } from '../../node/zab/disk-text.ts'
 import { isForeign } from '../../node/zab/ensemble-id.ts'
-import { shownName } from '../shown.ts'
 import { standaloneText } from '../status.ts'
 import { isServing, type MemberDisk } from './recovery-text.ts'
 

@@ -1,5 +1,16 @@
 /** The znodes of a snapshot: as text, as JSON, as an export, and compared with another one. */
 
+import type { Znode } from '../../client/subtree/export-file.ts'
+import { isCopied } from '../../client/subtree/read.ts'
+import { sequenceOf } from '../../client/subtree/sequence.ts'
+import {
+  type AclJson,
+  aclJson,
+  type DataJson,
+  dataJson,
+  isSame,
+} from '../../client/subtree/znode-json.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { LIMITS_NAME, QUOTA_PATH } from '../../lib/wire/paths.ts'
 import { parseQuota } from '../../lib/wire/quota-text.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
@@ -8,14 +19,8 @@ import { Field } from '../../node/tree/columns.ts'
 import { NOT_FOUND, ROOT } from '../../node/tree/data-tree.ts'
 import type { Database } from '../../node/tree/database.ts'
 import { OwnerKind, ttlOf } from '../../node/tree/owner.ts'
-import { type AclJson, aclJson } from '../acl-text.ts'
-import { type DataJson, dataJson, isSame } from '../data-text.ts'
 import { CommandError } from '../errors.ts'
-import type { Znode } from '../export-file.ts'
-import { sequenceOf } from '../sequence.ts'
-import { shownName } from '../shown.ts'
 import { statJson } from '../stat-text.ts'
-import { isCopied } from '../subtree-read.ts'
 import { dataPreview } from './txn-text.ts'
 
 export interface StoredZnode {

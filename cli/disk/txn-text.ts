@@ -1,13 +1,13 @@
 /** Transactions as `zk log` prints them. */
+
+import { type AclJson, aclJson, type DataJson, dataJson } from '../../client/subtree/znode-json.ts'
 import type { AclEntry } from '../../client/znodes.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { errorName } from '../../lib/wire/errors.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
 import type { Txn, TxnBody } from '../../lib/wire/records/txn.ts'
-import { type AclJson, aclJson } from '../acl-text.ts'
-import { type DataJson, dataJson } from '../data-text.ts'
-import { shownName } from '../shown.ts'
 import { timeJson } from '../stat-text.ts'
 
 /** Where Apache spells the name of an operation differently. */

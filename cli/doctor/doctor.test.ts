@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DAY_MS } from '../../lib/base/amounts.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { DAY_MS } from '../amounts.ts'
 import { judge } from '../status.ts'
 import { checkCertificate, checkEnsemble, checkMembers, type Examined } from './members.ts'
 import { type Finding, reportText } from './report.ts'

@@ -1,6 +1,7 @@
 /** The checks of `zk doctor` on the answers of the members. */
+
+import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
 import type { Answer } from '../../lib/wire/admin-answers.ts'
-import { DAY_MS, shownBytes, shownCount, shownTime } from '../amounts.ts'
 import type { EnsembleStatus, MemberStatus } from '../status.ts'
 import { type Check, type Finding, levelIn, type Report } from './report.ts'
 import type { Servers } from './znodes.ts'

@@ -1,6 +1,6 @@
 /** What `zk doctor` finds, and its text. */
-import { DAY_MS } from '../amounts.ts'
-import { shownName } from '../shown.ts'
+import { DAY_MS } from '../../lib/base/amounts.ts'
+import { shownName } from '../../lib/base/shown.ts'
 
 export type Check =
   | 'quorum'

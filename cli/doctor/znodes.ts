@@ -2,13 +2,14 @@
 
 import type { ZkClient } from '../../client/client.ts'
 import { hasCode } from '../../client/persist.ts'
+import type { Job } from '../../client/subtree/job.ts'
+import { quotasWithin } from '../../client/subtree/read.ts'
+import { sequenceOf } from '../../client/subtree/sequence.ts'
+import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
 import { Largest } from '../../lib/base/largest.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
-import { DAY_MS, shownBytes, shownCount, shownTime } from '../amounts.ts'
-import type { Job } from '../command.ts'
-import { isQuotaEnforced, quotasWithin } from '../quotas.ts'
-import { sequenceOf } from '../sequence.ts'
+import { isQuotaEnforced } from '../quotas.ts'
 import { type SeenZnode, surveyServer, utf8Length, type Visitor } from '../survey.ts'
 import { type Check, type Finding, levelIn, type Report } from './report.ts'
 

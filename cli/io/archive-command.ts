@@ -7,12 +7,12 @@ import { parseSchedule, type Schedule } from '../../archive/io/upkeep.ts'
 import { parseDuration } from '../../archive/target.ts'
 import { LineLog } from '../../lib/base/line-log.ts'
 import type { Log } from '../../lib/base/ports.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { type HostPort, parseHostPort } from '../../lib/wire/config-string.ts'
 import { lineWriter, standardOutput } from '../../node/io/log/log-output.ts'
 import type { Given, Result } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
-import { shownName } from '../shown.ts'
 import type { ToolWorld } from './tool.ts'
 
 const DEFAULTS = { schedule: '0 0 * * *', retention: '7d', interval: '5s', buffer: '64' } as const

@@ -1,9 +1,9 @@
 /** Splits words into options and arguments. Options may have one dash or two, as in zkCli.sh. */
 import { parseArgs } from 'node:util'
+import { shownName } from '../../lib/base/shown.ts'
 import type { Command, Given } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { JSON_OPTION, type Options, spelled } from '../options.ts'
-import { shownName } from '../shown.ts'
 import { resolvePath } from '../working-path.ts'
 
 /**

@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { shownName } from '../../lib/base/shown.ts'
 import type { AdminAnswers, Answer } from '../../lib/wire/admin-answers.ts'
 import { KINDS } from '../../operator/api/kinds.ts'
 import { PORTS } from '../../operator/api/limits.ts'
@@ -12,7 +13,6 @@ import { KubeClient } from '../../operator/io/kube-client.ts'
 import { hasReason, KubeError } from '../../operator/ports/kube-api.ts'
 import { type ClusterReport, type ClusterStatus, clusterStatus } from '../cluster-status.ts'
 import { CommandError } from '../errors.ts'
-import { shownName } from '../shown.ts'
 
 /** A user waits, so calls are not repeated for as long as the operator does. */
 const TIMEOUTS = { callMs: 5000, retryForMs: 5000 }

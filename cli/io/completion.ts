@@ -1,7 +1,7 @@
 /** What Tab completes in the shell. */
 
+import { shownName } from '../../lib/base/shown.ts'
 import { spelledOptions } from '../help.ts'
-import { shownName } from '../shown.ts'
 import { resolvePath } from '../working-path.ts'
 import { COMMAND_NAMES, formsOf } from './catalog.ts'
 import type { Session } from './session.ts'

@@ -1,12 +1,12 @@
 /** The files that `zk log` and `zk snapshot` read. */
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { shownName } from '../../lib/base/shown.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import { FileDisk } from '../../node/io/disk/file-disk.ts'
 import type { Disk } from '../../node/storage/disk.ts'
 import { listSnapshots, type StorageFile } from '../../node/storage/file-names.ts'
 import { CommandError } from '../errors.ts'
-import { shownName } from '../shown.ts'
 
 export const DISK: Disk = new FileDisk()
 

@@ -1,9 +1,10 @@
 /** `zk du`: reads the sizes from an ensemble or from a snapshot. */
+
+import { shownName } from '../../lib/base/shown.ts'
 import type { Given, Result } from '../command.ts'
 import { UsageVisitor, usageText } from '../du.ts'
 import { CommandError } from '../errors.ts'
 import { choiceOf, integerOf } from '../given.ts'
-import { shownName } from '../shown.ts'
 import { type Size, surveyServer, surveyTree, type Visitor } from '../survey.ts'
 import type { ToolWorld } from './tool.ts'
 

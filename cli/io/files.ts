@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { pipeline as pipe, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
+import { shownName } from '../../lib/base/shown.ts'
 import type { FileText } from '../command.ts'
 import { CommandError } from '../errors.ts'
-import { shownName } from '../shown.ts'
 
 const PART_BYTES = 1 << 20
 

@@ -6,10 +6,10 @@ import type { History } from '../../archive/history.ts'
 import { ArchiveHistory } from '../../archive/io/archive-history.ts'
 import { isUrl, openStore } from '../../archive/io/open-store.ts'
 import { parseTarget, parseZxid, type Target } from '../../archive/target.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { zlibCompression } from '../../node/io/disk/gzip.ts'
 import type { Given } from '../command.ts'
 import { CommandError } from '../errors.ts'
-import { shownName } from '../shown.ts'
 import { DISK, sizeOf } from './disk-files.ts'
 
 /** `--from`, else ZK_ARCHIVE. */

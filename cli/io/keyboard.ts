@@ -1,6 +1,6 @@
 /** The lines that a user types, or a script sends: commands, and answers to questions. */
 import { createInterface, type Interface, type ReadLineOptions } from 'node:readline/promises'
-import { shownName } from '../shown.ts'
+import { shownName } from '../../lib/base/shown.ts'
 
 export interface Streams {
   readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean }

@@ -1,5 +1,6 @@
 /** `zk log`: reads the transaction logs of any member. */
 
+import { shownJson } from '../../lib/base/shown.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import { JuteError } from '../../lib/wire/reader.ts'
 import { listLogs } from '../../node/storage/file-names.ts'
@@ -8,7 +9,6 @@ import { compareLogs, comparisonText } from '../disk/log-compare.ts'
 import { type LogEntry, logEntries, txnOf } from '../disk/log-entries.ts'
 import { LogCheck, type LogReport, reportText } from '../disk/log-report.ts'
 import { partAt, txnJson, txnText } from '../disk/txn-text.ts'
-import { shownJson } from '../shown.ts'
 import { DISK, filesOf, sizeOf, snapshotsBeside, twoOf } from './disk-files.ts'
 import type { ToolWorld } from './tool.ts'
 

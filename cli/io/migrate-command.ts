@@ -1,12 +1,12 @@
 /** `zk migrate --check`: the obstacles that a ZkCluster with default settings would report. */
 import { parseAddresses } from '../../client/addresses.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { PORTS } from '../../operator/api/limits.ts'
 import { oldQuestions } from '../../operator/io/old-ensemble-client.ts'
 import { findObstacles, freeFirstId } from '../../operator/ports/obstacles.ts'
 import { surveyOld } from '../../operator/ports/old-ensemble.ts'
 import type { Given, Result } from '../command.ts'
 import { CommandError } from '../errors.ts'
-import { shownName } from '../shown.ts'
 import { tlsOf } from './members.ts'
 import type { ToolWorld } from './tool.ts'
 

@@ -1,6 +1,7 @@
 /** One execution of a command, which the user can stop. */
+
+import { shownName } from '../../lib/base/shown.ts'
 import { CommandError, EXIT_SKIPPED, stopped } from '../errors.ts'
-import { shownName } from '../shown.ts'
 import type { Terminal } from './terminal.ts'
 
 /** How long a command on many znodes may take to say how far it came. */

@@ -1,6 +1,6 @@
 /** A terminal that shows one changing page. It is restored at the end, however that comes. */
 import type { ReadStream, WriteStream } from 'node:tty'
-import { shownText } from '../shown.ts'
+import { shownText } from '../../lib/base/shown.ts'
 import type { Size } from '../top.ts'
 
 const ESC = '\x1b['

@@ -7,6 +7,7 @@ import {
   type WatchEvent,
   type ZkClient,
 } from '../../client/io/index.ts'
+import { shownJson, shownName } from '../../lib/base/shown.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
 import type { Result, World } from '../command.ts'
 import { COMMANDS } from '../commands.ts'
@@ -14,7 +15,6 @@ import { completionScript, SHELLS } from '../completion-script.ts'
 import { CommandError, commandError, EXIT_FAILED, EXIT_NO_COMMAND, errorText } from '../errors.ts'
 import { choiceOf } from '../given.ts'
 import { detailText, listText } from '../help.ts'
-import { shownJson, shownName } from '../shown.ts'
 import { isThere } from '../transfer-plan.ts'
 import { resolvePath } from '../working-path.ts'
 import { asksForHelp, hasOption, parseCommand } from './arguments.ts'

@@ -1,7 +1,8 @@
 /** Reads commands line by line from a user or a script. */
+
+import { shownName } from '../../lib/base/shown.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
-import { shownName } from '../shown.ts'
 import { wordsOf } from '../words.ts'
 import { completions } from './completion.ts'
 import { HISTORY_MAX, readHistory, saveLine } from './history-file.ts'

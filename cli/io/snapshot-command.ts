@@ -1,5 +1,7 @@
 /** `zk snapshot`: reads the snapshots of any member. */
 import { constants, createGunzip } from 'node:zlib'
+import { printExport } from '../../client/subtree/export-file.ts'
+import { shownJson, shownName } from '../../lib/base/shown.ts'
 import { gunzipSource, zlibCompression } from '../../node/io/disk/gzip.ts'
 import type { Compression } from '../../node/storage/disk.ts'
 import { listSnapshots } from '../../node/storage/file-names.ts'
@@ -19,8 +21,6 @@ import {
   znodesBelow,
 } from '../disk/snapshot-znodes.ts'
 import { CommandError } from '../errors.ts'
-import { printExport } from '../export-file.ts'
-import { shownJson, shownName } from '../shown.ts'
 import { DISK, filesOf, sizeOf, twoOf } from './disk-files.ts'
 import type { Terminal } from './terminal.ts'
 import type { ToolWorld } from './tool.ts'

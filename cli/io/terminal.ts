@@ -4,9 +4,9 @@
 import { isUtf8 } from 'node:buffer'
 import { fstatSync } from 'node:fs'
 import { javaDate } from '../../lib/base/java-format.ts'
+import { shownText } from '../../lib/base/shown.ts'
 import type { Result } from '../command.ts'
 import { progressText } from '../progress.ts'
-import { shownText } from '../shown.ts'
 
 /** Text has no lower bytes than the bell. */
 const BELL = 0x07

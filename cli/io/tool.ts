@@ -1,5 +1,7 @@
 /** The type of commands that need no session, or not always. */
-import type { Command, Given, Job, Result } from '../command.ts'
+
+import type { Job } from '../../client/subtree/job.ts'
+import type { Command, Given, Result } from '../command.ts'
 import type { Settings } from './settings.ts'
 import type { Terminal } from './terminal.ts'
 

@@ -1,9 +1,9 @@
 /** `zk top`: shows the load of members, clients and paths once a second until the user ends it. */
 import { setTimeout as pause } from 'node:timers/promises'
+import { shownJson } from '../../lib/base/shown.ts'
 import { CLIENTS_MAX, COUNTS_FOR_MS, FIGURES, type Figure, type Top } from '../../lib/wire/top.ts'
 import type { Given, Result } from '../command.ts'
 import { choiceOf, integerOf } from '../given.ts'
-import { shownJson } from '../shown.ts'
 import { type MemberLoad, type Size, topText } from '../top.ts'
 import { rankingLines } from '../top-ranking.ts'
 import { Screen } from './screen.ts'

@@ -2,7 +2,7 @@
  * Looks for evidence that the password of a digest user is right. Servers accept every password:
  * a wrong one is just another identity, which no ACL names.
  */
-import { below } from '../../cli/subtree.ts'
+import { childOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
 import { hasCode } from '../../client/persist.ts'
 import type { AclEntry } from '../../client/znodes.ts'
@@ -38,7 +38,7 @@ export async function doubtAbout(
     // The right password would show the hash in this entry.
     if (own.some(({ id, perms }) => id === `${user}:x` && perms & Perms.admin)) wrong ??= path
     const { children = [] } = (await member.getChildren(path).catch(() => undefined)) ?? {}
-    for (const name of children.slice(0, CHILDREN_MAX)) paths.add(below(path, name))
+    for (const name of children.slice(0, CHILDREN_MAX)) paths.add(childOf(path, name))
   }
   for (let at = 0; at < Math.min(paths.size, ZNODES_MAX); ) {
     const batch = [...paths].slice(at, at + AT_ONCE)

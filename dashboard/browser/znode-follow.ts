@@ -1,7 +1,8 @@
 /** The selected znode, kept up to date by a watch. */
-import { unlessGone } from '../../cli/subtree.ts'
+
 import type { ZkClient } from '../../client/client.ts'
 import { persist } from '../../client/persist.ts'
+import { unlessGone } from '../../client/subtree/requests.ts'
 import type { AclEntry, ZnodeData } from '../../client/znodes.ts'
 
 export interface Found {

@@ -1,6 +1,6 @@
 /** Finds znodes by name in the whole tree. The search reports progress, and can be stopped. */
 
-import { below } from '../../cli/subtree.ts'
+import { childOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
 import { hasCode } from '../../client/persist.ts'
 import { messageOf } from '../state/fault.ts'
@@ -63,10 +63,10 @@ export class ZnodeSearch {
         const { children } = await this.#zk.getChildren(path)
         seen += children.length
         for (const name of children) {
-          this.#folders.push(below(path, name))
+          this.#folders.push(childOf(path, name))
           // A folder may have 100,000 matches, and the page cannot draw so many links.
           if (found.length >= FOUND_MAX) continue
-          if (name.toLowerCase().includes(this.#wanted)) found.push(below(path, name))
+          if (name.toLowerCase().includes(this.#wanted)) found.push(childOf(path, name))
         }
       } catch (error) {
         if (hasCode(error, 'noAuth')) hidden++

@@ -1,6 +1,6 @@
 /** What a user sees of the change from one value of a znode to the next. */
-import { isSame } from '../../cli/data-text.ts'
-import { hexDump } from '../../cli/hex-dump.ts'
+import { isSame } from '../../client/subtree/znode-json.ts'
+import { hexDump } from '../../lib/base/hex-dump.ts'
 import { type DiffLine, diffOf } from './diff.ts'
 import type { Past } from './history.ts'
 import { prettyJson, textOf } from './znode-text.ts'

@@ -1,5 +1,5 @@
 /** Interprets the state of the members: quorum, lag, and advice. */
-import { shownText } from '../../cli/shown.ts'
+import { shownText } from '../../lib/base/shown.ts'
 import { type Member, NO_ADMIN_SERVER } from '../../lib/wire/live.ts'
 import type { Live, Sample } from './live.ts'
 import { shownFigure } from './load.ts'

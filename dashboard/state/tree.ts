@@ -1,5 +1,5 @@
 /** The tree of znodes as rows. Only open folders have been read. */
-import { below } from '../../cli/subtree.ts'
+import { childOf } from '../../client/chroot.ts'
 import { nameOf, parentOf, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 
 /** The sorted names of children, by the path of the open folder. */
@@ -32,9 +32,9 @@ export function rowsOf(folders: Folders, filter: string = ''): readonly Row[] {
     const at = rows.length
     rows.push({ path, name, depth, isOpen: names !== undefined })
     for (const child of names ?? []) {
-      if (openHere?.has(child) === true) visit(below(path, child), child, depth + 1)
+      if (openHere?.has(child) === true) visit(childOf(path, child), child, depth + 1)
       else if (wanted === '' || isWanted(child)) {
-        rows.push({ path: below(path, child), name: child, depth: depth + 1, isOpen: false })
+        rows.push({ path: childOf(path, child), name: child, depth: depth + 1, isOpen: false })
       }
     }
     if (wanted !== '' && depth > 0 && rows.length === at + 1 && !isWanted(name)) rows.pop()

@@ -1,5 +1,5 @@
 /** Shows and edits data of znodes as text, JSON or hex, without any unintended change of bytes. */
-import { isSame } from '../../cli/data-text.ts'
+import { isSame } from '../../client/subtree/znode-json.ts'
 import { decodeUtf8, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 
 /** Undefined: the bytes are not valid UTF-8. */

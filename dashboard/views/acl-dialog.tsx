@@ -1,11 +1,11 @@
 /** The dialog that changes the ACL of a znode. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { shownName } from '../../cli/shown.ts'
-import { isHidden } from '../../cli/subtree-read.ts'
 import type { ZkClient } from '../../client/client.ts'
 import { hasCode } from '../../client/persist.ts'
+import { isHidden } from '../../client/subtree/read.ts'
 import type { AclEntry } from '../../client/znodes.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { useDraft } from '../browser/drafts.ts'
 import { messageOf } from '../state/fault.ts'

@@ -1,6 +1,6 @@
 /** What every view shows above its content: a split, a lost quorum, disk or memory trouble. */
 import type { JSX } from 'preact'
-import { shownName, shownText } from '../../cli/shown.ts'
+import { shownName, shownText } from '../../lib/base/shown.ts'
 import {
   capital,
   nameOf,

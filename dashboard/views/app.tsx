@@ -1,7 +1,7 @@
 /** The frame around the views, with the state of the connection. */
 import type { JSX } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { shownName } from '../../cli/shown.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { hasDraft } from '../browser/drafts.ts'
 import { addressAt } from '../browser/fallback.ts'
 import type { LiveLink } from '../browser/live-link.ts'

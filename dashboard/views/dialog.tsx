@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { shownText } from '../../cli/shown.ts'
+import { shownText } from '../../lib/base/shown.ts'
 import { holdPage } from '../browser/fallback.ts'
 import { messageOf } from '../state/fault.ts'
 

@@ -1,6 +1,6 @@
 /** The view of the ensemble: its members, current problems, and recent events. */
 import type { JSX } from 'preact'
-import { shownName } from '../../cli/shown.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import type { LiveEvent, Member, Role } from '../../lib/wire/live.ts'
 import { addressAt } from '../browser/fallback.ts'
 import { adviceOf, capital, lagOf, leaderOf, nameOf, quorumOf } from '../state/ensemble.ts'

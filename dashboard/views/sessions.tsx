@@ -1,7 +1,7 @@
 /** Lists of sessions and watches, one page of rows at a time. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { shownName } from '../../cli/shown.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import type { Answer } from '../../lib/wire/live.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { shownDuration } from '../state/load.ts'

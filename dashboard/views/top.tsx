@@ -1,7 +1,7 @@
 /** The clients and paths of the whole ensemble with the most load. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { shownName } from '../../cli/shown.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { FIGURES, type Figure, type Rates, shownPath, type Top } from '../../lib/wire/top.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { capital } from '../state/ensemble.ts'

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { hexDump } from '../../cli/hex-dump.ts'
-import { shownText } from '../../cli/shown.ts'
+import { hexDump } from '../../lib/base/hex-dump.ts'
+import { shownText } from '../../lib/base/shown.ts'
 import { prettyJson, textOf } from '../state/znode-text.ts'
 
 const SHAPES = ['Text', 'JSON', 'Hex'] as const

@@ -2,10 +2,10 @@
 
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { shownName } from '../../cli/shown.ts'
 import type { ZkClient } from '../../client/client.ts'
 import { hasCode } from '../../client/persist.ts'
 import type { ZnodeData } from '../../client/znodes.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { CONFIG_PATH, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { type Found, followZnode } from '../browser/znode-follow.ts'

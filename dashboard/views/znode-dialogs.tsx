@@ -1,11 +1,13 @@
 /** Dialogs that create and delete znodes. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { shownName } from '../../cli/shown.ts'
-import { below, mapMany, pathsOf, readSubtree, unlessGone } from '../../cli/subtree.ts'
-import { deleteSubtree } from '../../cli/subtree-delete.ts'
+import { childOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
+import { deleteSubtree } from '../../client/subtree/delete.ts'
+import { pathsOf, readSubtree } from '../../client/subtree/paths.ts'
+import { mapMany, unlessGone } from '../../client/subtree/requests.ts'
 import { CREATOR_ONLY, type CreateOptions, OPEN } from '../../client/znodes.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { messageOf } from '../state/fault.ts'
 import { Dialog } from './dialog.tsx'
 
@@ -37,7 +39,7 @@ export function CreateDialog({ zk, path, onClose, onDone }: ChangeProps): JSX.El
       isReady={name !== '' || options.sequential === true}
       onAction={async () => {
         const acl = isOwn ? CREATOR_ONLY : OPEN
-        const created = await zk.create(below(path, name), data, { ...options, acl })
+        const created = await zk.create(childOf(path, name), data, { ...options, acl })
         onDone(created.path)
       }}
       onClose={onClose}

@@ -1,7 +1,7 @@
 /** The earlier values of a znode, and the differences between them. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { shownText } from '../../cli/shown.ts'
+import { shownText } from '../../lib/base/shown.ts'
 import { changeOf } from '../state/change.ts'
 import type { DiffLine } from '../state/diff.ts'
 import type { Past } from '../state/history.ts'

@@ -1,8 +1,8 @@
 /** The results of a search so far. */
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { shownName } from '../../cli/shown.ts'
 import type { ZkClient } from '../../client/client.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { useStore } from '../browser/store.ts'
 import type { ZnodeSearch } from '../browser/znode-search.ts'
 import { hashOf } from '../state/route.ts'

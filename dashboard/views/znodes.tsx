@@ -1,8 +1,8 @@
 /** The tree of znodes, and details of the selected one. */
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { shownName } from '../../cli/shown.ts'
 import type { SessionState } from '../../client/session.ts'
+import { shownName } from '../../lib/base/shown.ts'
 import { pathFault } from '../../lib/wire/paths.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { useStore } from '../browser/store.ts'

@@ -69,3 +69,8 @@ export function topNamespace(path: string): string {
   const second = path.indexOf('/', 1)
   return second < 0 ? path.slice(1) : path.slice(1, second)
 }
+
+/** Whether `path` is `top` or lies below it. */
+export function isWithin(path: string, top: string): boolean {
+  return top === '/' || path === top || path.startsWith(`${top}/`)
+}

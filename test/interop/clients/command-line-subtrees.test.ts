@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after } from 'node:test'
-import type { Znode } from '../../../cli/export-file.ts'
 import { typed } from '../../../cli/io/testing/run.ts'
-import { readZnodes } from '../../../cli/subtree-read.ts'
 import { writeZnodes } from '../../../cli/transfer.ts'
 import { connect } from '../../../client/io/index.ts'
+import type { Znode } from '../../../client/subtree/export-file.ts'
+import { readZnodes } from '../../../client/subtree/read.ts'
 import { suite } from '../harness/suite.ts'
 
 const FOLDER = mkdtempSync(join(tmpdir(), 'zkcluster-subtrees-'))

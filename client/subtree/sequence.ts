@@ -1,8 +1,9 @@
 /** The counter of a znode from which its sequential children get their numbers. */
-import type { ZkClient } from '../client/client.ts'
-import { op } from '../client/multi.ts'
-import type { Stat } from '../lib/wire/records/data.ts'
-import { below } from './subtree.ts'
+
+import type { Stat } from '../../lib/wire/records/data.ts'
+import { childOf } from '../chroot.ts'
+import type { ZkClient } from '../client.ts'
+import { op } from '../multi.ts'
 
 /** The counter counts creates. `cversion` also counts deletes. */
 export function sequenceOf({ cversion, numChildren }: Stat): number {
@@ -31,7 +32,7 @@ export async function raiseSequence(
   wanted: number,
   onRest: (rest: number) => void,
 ): Promise<void> {
-  const child = below(path, `zk-${zk.uuid().slice(0, 8)}`)
+  const child = childOf(path, `zk-${zk.uuid().slice(0, 8)}`)
   const step = [op.create(child), op.delete(child)]
   const stepBytes = 6 * (zk.chroot + child).length + 80
   const most = Math.min(STEPS_AT_ONCE, Math.ceil(REQUEST_BYTES / stepBytes))

@@ -1,16 +1,23 @@
 /** Reads all that a copy needs of a subtree. */
-import type { ZkClient } from '../client/client.ts'
-import { hasCode } from '../client/persist.ts'
-import type { QuotaLimits } from '../client/quota.ts'
-import type { AclEntry } from '../client/znodes.ts'
-import { parentOf, SYSTEM_PATH } from '../lib/wire/paths.ts'
-import type { Job } from './command.ts'
-import { CommandError } from './errors.ts'
-import type { Znode } from './export-file.ts'
-import { quotasWithin } from './quotas.ts'
+
+import { shownName } from '../../lib/base/shown.ts'
+import {
+  isWithin,
+  LIMITS_NAME,
+  parentOf,
+  QUOTA_PATH,
+  quotaSubject,
+  SYSTEM_PATH,
+} from '../../lib/wire/paths.ts'
+import type { ZkClient } from '../client.ts'
+import { hasCode } from '../persist.ts'
+import type { QuotaLimits } from '../quota.ts'
+import type { AclEntry } from '../znodes.ts'
+import { atTop, belowTop, type Znode } from './export-file.ts'
+import { type Job, SubtreeError } from './job.ts'
+import { pathsOf, readSubtree } from './paths.ts'
+import { unlessGone } from './requests.ts'
 import { sequenceOf } from './sequence.ts'
-import { shownName } from './shown.ts'
-import { isWithin, pathsOf, readSubtree, unlessGone } from './subtree.ts'
 
 export interface ReadZnode extends Znode {
   readonly version: number
@@ -77,9 +84,9 @@ async function readZnode(
   }
 }
 
-function topError(top: string, obstacle: Obstacle): CommandError {
-  if (obstacle !== 'hidden') return new CommandError(`${shownName(top)} is ephemeral, or has gone`)
-  return new CommandError(
+function topError(top: string, obstacle: Obstacle): SubtreeError {
+  if (obstacle !== 'hidden') return new SubtreeError(`${shownName(top)} is ephemeral, or has gone`)
+  return new SubtreeError(
     `The ACL of ${shownName(top)} is partly hidden: a copy would lock its users out`,
     'log in as a user with the permission `a`: ZK_AUTH=digest:user:password',
   )
@@ -103,4 +110,21 @@ export function isCopied(path: string, top: string): boolean {
 /** Servers replace the hashes of digest users for clients that may not change the ACL. */
 export function isHidden({ scheme, id }: AclEntry): boolean {
   return scheme === 'digest' && id.endsWith(':x')
+}
+
+/** The quotas at and below a znode, by the paths that this client uses. */
+export async function quotasWithin(
+  zk: ZkClient,
+  top: string,
+): Promise<ReadonlyMap<string, QuotaLimits>> {
+  const [root, chroot] = [zk.withChroot(''), zk.chroot || '/']
+  const tree = await unlessGone(readSubtree({ zk: root }, atTop(QUOTA_PATH, atTop(chroot, top))))
+  const quotas = new Map<string, QuotaLimits>()
+  for (const path of tree === undefined ? [] : pathsOf(tree)) {
+    const subject = quotaSubject(path, LIMITS_NAME)
+    if (subject === undefined || subject === '') continue
+    const quota = await root.getQuota(subject)
+    if (quota !== undefined) quotas.set(belowTop(subject, chroot), quota.limits)
+  }
+  return quotas
 }

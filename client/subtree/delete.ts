@@ -1,14 +1,17 @@
 /** Deletes a subtree: it checks the permissions first, and says what is gone after a failure. */
-import type { ZkClient } from '../client/client.ts'
-import { ZkError } from '../client/errors.ts'
-import { op } from '../client/multi.ts'
-import { hasCode } from '../client/persist.ts'
-import { Perms } from '../lib/wire/opcodes.ts'
-import { CONFIG_PATH, parentOf, QUOTA_PATH, SYSTEM_PATH } from '../lib/wire/paths.ts'
-import { isOpenFor } from './acl-text.ts'
-import { CommandError, commandError, withOutcome } from './errors.ts'
-import { shownName } from './shown.ts'
-import { batchesOf, failureOf, mapMany, pathsOf, readSubtree, type Walk } from './subtree.ts'
+
+import { shownName } from '../../lib/base/shown.ts'
+import { Perms } from '../../lib/wire/opcodes.ts'
+import { CONFIG_PATH, parentOf, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
+import type { ZkClient } from '../client.ts'
+import { ZkError } from '../errors.ts'
+import { op } from '../multi.ts'
+import { hasCode } from '../persist.ts'
+import { isOpenFor } from '../znodes.ts'
+import type { Walk } from './job.ts'
+import { SubtreeError, UnfinishedError } from './job.ts'
+import { pathsOf, readSubtree } from './paths.ts'
+import { batchesOf, failureOf, mapMany } from './requests.ts'
 
 /** Number of znodes that one request deletes, as in zkCli.sh. */
 export const DELETE_BATCH = 1000
@@ -20,7 +23,7 @@ const RESERVED = [SYSTEM_PATH, CONFIG_PATH, QUOTA_PATH]
 export async function deletablePaths(walk: Walk, top: string): Promise<readonly string[]> {
   const { zk, progress } = walk
   if (top === '/' || RESERVED.includes(zk.chroot + top)) {
-    throw new CommandError(`${top} cannot be deleted`, 'name a znode below it')
+    throw new SubtreeError(`${top} cannot be deleted`, 'name a znode below it')
   }
   const unread: string[] = []
   const paths = pathsOf(await readSubtree({ ...walk, skip: path => unread.push(path) }, top))
@@ -39,8 +42,8 @@ export async function deletablePaths(walk: Walk, top: string): Promise<readonly 
     const failure = await failureOf(zk, op.delete(path))
     // A znode that the user may not read can be deleted if it has no children.
     if (failure === 'noAuth' || (failure === 'notEmpty' && unread.includes(path))) {
-      const error = commandError(new ZkError('noAuth', { operation: 'delete', path }))
-      throw withOutcome(error, 'nothing was deleted')
+      const error = new ZkError('noAuth', { operation: 'delete', path })
+      throw new UnfinishedError(error, 'nothing was deleted')
     }
   }
   return paths
@@ -90,7 +93,7 @@ export async function deleteSubtree(
   } catch (error) {
     const least = error instanceof ZkError && error.mayHaveHappened ? 'at least ' : ''
     const outcome = `${least}${deleted} of ${total} znodes of ${shownName(top)} are deleted`
-    throw withOutcome(error, outcome)
+    throw new UnfinishedError(error, outcome)
   }
 }
 
@@ -109,9 +112,9 @@ export async function deleteUnchanged(
     await deleteZnodes(walk, znodes, DELETE_BATCH, count => (deleted += count))
   } catch (error) {
     const cause = hasCode(error, 'badVersion', 'notEmpty', 'noNode')
-      ? new CommandError(`Another client has changed ${shownName(error.path ?? '')}`)
+      ? new SubtreeError(`Another client has changed ${shownName(error.path ?? '')}`)
       : error
-    throw withOutcome(cause, outcome(deleted), remedy)
+    throw new UnfinishedError(cause, outcome(deleted), remedy)
   }
 }
 

@@ -1,0 +1,39 @@
+/** One znode of a file that `export` has written. */
+import type { Znode, ZnodeJson } from '../client/subtree/export-file.ts'
+import type { AclJson } from '../client/subtree/znode-json.ts'
+import { pathFault } from '../lib/wire/paths.ts'
+import { parsePerms } from './acl-text.ts'
+import { dataOf } from './data-text.ts'
+import { CommandError } from './errors.ts'
+
+/** Checks an entry of "znodes", because users also edit files by hand. Throws CommandError. */
+export function parseZnode(entry: unknown): Znode {
+  const given = (entry ?? {}) as Partial<ZnodeJson>
+  const { path, data, base64, acl, mode, ttlMs, sequence, quota } = given
+  if (typeof path !== 'string') throw new CommandError('it has no path')
+  const isText = base64 === undefined && (data === null || typeof data === 'string')
+  const isAcl = (each: AclJson): boolean => {
+    return [each?.scheme, each?.id, each?.perms].every(text => typeof text === 'string')
+  }
+  const checks = [
+    [isText || typeof base64 === 'string', 'neither "data" nor "base64" is text'],
+    [mode === undefined || mode === 'container', '"mode" is not "container"'],
+    [Number.isSafeInteger(ttlMs ?? 0), '"ttlMs" is no number'],
+    [Number.isSafeInteger(sequence ?? 0), '"sequence" is no number'],
+    [quota === undefined || isQuota(quota), '"quota" is no object with numbers'],
+    [
+      Array.isArray(acl) && acl.length > 0 && acl.every(isAcl),
+      '"acl" is no list of scheme, id and perms',
+    ],
+  ] as const
+  const fault = pathFault(path) ?? checks.find(([isGood]) => !isGood)?.[1]
+  if (fault !== undefined) throw new CommandError(fault)
+  const entries = (acl ?? []).map(({ scheme, id, perms }) => {
+    return { scheme, id, perms: parsePerms(perms) }
+  })
+  return { path, data: dataOf({ data, base64 }), acl: entries, mode, ttlMs, sequence, quota }
+}
+
+function isQuota(quota: unknown): boolean {
+  return typeof quota === 'object' && Object.values(quota ?? [null]).every(Number.isSafeInteger)
+}

@@ -1,0 +1,53 @@
+/** The JSON format of a subtree, which `export` writes and `import` reads. */
+
+import type { QuotaLimits } from '../quota.ts'
+import type { AclEntry, CreateOptions } from '../znodes.ts'
+import { type AclJson, aclJson, type DataJson, dataJson } from './znode-json.ts'
+
+export const FORMAT = 'zk-export-1'
+
+/** All that a copy keeps of a znode. */
+export interface Znode extends Pick<CreateOptions, 'mode' | 'ttlMs'> {
+  readonly path: string
+  readonly data: Uint8Array | null
+  readonly acl: readonly AclEntry[]
+  /** The number that its next sequential child gets. Undefined: 0, or not known. */
+  readonly sequence?: number | undefined
+  readonly quota?: QuotaLimits | undefined
+}
+
+export interface ZnodeJson extends DataJson, Omit<Znode, 'data' | 'acl'> {
+  readonly acl: readonly AclJson[]
+}
+
+/** `path` relative to `top`. '/' is the top itself. */
+export function belowTop(path: string, top: string): string {
+  return top === '/' ? path : path.slice(top.length) || '/'
+}
+
+/** The reverse of `belowTop`. */
+export function atTop(top: string, path: string): string {
+  if (path === '/') return top
+  return top === '/' ? path : top + path
+}
+
+type Batches = AsyncIterable<readonly Znode[]> | Iterable<readonly Znode[]>
+
+/**
+ * Yields the text of the file in parts. Each znode has one line, so that files can be compared and
+ * searched by line. The first part comes with the first znode: a failure before it prints nothing.
+ */
+export async function* printExport(top: string, batches: Batches): AsyncGenerator<string> {
+  let before = `{\n  "format": "${FORMAT}",\n  "path": ${JSON.stringify(top)},\n  "znodes": [\n`
+  for await (const batch of batches) {
+    if (batch.length === 0) continue
+    yield before + batch.map(znode => `    ${JSON.stringify(jsonOf(znode, top))}`).join(',\n')
+    before = ',\n'
+  }
+  yield '\n  ]\n}\n'
+}
+
+function jsonOf({ path, data, acl, mode, ttlMs, sequence, quota }: Znode, top: string): ZnodeJson {
+  const kept = { ...dataJson(data), acl: aclJson(acl), mode, ttlMs, sequence, quota }
+  return { path: belowTop(path, top), ...kept }
+}

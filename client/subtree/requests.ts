@@ -1,0 +1,66 @@
+/** Requests for many znodes, which other clients may change meanwhile. */
+
+import type { ZkClient } from '../client.ts'
+import type { ZkErrorCode } from '../errors.ts'
+import { MultiError, op, type WriteOp } from '../multi.ts'
+import { unless } from '../persist.ts'
+
+const AT_ONCE = 200
+
+/** Maps the items in parallel, AT_ONCE at a time. The results keep the order of the items. */
+export async function mapMany<T, R>(
+  items: readonly T[],
+  work: (item: T) => Promise<R>,
+  progress?: (done: number) => void,
+): Promise<readonly R[]> {
+  const results: R[] = []
+  for (let at = 0; at < items.length; at += AT_ONCE) {
+    results.push(...(await Promise.all(items.slice(at, at + AT_ONCE).map(work))))
+    progress?.(results.length)
+  }
+  return results
+}
+
+/** Returns undefined if the znode was deleted in the meantime. */
+export async function unlessGone<T>(request: Promise<T>): Promise<T | undefined> {
+  return await unless('noNode', request)
+}
+
+/**
+ * Why the server would refuse a write; undefined if it would not. It is never executed: the same
+ * transaction deletes its znode twice.
+ */
+export async function failureOf(
+  zk: ZkClient,
+  write: WriteOp<unknown>,
+): Promise<ZkErrorCode | undefined> {
+  try {
+    await zk.multi([write, op.delete(write.path), op.delete(write.path)])
+    return undefined
+  } catch (error) {
+    if (!(error instanceof MultiError)) throw error
+    return error.index === 0 ? error.code : undefined
+  }
+}
+
+/** Splits items into groups that fit into one request. */
+export function batchesOf<T>(
+  items: readonly T[],
+  countMax: number,
+  sizeOf: (item: T) => number,
+): readonly (readonly T[])[] {
+  const batches: T[][] = []
+  let size = Number.POSITIVE_INFINITY
+  for (const item of items) {
+    size += sizeOf(item)
+    if (size > BATCH_BYTES || batches.at(-1)!.length >= countMax) {
+      batches.push([])
+      size = sizeOf(item)
+    }
+    batches.at(-1)!.push(item)
+  }
+  return batches
+}
+
+/** Half of the request size that servers accept. */
+const BATCH_BYTES = 500_000

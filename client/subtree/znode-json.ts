@@ -1,0 +1,44 @@
+/** Data and ACLs in JSON. Data is text if it is valid text, else Base64. */
+import { base64 as base64Of } from '../../lib/wire/digest-id.ts'
+import { Perms } from '../../lib/wire/opcodes.ts'
+import { decodeUtf8, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
+import type { AclEntry } from '../znodes.ts'
+
+export interface DataJson {
+  /** Servers distinguish null from empty data. */
+  readonly data?: string | null | undefined
+  readonly base64?: string | undefined
+}
+
+export function dataJson(data: Uint8Array | null): DataJson {
+  if (data === null) return { data }
+  const text = decodeUtf8(data, 0, data.length)
+  return isSame(plainUtf8Bytes(text), data) ? { data: text } : { base64: base64Of(data) }
+}
+
+export function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
+  if (a === null || b === null) return a === b
+  return a.length === b.length && a.every((byte, i) => byte === b[i])
+}
+
+export const LETTERS: readonly (readonly [letter: string, bit: number])[] = [
+  ['c', Perms.create],
+  ['d', Perms.delete],
+  ['r', Perms.read],
+  ['w', Perms.write],
+  ['a', Perms.admin],
+]
+
+export function permsText(perms: number): string {
+  return LETTERS.map(([letter, bit]) => ((perms & bit) === 0 ? '' : letter)).join('')
+}
+
+export interface AclJson {
+  readonly scheme: string
+  readonly id: string
+  readonly perms: string
+}
+
+export function aclJson(acl: readonly AclEntry[]): readonly AclJson[] {
+  return acl.map(({ scheme, id, perms }) => ({ scheme, id, perms: permsText(perms) }))
+}
