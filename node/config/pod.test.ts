@@ -1,7 +1,8 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { type PodDisk, type PodStart, type PodWorld, planPodStart } from './pod.ts'
+import { type PodStart, planPodStart } from './pod.ts'
 import { ownDomain } from './pod-domain.ts'
+import type { PodDisk, PodWorld } from './pod-facts.ts'
 
 const MEMBERS = [1, 2, 3]
   .map(id => `server.${id}=zk-${id - 1}.d:2888:3888:participant;0.0.0.0:2181`)

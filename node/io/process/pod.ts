@@ -3,14 +3,9 @@ import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ADOPT_VARIABLE, dataDirOn } from '../../config/adopted-disk.ts'
 import { type ForeignDisk, RESTORED_FROM_FILE } from '../../config/foreign-disk.ts'
-import {
-  hasLogVolume,
-  type PodDisk,
-  type PodStart,
-  type PodWorld,
-  planPodStart,
-} from '../../config/pod.ts'
+import { type PodStart, planPodStart } from '../../config/pod.ts'
 import { ownDomain } from '../../config/pod-domain.ts'
+import { hasLogVolume, type PodDisk, type PodWorld } from '../../config/pod-facts.ts'
 import { RESTORED_EPOCH_FILE } from '../../member/restored-sessions.ts'
 import { RECORD_FILES } from '../../storage/disk-records.ts'
 import { EPOCH_FILES } from '../../storage/epoch-files.ts'

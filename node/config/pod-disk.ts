@@ -1,0 +1,165 @@
+/** Classifies the disk of a pod. Only a disk of the class `obsolete` is ever erased. */
+
+import { whyUnusableList } from './adopted-disk.ts'
+import { whyIncomplete } from './foreign-disk.ts'
+import { otherDomain, otherNamespace } from './pod-domain.ts'
+import {
+  hasLogVolume,
+  isMigrating,
+  lineOf,
+  membersOf,
+  type PodDisk,
+  type PodWorld,
+  presentCreation,
+} from './pod-facts.ts'
+
+export type DiskClass =
+  /** It is empty, or holds the data of this member. */
+  | { readonly is: 'own' }
+  /** A snapshot of a member of another ensemble, from which this ensemble begins. */
+  | { readonly is: 'snapshot' }
+  /** One of the disks of a cluster that was copied as a whole. */
+  | { readonly is: 'clone' }
+  /** It is left from a creation that never served a client. */
+  | { readonly is: 'abandoned' }
+  /** Its content must not be used. `version` records the cause on the erased disk. */
+  | { readonly is: 'obsolete'; readonly version: string }
+  /** It may hold the only copy of some data, and a person has to decide. */
+  | { readonly is: 'unusable'; readonly why: string }
+
+export function classifyDisk(world: PodWorld, disk: PodDisk, id: number): DiskClass {
+  const removedAt = lineOf(world.wipe, id)
+  const incomplete = disk.foreign && whyIncomplete(disk.foreign)
+  if (incomplete !== undefined && removedAt === undefined && !world.isEphemeral) {
+    return { is: 'unusable', why: incomplete }
+  }
+  const restored = lineOf(world.restored, id)
+  if (disk.hasData && restored !== undefined && restored !== disk.restored) {
+    return classifySnapshot(world, disk)
+  }
+  return removedAt === undefined
+    ? classifyKept(world, disk, id)
+    : classifyRemoved(world, disk, id, removedAt)
+}
+
+function classifySnapshot(world: PodWorld, { myid, zooCfg, isLogLost }: PodDisk): DiskClass {
+  if (myid === undefined) {
+    return { is: 'unusable', why: 'the snapshot has no myid; expected one of a volume for data' }
+  }
+  if (isLogLost || (zooCfg !== undefined && hasLogVolume({ zooCfg }) !== hasLogVolume(world))) {
+    const expected = 'expected snapshots of both volumes, or of the only one'
+    const why = `the snapshot and its transaction log are not together; ${expected}`
+    return { is: 'unusable', why }
+  }
+  return { is: 'snapshot' }
+}
+
+const FOREIGN: DiskClass = { is: 'obsolete', version: 'foreign' }
+const LOG_LOST: DiskClass = { is: 'obsolete', version: 'log lost' }
+
+/** The member has left the configuration. It keeps only what it has received since then. */
+function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: string): DiskClass {
+  const isOlder =
+    version !== disk.wipedAt ||
+    isOfEarlierCreation(disk, presentCreation(world)) ||
+    isCopiedCluster(world, disk, id) ||
+    ofOtherNamespace(world, disk) !== undefined
+  if (isOlder) return { is: 'obsolete', version }
+  if (ofOtherMember(world, disk, id) !== undefined) return FOREIGN
+  return disk.isLogLost ? LOG_LOST : { is: 'own' }
+}
+
+/** The operator has not declared this disk outdated. */
+function classifyKept(world: PodWorld, disk: PodDisk, id: number): DiskClass {
+  const otherMember = ofOtherMember(world, disk, id)
+  if (otherMember !== undefined && world.isVoter) return { is: 'unusable', why: otherMember }
+  const isAbandoned = isOfEarlierCreation(disk, presentCreation(world))
+  const isClone = isCopiedCluster(world, disk, id)
+  const namesake = isClone ? undefined : ofOtherNamespace(world, disk)
+  if (!isAbandoned) {
+    const why =
+      logMoved(world, disk) ??
+      ofOtherCluster(world, disk, id) ??
+      (world.isEphemeral ? undefined : namesake) ??
+      whyUnusableList(disk.zooCfg ?? '', disk.dynamicCfg, id)
+    if (why !== undefined) return { is: 'unusable', why }
+  }
+  if (otherMember !== undefined || (namesake !== undefined && world.isEphemeral)) return FOREIGN
+  if (disk.isLogLost) return LOG_LOST
+  if (isAbandoned) return { is: 'abandoned' }
+  return { is: isClone ? 'clone' : 'own' }
+}
+
+function ofOtherMember(
+  world: PodWorld,
+  { myid, foreign }: PodDisk,
+  id: number,
+): string | undefined {
+  if (myid === undefined || myid.trim() === String(id)) return undefined
+  const why = `the disk is that of member ${myid.trim()}, and this is member ${id}`
+  const firstId = Number(myid) - (id - world.firstId)
+  const other = foreign && firstId >= 0 ? `, or a new ZkCluster with firstId: ${firstId}` : ''
+  return `${why}; expected the claim of this pod${other}`
+}
+
+/**
+ * The ZkCluster was created over copies of another one's disks, for example in another namespace.
+ * The members on the disk are those of the original, which may be alive.
+ */
+function isCopiedCluster(world: PodWorld, disk: PodDisk, id: number): boolean {
+  return (
+    !isMigrating(world) &&
+    lineOf(world.inherited, id) !== undefined &&
+    otherDomain(membersOf(disk), world.domain) !== undefined &&
+    otherDomain(world.members, world.domain) === undefined
+  )
+}
+
+/** A single disk of a namesake, in an ensemble that exists already. It holds other data. */
+function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
+  // Old members may have the names of these pods, in another namespace.
+  if (isMigrating(world)) return undefined
+  const { podName, domain } = world
+  const namespace = otherNamespace(membersOf(disk), domain)
+  if (namespace === undefined) return undefined
+  const expected = 'expected the claim of this pod, or a new ZkCluster over copies of all claims'
+  return `the disk is that of ${podName} in namespace ${namespace}; ${expected}`
+}
+
+/**
+ * An abandoned creation leaves disks whose configuration names members that may never come. No
+ * client has been served yet, so the new creation decides which members take part. The permission
+ * alone is not enough, because mounted files may be old. A member that started in this very
+ * creation may know of later reconfigurations, which it must not forget.
+ */
+function isOfEarlierCreation(disk: PodDisk, firstStartOf: string | undefined): boolean {
+  const isKnown = disk.zooCfg !== undefined
+  return isKnown && firstStartOf !== undefined && firstStartOf !== disk.firstStartOf
+}
+
+/**
+ * A cluster that is created again over its disks may configure the log volume differently. If the
+ * old log stayed behind, acknowledged writes would be lost.
+ */
+function logMoved(world: PodWorld, { zooCfg }: PodDisk): string | undefined {
+  if (zooCfg === undefined || hasLogVolume({ zooCfg }) === hasLogVolume(world)) return undefined
+  return hasLogVolume(world)
+    ? 'the disk holds its transaction log itself; expected a pod without a volume for that'
+    : 'the transaction log of this disk has a volume of its own; expected a pod with both'
+}
+
+/**
+ * The disk of a ZkCluster with a single voter names no other member. With it this member would form
+ * a quorum of its own, and serve other data than its ensemble.
+ */
+function ofOtherCluster(
+  { podName, isVoter }: PodWorld,
+  disk: PodDisk,
+  id: number,
+): string | undefined {
+  const own = new RegExp(`^server\\.${id}=(([^.:]+)-\\d+)\\.\\2-headless\\.`, 'm').exec(
+    membersOf(disk),
+  )?.[1]
+  if (!isVoter || own === undefined || own === podName) return undefined
+  return `the disk is that of ${own}, and this is ${podName}; expected the claim of this pod`
+}
