@@ -12,10 +12,10 @@ import { serveHealth } from './io/health.ts'
 import { KubeClient, TIMEOUTS } from './io/kube-client.ts'
 import { MemberClient } from './io/member-client.ts'
 import { OperatorMetrics } from './io/metrics.ts'
-import { OLD_ENSEMBLE } from './io/old-ensemble-client.ts'
 import { TreeClient } from './io/tree-client.ts'
 import { watchAll } from './io/watches.ts'
 import { systemClock, systemHash, systemRandom, systemTimers } from './io/world.ts'
+import { OLD_ENSEMBLE } from './migration/io/old-ensemble-client.ts'
 
 /** A renewal that fails, for example because the API server restarts, leaves time for a retry. */
 const LEASE = { durationMs: 15_000, renewMs: 4000, callMs: 3000 } as const
@@ -95,7 +95,6 @@ const forApplications: ApplicationPorts = {
   tree: new TreeClient(),
   clock: systemClock,
   namespaces: environment.namespaces,
-  guardsPods: environment.guardsPods,
 }
 
 const applications = new Queue({

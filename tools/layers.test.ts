@@ -206,8 +206,22 @@ const IMPORT = /(?:^(?:import|export|\}) .*from |^import |\bimport\()'([^'\n]+)'
 /** Other folders may import anything. */
 const LAYERED = /^(lib|archive|client|cli|dashboard|node|operator|test\/sim)\//
 
+/** The migration has a part in each layer of the operator. Its other files are rules. */
+const MIGRATION_LAYERS: Readonly<Record<string, string>> = {
+  'fields.ts': 'operator/api',
+  'old-ensemble.ts': 'operator/ports',
+  'credentials.ts': 'operator/ports',
+  'survey.ts': 'operator/ports',
+  'obstacles.ts': 'operator/ports',
+  'desired.ts': 'operator/desired',
+  'observe.ts': 'operator/observe',
+  io: 'operator/io',
+}
+
 /** The longest matching name wins: `client/io` before `client`. */
 function layerOf(path: string): string | undefined {
+  const part = /^operator\/migration\/([^/]+)/.exec(path)?.[1]
+  if (part !== undefined) return MIGRATION_LAYERS[part] ?? 'operator/plan'
   return Object.keys(MAY)
     .filter(layer => path === layer || path.startsWith(`${layer}/`))
     .sort((a, b) => b.length - a.length)[0]

@@ -7,6 +7,8 @@ import type { ObjectMeta } from '../api/objects.ts'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
+import { readOldCredentials } from '../migration/credentials.ts'
+import type { OldCredentials, OldEnsembleApi, OldRef } from '../migration/old-ensemble.ts'
 import { type Change, type GrowingClaim, isChange, type PodRef, type Step } from '../plan/steps.ts'
 import type { Credentials, EnsembleApi } from '../ports/ensemble-api.ts'
 import {
@@ -17,7 +19,6 @@ import {
   type RemoveOptions,
   unless,
 } from '../ports/kube-api.ts'
-import { type Logins, type OldEnsembleApi, type OldRef, readLogins } from '../ports/old-ensemble.ts'
 import { applyAll } from './apply.ts'
 import { credentialsManifest, newPassword, passwordOf, readCredentials } from './credentials.ts'
 
@@ -194,7 +195,7 @@ async function reconfigure(
   const asked =
     old === undefined
       ? ports.ensemble.reconfig(address, await credentialsOf(ports.kube, cluster), step)
-      : ports.old.reconfig(old.place, await loginsOf(ports.kube, old, cluster), step)
+      : ports.old.reconfig(old.place, await oldCredentials(ports.kube, old, cluster), step)
   const outcome = await asked.catch(
     (error: unknown) => ({ ok: false, reason: `outcome unknown, ${String(error)}` }) as const,
   )
@@ -233,8 +234,12 @@ async function credentialsOf(kube: KubeApi, cluster: ObjectMeta): Promise<Creden
   return found
 }
 
-async function loginsOf(kube: KubeApi, { source }: OldRef, cluster: ObjectMeta): Promise<Logins> {
-  const found = await readLogins(kube, cluster, source)
+async function oldCredentials(
+  kube: KubeApi,
+  { source }: OldRef,
+  cluster: ObjectMeta,
+): Promise<OldCredentials> {
+  const found = await readOldCredentials(kube, cluster, source)
   if ('lack' in found) throw new StepError('CredentialsMissing', found.lack)
   return found
 }

@@ -1,4 +1,6 @@
 /** The kind ZkCluster. */
+
+import { MIGRATE_FROM, MIGRATE_RULES, MIGRATION_STATUS } from '../migration/fields.ts'
 import { ADOPT_FROM, ADOPT_RULES } from './adopt-fields.ts'
 import { AUTH, AUTH_RULE, TENANTS } from './auth-fields.ts'
 import { BACKUP, BACKUP_STATUS, RESTORE, RESTORE_RULES, RESTORE_STATUS } from './backup-fields.ts'
@@ -21,7 +23,6 @@ import {
   VOTER_ID_OFFSET,
   VOTERS_MAX,
 } from './limits.ts'
-import { MIGRATE_FROM, MIGRATE_RULES, MIGRATION_STATUS } from './migrate-fields.ts'
 import { foreignList, NETWORK_POLICY, OPTIONAL_VOLUMES, POD, PROBES, UPDATE } from './pod-fields.ts'
 import { RECOVER, RECOVERY } from './recover-fields.ts'
 import { MEMBER_RESOURCES } from './resource-fields.ts'

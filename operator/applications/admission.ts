@@ -4,8 +4,9 @@
  */
 import type { ZkCluster } from '../api/objects.ts'
 import { anySaslUser } from '../desired/auth.ts'
-import type { Finding } from '../plan/conditions.ts'
-import { type Application, nameOf, no, type ZkNode, type ZkUser } from './objects.ts'
+import type { Finding } from '../plan/finding.ts'
+import { no } from '../plan/finding.ts'
+import { type Application, nameOf, type ZkNode, type ZkUser } from './objects.ts'
 
 /** With passwords of the greatest length, they still fit into a Secret. */
 export const USERS_MAX = 500

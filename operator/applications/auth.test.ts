@@ -22,7 +22,7 @@ async function run(world: TestWorld, rounds: number): Promise<boolean> {
       close: () => {},
     }),
   }
-  const ports = { kube, ensemble, random, clock, tree, namespaces: [''], guardsPods: false }
+  const ports = { kube, ensemble, random, clock, tree, namespaces: [''] }
   for (let round = 0; round < rounds; round += 5) {
     await reconcileApplications(ports, 'apps', 'zk')
     if (await world.settle(5)) return true

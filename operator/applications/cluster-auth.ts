@@ -8,16 +8,17 @@ import { Annotation, Label } from '../desired/labels.ts'
 import { FIELD_MANAGER } from '../desired/names.ts'
 import { type Grant, TreeError, type TreeSession } from '../ports/tree-api.ts'
 import { changed, type Login, type Logins, loginsSecret } from './logins.ts'
-import { behind, hurry, type Member } from './members.ts'
+import { behind, type MemberPod, refreshMounts } from './members.ts'
 import { isStarting } from './nodes.ts'
-import { applyChanged, findingOf } from './objects.ts'
+import { findingOf } from './not-ready.ts'
+import { applyChanged } from './owned.ts'
 import { givenPassword, type PasswordPorts } from './passwords.ts'
 
-const OPEN: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: Perms.all }]
+const OPEN: readonly Grant[] = [{ scheme: 'state', id: 'anyone', perms: Perms.all }]
 
-export interface AuthWorld {
+export interface AuthState {
   readonly cluster: ZkCluster
-  readonly members: readonly Member[]
+  readonly members: readonly MemberPod[]
   readonly tree: TreeSession | undefined
   readonly secret: Manifest | undefined
   readonly logins: Logins
@@ -37,14 +38,14 @@ export function mayWrite(secret: Manifest | undefined, { meta }: ZkCluster): boo
  */
 export async function keepAuth(
   ports: PasswordPorts,
-  world: AuthWorld,
+  state: AuthState,
   users: readonly Login[],
   whyNoUsers: string | undefined,
 ): Promise<boolean> {
-  const { cluster, members, secret, nowMs } = world
+  const { cluster, members, secret, nowMs } = state
   const { auth } = cluster.spec
-  const [member, whyNoPassword] = await memberLogin(ports, world)
-  const logins = changed(world.logins, { member, users }, nowMs)
+  const [member, whyNoPassword] = await memberLogin(ports, state)
+  const logins = changed(state.logins, { member, users }, nowMs)
   const mark = (key: string): string => (secret && annotationOf(secret, key)) ?? ''
   let written = secret
   const write = async (applied: string, trouble: string, isClosed: boolean): Promise<void> => {
@@ -62,8 +63,8 @@ export async function keepAuth(
   // Recorded before the root is closed, so that it is opened again also after a crash.
   const mayBeClosed = closes || mark(Annotation.rootClosed) === 'true'
   await write(mark(Annotation.authApplied), mark(Annotation.authTrouble), mayBeClosed)
-  await hurry(ports.kube, members, logins.revision, nowMs)
-  const root = mayBeClosed ? await setRoot(world, closes) : true
+  await refreshMounts(ports.kube, members, logins.revision, nowMs)
+  const root = mayBeClosed ? await setRoot(state, closes) : true
   const isDone = root === true && behind(members, logins.revision).length === 0
   const trouble = whyNoUsers ?? whyNoPassword ?? (typeof root === 'string' ? root : '')
   const applied = isDone ? contentHash(auth) : mark(Annotation.authApplied)
@@ -74,27 +75,27 @@ export async function keepAuth(
 /** If the given password is unusable, members keep the one that they have. */
 async function memberLogin(
   ports: PasswordPorts,
-  { cluster: { meta, spec }, logins: { member } }: AuthWorld,
+  { cluster: { meta, spec }, logins: { member } }: AuthState,
 ): Promise<readonly [Logins['member'], string?]> {
   const { username: name = member.name, password: source } = spec.auth?.members ?? {}
   if (source === undefined) return [{ ...member, name }]
   try {
-    return [{ name, password: await givenPassword(ports, meta.namespace, meta.name, source) }]
+    return [{ name, password: await givenPassword(ports, meta.namespace, meta, source) }]
   } catch (error) {
     return [member, `auth.members.password: ${findingOf(error).message}`]
   }
 }
 
 /** True when it is done, false if it must wait, or the leader's refusal. */
-async function setRoot(world: AuthWorld, closes: boolean): Promise<boolean | string> {
-  const { spec } = world.cluster
-  if (world.tree === undefined || (closes && isStarting(world))) return false
+async function setRoot(state: AuthState, closes: boolean): Promise<boolean | string> {
+  const { spec } = state.cluster
+  if (state.tree === undefined || (closes && isStarting(state))) return false
   const closed = [
     { scheme: 'sasl', id: anySaslUser(spec), perms: Perms.read },
     ...(spec.auth?.rootUsers ?? []).map(id => ({ scheme: 'sasl', id, perms: Perms.all })),
   ]
   try {
-    await world.tree.setRootAcl(closes ? closed : OPEN)
+    await state.tree.setRootAcl(closes ? closed : OPEN)
     return true
   } catch (error) {
     if (!(error instanceof TreeError)) throw error

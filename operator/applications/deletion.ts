@@ -1,7 +1,10 @@
 /** The finalizer of ZkNodes with `whenDeleted: Delete`. It never holds an object for long. */
+
+import { writeReadyStatus } from '../controller/write-status.ts'
+import { no } from '../plan/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import { TreeError, type TreeSession } from '../ports/tree-api.ts'
-import { keyOf, no, readNode, writeStatus, type ZkNode } from './objects.ts'
+import { keyOf, readNode, type ZkNode } from './objects.ts'
 
 export const FINALIZER = 'zkcluster.dev/delete-data'
 
@@ -56,7 +59,7 @@ export async function deleteData(
     await release(kube, node, why)
     return true
   }
-  await writeStatus(kube, node, no('Deleting', why), node.status, nowMs)
+  await writeReadyStatus(kube, node, no('Deleting', why), node.status, nowMs)
   return false
 }
 

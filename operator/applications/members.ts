@@ -1,4 +1,5 @@
 /** What the members know of the log-ins. */
+
 import type { AuthStage } from '../api/auth-fields.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ObjectRef } from '../api/manifest.ts'
@@ -6,10 +7,11 @@ import type { ObjectMeta } from '../api/objects.ts'
 import { conditionOf, textAt } from '../api/read.ts'
 import { Annotation, Label, Role } from '../desired/labels.ts'
 import { readAuth } from '../observe/logins.ts'
+import { askMember } from '../observe/members.ts'
 import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
 import { annotate, type KubeApi, KubeError } from '../ports/kube-api.ts'
 
-export interface Member {
+export interface MemberPod {
   readonly pod: ObjectRef
   readonly address: string | undefined
   readonly isReady: boolean
@@ -17,31 +19,27 @@ export interface Member {
   readonly answer: MemberAnswer | undefined
 }
 
-export async function lookAtMembers(
+export async function observeMembers(
   { kube, ensemble }: { readonly kube: KubeApi; readonly ensemble: EnsembleApi },
   { namespace, name }: ObjectMeta,
-): Promise<readonly Member[]> {
+): Promise<readonly MemberPod[]> {
   const roles: readonly (string | undefined)[] = [Role.voter, Role.observer]
   const pods = (await kube.list(KINDS.pod, namespace, `${Label.cluster}=${name}`)).filter(
     ({ metadata }) => roles.includes(metadata.labels?.[Label.role]) && !metadata.deletionTimestamp,
   )
   return await Promise.all(
-    pods.map(async pod => {
-      const isRunning = textAt(pod, 'status', 'phase') === 'Running'
-      const address = isRunning ? textAt(pod, 'status', 'podIP') : undefined
-      return {
-        pod: { ...KINDS.pod, namespace, name: pod.metadata.name, uid: pod.metadata.uid },
-        address,
-        isReady: conditionOf(pod, 'Ready')?.['status'] === 'True',
-        auth: readAuth(pod),
-        answer: address === undefined ? undefined : await ensemble.describe(address),
-      }
-    }),
+    pods.map(async pod => ({
+      pod: { ...KINDS.pod, namespace, name: pod.metadata.name, uid: pod.metadata.uid },
+      address: textAt(pod, 'status', 'podIP'),
+      isReady: conditionOf(pod, 'Ready')?.['status'] === 'True',
+      auth: readAuth(pod),
+      answer: await askMember({ ensemble }, pod),
+    })),
   )
 }
 
 /** Members that read the Secret, and have an older revision of it. */
-export function behind(members: readonly Member[], revision: number): readonly Member[] {
+export function behind(members: readonly MemberPod[], revision: number): readonly MemberPod[] {
   return members.filter(({ answer }) => (answer?.loginRevision ?? revision) < revision)
 }
 
@@ -52,9 +50,9 @@ const HURRY_MS = 120_000
  * A change of a pod makes its kubelet update the mounted Secret at once. Without the permission,
  * that only takes longer.
  */
-export async function hurry(
+export async function refreshMounts(
   kube: KubeApi,
-  members: readonly Member[],
+  members: readonly MemberPod[],
   revision: number,
   nowMs: number,
 ): Promise<void> {

@@ -6,27 +6,21 @@ import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import { textAt } from '../api/read.ts'
 import type { NodeQuota, ZkNodeStatus } from '../api/types.ts'
-import type { Finding } from '../plan/conditions.ts'
+import type { Finding } from '../plan/finding.ts'
+import { no, yes } from '../plan/finding.ts'
 import { listed } from '../plan/world.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import { type Grant, type Limits, TreeError, type TreeSession } from '../ports/tree-api.ts'
-import type { Member } from './members.ts'
-import {
-  applyChanged,
-  findingOf,
-  getOwned,
-  no,
-  ownedBy,
-  wasReady,
-  yes,
-  type ZkNode,
-} from './objects.ts'
+import type { MemberPod } from './members.ts'
+import { findingOf } from './not-ready.ts'
+import { wasReady, type ZkNode } from './objects.ts'
+import { applyChanged, getOwned, ownedBy } from './owned.ts'
 import type { JudgedUser } from './users.ts'
 
-export interface NodeWorld {
+export interface NodeState {
   readonly kube: KubeApi
   readonly cluster: ZkCluster
-  readonly members: readonly Member[]
+  readonly members: readonly MemberPod[]
   readonly users: readonly JudgedUser[]
   /** Undefined: no leader serves. */
   readonly tree: TreeSession | undefined
@@ -37,16 +31,16 @@ export interface NodeWorld {
 const LETTERS = { c: Perms.create, d: Perms.delete, r: Perms.read, w: Perms.write, a: Perms.admin }
 
 /** Members refuse an empty list. */
-const CLOSED: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: 0 }]
+const CLOSED: readonly Grant[] = [{ scheme: 'state', id: 'anyone', perms: 0 }]
 
 const MATCHES = yes('Applied', 'the znode and the ConfigMap match the spec')
 
 /** For a ZkNode that holds its path. */
 export async function keepNode(
-  world: NodeWorld,
+  state: NodeState,
   node: ZkNode,
 ): Promise<readonly [Finding, ZkNodeStatus]> {
-  const { kube, tree, discovery } = world
+  const { kube, tree, discovery } = state
   const { path, quota } = node.spec
   const before = { ...node.status, path }
   // An election changes nothing about the znode.
@@ -56,8 +50,8 @@ export async function keepNode(
   if (tree === undefined || hosts === undefined) {
     return unheard('waiting for the members of the ZkCluster')
   }
-  const { acl, unknown } = aclOf(world, node)
-  if (isStarting(world) && acl.some(({ scheme }) => scheme === 'sasl')) return [RESTARTING, before]
+  const { acl, unknown } = aclOf(state, node)
+  if (isStarting(state) && acl.some(({ scheme }) => scheme === 'sasl')) return [RESTARTING, before]
   try {
     const usage = await tree.keep(path, acl, quota && limitsOf(quota))
     const connectString = hosts + path
@@ -65,7 +59,7 @@ export async function keepNode(
     const found = await getOwned(kube, KINDS.configMap, node)
     await applyChanged(kube, { ...KINDS.configMap, metadata: ownedBy(node), data }, found)
     const lack = `no ZkUser of this cluster is accepted as ${listed(unknown)}: the ACL lacks it`
-    const problem = unknown.length > 0 ? no('UserNotFound', lack) : quota && whyNotEnforced(world)
+    const problem = unknown.length > 0 ? no('UserNotFound', lack) : quota && whyNotEnforced(state)
     return [problem ?? MATCHES, { path, connectString, ...usage }]
   } catch (error) {
     if (!(error instanceof TreeError)) return [findingOf(error), before]
@@ -75,7 +69,7 @@ export async function keepNode(
 
 /** A user that is gone loses its entry, so that a later user of that name finds none. */
 function aclOf(
-  { users }: NodeWorld,
+  { users }: NodeState,
   { meta, spec }: ZkNode,
 ): { readonly acl: readonly Grant[]; readonly unknown: readonly string[] } {
   const unknown: string[] = []
@@ -102,17 +96,17 @@ function limitsOf({ znodes = -1, bytes }: NodeQuota): Limits {
 const RESTARTING = no('RestartNeeded', 'waiting until all members run with spec.auth')
 
 /** Some members know neither the scheme sasl nor `enforceQuota` yet. */
-export function isStarting({ cluster, members }: Pick<NodeWorld, 'cluster' | 'members'>): boolean {
+export function isStarting({ cluster, members }: Pick<NodeState, 'cluster' | 'members'>): boolean {
   return cluster.spec.auth !== undefined && members.some(({ auth }) => auth === undefined)
 }
 
-function whyNotEnforced(world: NodeWorld): Finding | undefined {
-  const { auth, config } = world.cluster.spec
+function whyNotEnforced(state: NodeState): Finding | undefined {
+  const { auth, config } = state.cluster.spec
   const given = config['enforceQuota']
   if (given === undefined ? auth === undefined : given.trim().toLowerCase() !== 'true') {
     const expected = given === undefined ? 'spec.auth, or enforceQuota' : 'enforceQuota'
     const where = `expected ${expected}: "true" in spec.config of the ZkCluster`
     return no('QuotaNotEnforced', `members only log writes above the quota; ${where}`)
   }
-  return isStarting(world) ? RESTARTING : undefined
+  return isStarting(state) ? RESTARTING : undefined
 }

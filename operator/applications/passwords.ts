@@ -1,22 +1,26 @@
 /** Passwords: from Secrets of users, or generated. */
+
 import type { Random } from '../../lib/base/ports.ts'
 import { base64 } from '../../lib/wire/digest-id.ts'
 import { decodeUtf8, hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 import { newPassword, textOfBase64 } from '../act/credentials.ts'
+import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Labels } from '../api/manifest.ts'
+import type { ObjectMeta } from '../api/objects.ts'
 import { annotationOf, textAt } from '../api/read.ts'
 import type { PasswordSource } from '../api/types.ts'
 import { jaasSection } from '../desired/auth.ts'
-import { Annotation, Label } from '../desired/labels.ts'
+import { Annotation } from '../desired/labels.ts'
+import { no } from '../plan/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
-import { applyChanged, getOwned, no, Obstacle, ownedBy, type ZkUser } from './objects.ts'
+import { NotReadyError } from './not-ready.ts'
+import type { ZkUser } from './objects.ts'
+import { applyChanged, getOwned, ownedBy } from './owned.ts'
 
 export interface PasswordPorts {
   readonly kube: KubeApi
   readonly random: Random
-  /** Given Secrets must name their cluster in a label, as those of pods must. */
-  readonly guardsPods: boolean
 }
 
 const PASSWORD_BYTES_MAX = 128
@@ -49,30 +53,34 @@ function faultOf(password: string): string | undefined {
 function checked(password: string, where: string): string {
   const fault = faultOf(password)
   if (fault === undefined) return password
-  throw new Obstacle(no('PasswordInvalid', `the password at ${where} ${fault}`))
+  throw new NotReadyError(no('PasswordInvalid', `the password at ${where} ${fault}`))
 }
 
-/** Throws Obstacle or KubeError. */
+/** Throws NotReadyError or KubeError. */
 export async function givenPassword(
-  { kube, guardsPods }: PasswordPorts,
+  { kube }: PasswordPorts,
   namespace: string,
-  cluster: string,
+  cluster: ObjectMeta,
   { secretName: name, key, index }: PasswordSource,
 ): Promise<string> {
   const secret = await kube.get({ ...KINDS.secret, namespace, name })
-  if (secret === undefined) throw new Obstacle(no('SecretMissing', `Secret ${name} does not exist`))
-  if (guardsPods && secret.metadata.labels?.[Label.cluster] !== cluster) {
-    const expected = `expected the label ${Label.cluster}: ${cluster} on Secret ${name}`
-    throw new Obstacle(no('SecretNotAllowed', `this operator guards pods (guardPods): ${expected}`))
+  if (secret === undefined)
+    throw new NotReadyError(no('SecretMissing', `Secret ${name} does not exist`))
+  const missing = kube.isGuarded === true && missingGuardLabels(secret.metadata, cluster)
+  if (missing) {
+    const expected = `expected ${missing} on Secret ${name}`
+    throw new NotReadyError(
+      no('SecretNotAllowed', `this operator guards pods (guardPods): ${expected}`),
+    )
   }
   const value = secretText(secret, key)
   const password = index === undefined ? value : value?.trim().split(/[,; ]+/)[index]
   const where = index === undefined ? `the key ${key}` : `position ${index} of the key ${key}`
   if (password !== undefined) return checked(password, `${where} of Secret ${name}`)
-  throw new Obstacle(no('SecretMissing', `Secret ${name} has nothing at ${where}`))
+  throw new NotReadyError(no('SecretMissing', `Secret ${name} has nothing at ${where}`))
 }
 
-/** Keeps the Secret that has the name of the ZkUser. Throws Obstacle or KubeError. */
+/** Keeps the Secret that has the name of the ZkUser. Throws NotReadyError or KubeError. */
 export async function generatedPassword(
   { kube, random }: PasswordPorts,
   user: ZkUser,

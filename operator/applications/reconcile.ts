@@ -8,10 +8,12 @@ import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { annotationOf, objectAt } from '../api/read.ts'
 import type { Result } from '../controller/queue.ts'
+import { writeReadyStatus } from '../controller/write-status.ts'
 import { Annotation } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
 import { readCluster } from '../observe/resources.ts'
-import type { Finding } from '../plan/conditions.ts'
+import type { Finding } from '../plan/finding.ts'
+import { no } from '../plan/finding.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import { hasReason, KubeError, type LiveObject } from '../ports/kube-api.ts'
 import type { TreeApi, TreeSession } from '../ports/tree-api.ts'
@@ -19,16 +21,14 @@ import { refusedNodes } from './admission.ts'
 import { keepAuth, mayWrite } from './cluster-auth.ts'
 import { deleteData, keepFinalizer, release } from './deletion.ts'
 import { readLogins } from './logins.ts'
-import { lookAtMembers, type Member } from './members.ts'
-import { keepNode, type NodeWorld } from './nodes.ts'
+import { type MemberPod, observeMembers } from './members.ts'
+import { keepNode, type NodeState } from './nodes.ts'
+import { findingOf } from './not-ready.ts'
 import {
   type Application,
   type Applications,
-  findingOf,
-  lookAtApplications,
-  no,
+  listApplications,
   wasReady,
-  writeStatus,
   type ZkNode,
 } from './objects.ts'
 import type { PasswordPorts } from './passwords.ts'
@@ -66,7 +66,7 @@ export async function reconcileApplications(
   const { kube, namespaces } = ports
   const isManaged = namespaces.includes('') || namespaces.includes(namespace)
   // With the permissions of an older version, clusters work without these kinds.
-  const listing = await lookAtApplications(kube, namespaces, { namespace, name }).catch(
+  const listing = await listApplications(kube, namespaces, { namespace, name }).catch(
     (error: unknown) => {
       if (hasReason(error, 'Forbidden')) return error
       throw error
@@ -117,7 +117,7 @@ async function report<Status extends Application['status']>(
   finding: Finding,
   status: Status,
 ): Promise<boolean> {
-  const isWritten = await writeStatus(kube, object, finding, status, clock.wallMs())
+  const isWritten = await writeReadyStatus(kube, object, finding, status, clock.wallMs())
   return isWritten && !PASSING.includes(finding.reason)
 }
 
@@ -162,7 +162,7 @@ async function serve(
   const objects = isRefused ? NONE : listing
   const isWritable = mayWrite(secret, cluster)
   const logins = readLogins(isWritable ? secret : undefined, random)
-  const members = await lookAtMembers(ports, cluster.meta)
+  const members = await observeMembers(ports, cluster.meta)
   const nowMs = clock.wallMs()
   const users = await judgeUsers(ports, cluster, objects.users, logins, nowMs)
   const tree = await openTree(ports, cluster, members)
@@ -177,16 +177,16 @@ async function serve(
       const whyNot = isRefused
         ? `ZkUsers and ZkNodes cannot be read: ${listing.message}`
         : undefined
-      const world = { cluster, members, tree, secret, logins, nowMs }
-      done.push(await keepAuth(ports, world, wanted, whyNot))
+      const state = { cluster, members, tree, secret, logins, nowMs }
+      done.push(await keepAuth(ports, state, wanted, whyNot))
     } else done.push(cluster.spec.auth === undefined)
     const heard = isWritable ? members : []
     done.push(await each(users, one => report(ports, one.user, ...userStatus(one, heard))))
     if (objects.nodes.length > 0) {
       const map = await kube.get({ ...KINDS.configMap, namespace, name: names.discovery(name) })
-      const world = { kube, cluster, members, users, tree, discovery: objectAt(map, 'data') }
+      const state = { kube, cluster, members, users, tree, discovery: objectAt(map, 'data') }
       const refusals = refusedNodes(cluster, objects.nodes)
-      const work = (node: ZkNode) => serveNode(ports, world, node, refusals.get(node.meta.uid))
+      const work = (node: ZkNode) => serveNode(ports, state, node, refusals.get(node.meta.uid))
       done.push(await each(objects.nodes, work))
     }
     return done.every(Boolean)
@@ -198,7 +198,7 @@ async function serve(
 async function openTree(
   { kube, tree }: ApplicationPorts,
   { meta: { namespace, name }, status }: ZkCluster,
-  members: readonly Member[],
+  members: readonly MemberPod[],
 ): Promise<TreeSession | undefined> {
   const leaders = members.filter(({ answer }) => answer?.role === 'leader' && answer.isServing)
   const host = leaders[0]?.address
@@ -212,13 +212,13 @@ async function openTree(
 
 async function serveNode(
   ports: ApplicationPorts,
-  world: NodeWorld,
+  state: NodeState,
   seen: ZkNode,
   refusal: Finding | undefined,
 ): Promise<boolean> {
   const { kube, clock } = ports
   if (seen.meta.isDeleting) {
-    const tree = world.tree ?? 'the ZkCluster has no leader'
+    const tree = state.tree ?? 'the ZkCluster has no leader'
     if (refusal === undefined) return await deleteData(kube, tree, seen, clock.wallMs())
     await release(kube, seen, refusal.message)
     return true
@@ -231,5 +231,5 @@ async function serveNode(
   }
   if (node === undefined) return false
   if (refusal !== undefined) return await report(ports, node, refusal, {})
-  return await report(ports, node, ...(await keepNode(world, node)))
+  return await report(ports, node, ...(await keepNode(state, node)))
 }

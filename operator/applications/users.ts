@@ -3,12 +3,14 @@
 import type { ZkCluster } from '../api/objects.ts'
 import { formatTime } from '../api/time.ts'
 import type { ZkUserStatus } from '../api/types.ts'
-import type { Finding } from '../plan/conditions.ts'
+import type { Finding } from '../plan/finding.ts'
+import { no, yes } from '../plan/finding.ts'
 import { listed } from '../plan/world.ts'
 import { loginName, refusedUsers } from './admission.ts'
 import { type Login, type Logins, nextRevision } from './logins.ts'
-import { behind, type Member } from './members.ts'
-import { findingOf, no, wasReady, yes, type ZkUser } from './objects.ts'
+import { behind, type MemberPod } from './members.ts'
+import { findingOf } from './not-ready.ts'
+import { wasReady, type ZkUser } from './objects.ts'
 import { generatedPassword, givenPassword, type PasswordPorts } from './passwords.ts'
 
 export interface JudgedUser {
@@ -39,7 +41,7 @@ export async function judgeUsers(
     try {
       const password = await (spec.password === undefined
         ? generatedPassword(ports, user, name)
-        : givenPassword(ports, meta.namespace, spec.cluster, spec.password))
+        : givenPassword(ports, meta.namespace, cluster.meta, spec.password))
       if (password !== login?.password) {
         const since = nextRevision(before, nowMs)
         login = { uid: meta.uid, name, password, since, previous: login?.password }
@@ -63,7 +65,7 @@ export async function judgeUsers(
 
 export function userStatus(
   { user, name, login, problem }: JudgedUser,
-  members: readonly Member[],
+  members: readonly MemberPod[],
 ): readonly [Finding, ZkUserStatus] {
   const secretName = user.spec.password?.secretName ?? user.meta.name
   const status: ZkUserStatus = {
@@ -75,8 +77,8 @@ export function userStatus(
 }
 
 /** `isKnown`: all members had this password before, so one that is away has it too. */
-function delivery(members: readonly Member[], since: number, isKnown: boolean): Finding {
-  const names = (some: readonly Member[]): string => listed(some.map(({ pod }) => pod.name))
+function delivery(members: readonly MemberPod[], since: number, isKnown: boolean): Finding {
+  const names = (some: readonly MemberPod[]): string => listed(some.map(({ pod }) => pod.name))
   const answering = members.filter(({ answer }) => answer !== undefined)
   const old = answering.filter(({ auth }) => auth === undefined)
   if (old.length > 0) return no('RestartNeeded', `members run without spec.auth: ${names(old)}`)

@@ -10,7 +10,7 @@ import { observe } from '../observe/observe.ts'
 import type { Trouble } from '../plan/conditions.ts'
 import { desiredInput } from '../plan/facts.ts'
 import { allObjects, neededKeys } from '../plan/name-taken.ts'
-import { isSkippedWhenRefused, type Plan, plan } from '../plan/plan.ts'
+import { type Plan, plan } from '../plan/plan.ts'
 import { clusterStatus } from '../plan/status.ts'
 import { isChange, type Step } from '../plan/steps.ts'
 import { applicable, outdated, setGenerations } from '../plan/world.ts'
@@ -143,7 +143,7 @@ async function decideAndAct(
   for (;;) {
     const decided = plan(observed, desired, refused)
     const trouble = await tryToAct(controller, decided, observed, beganMs)
-    const canBeSkipped = isRefusal(trouble) && isSkippedWhenRefused(decided, observed)
+    const canBeSkipped = isRefusal(trouble) && decided.isSkippable
     if (!canBeSkipped) {
       const failed = trouble !== undefined && trouble.isPassing !== true
       return { decided, trouble: trouble ?? refusal, failed }

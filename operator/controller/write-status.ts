@@ -1,15 +1,17 @@
 /** Writes statuses and events. */
+
 import type { Clock } from '../../lib/base/ports.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { POOLS_MAX } from '../api/limits.ts'
 import { canonical, type Manifest } from '../api/manifest.ts'
 import type { ObjectMeta, ZkObservers } from '../api/objects.ts'
-import type { ZkClusterStatus, ZkObserversStatus } from '../api/types.ts'
+import type { Condition, ZkClusterStatus, ZkObserversStatus } from '../api/types.ts'
 import { readCluster } from '../observe/resources.ts'
-import { conditions, type Finding } from '../plan/conditions.ts'
+import { conditions } from '../plan/conditions.ts'
+import type { Finding } from '../plan/finding.ts'
 import type { Plan } from '../plan/plan.ts'
 import { orphanStatus, poolStatus } from '../plan/status.ts'
-import type { KubeApi, KubeError } from '../ports/kube-api.ts'
+import { type KubeApi, KubeError } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 import { type Announcement, announcements, poolAnnouncements } from './announce.ts'
 
@@ -103,6 +105,38 @@ export async function writePoolStatus(
   await kube.applyStatus({ ...KINDS.pool, metadata: { name, namespace }, status })
   const news = poolAnnouncements(status.conditions ?? [], before.conditions ?? [])
   await announce(kube, KINDS.pool, meta, news)
+}
+
+/** For kinds whose only condition is Ready. False if the object has changed since it was read. */
+export async function writeReadyStatus<
+  Status extends { readonly conditions?: readonly Condition[] },
+>(
+  kube: KubeApi,
+  {
+    kind,
+    meta,
+    status: before,
+  }: { readonly kind: Kind; readonly meta: ObjectMeta; readonly status: Status },
+  finding: Finding,
+  fields: NoInfer<Status>,
+  nowMs: number,
+): Promise<boolean> {
+  const { name, namespace, resourceVersion, generation } = meta
+  const found = conditions(
+    new Map([['Ready', finding]]),
+    before.conditions ?? [],
+    generation,
+    nowMs,
+  )
+  const status = { ...fields, observedGeneration: generation, conditions: found }
+  if (canonical(status) === canonical(before)) return true
+  try {
+    await kube.applyStatus({ ...kind, metadata: { name, namespace, resourceVersion }, status })
+    return true
+  } catch (error) {
+    if (error instanceof KubeError) return error.reason === 'NotFound'
+    throw error
+  }
 }
 
 async function announce(

@@ -1,4 +1,5 @@
 /** Refuses pods as an admission webhook would, so that the operator handles both refusals alike. */
+import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject, Manifest } from '../api/manifest.ts'
 import { textAt } from '../api/read.ts'
@@ -32,16 +33,12 @@ export class GuardedClient extends KubeClient {
     throw new KubeError('Forbidden', `this operator guards pods (guardPods): ${why}`)
   }
 
-  /**
-   * The label of a Secret, a claim or a ServiceAccount names the cluster that may use it. Only
-   * users who may edit that object can set it.
-   */
   async #whyForeign(
     { namespace, labels }: Manifest['metadata'],
     pod: JsonObject,
     claims: readonly string[],
   ): Promise<string | undefined> {
-    const cluster = labels?.[Label.cluster]
+    const cluster = { namespace, name: labels?.[Label.cluster] ?? '' }
     const account = textAt(pod, 'serviceAccountName')
     const used = [
       ...(account === undefined ? [] : [{ ...KINDS.account, namespace, name: account }]),
@@ -49,8 +46,9 @@ export class GuardedClient extends KubeClient {
       ...claims.map(name => ({ ...KINDS.claim, namespace, name })),
     ]
     for (const key of used) {
-      if ((await this.get(key))?.metadata.labels?.[Label.cluster] === cluster) continue
-      return `${key.kind} ${key.name} does not say that it is for this cluster; expected the label ${Label.cluster}: ${cluster}`
+      const missing = missingGuardLabels({ namespace, ...(await this.get(key))?.metadata }, cluster)
+      if (missing === undefined) continue
+      return `${key.kind} ${key.name} does not say that it is for this cluster; expected ${missing}`
     }
     return undefined
   }

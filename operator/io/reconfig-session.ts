@@ -2,12 +2,12 @@
  * Reconfigures an ensemble in one short session. After the sync, the member shows the operator no
  * state older than the reconfiguration.
  */
+
 import type { ZkClient } from '../../client/client.ts'
 import { ZkError, type ZkErrorCode } from '../../client/errors.ts'
-import { connect } from '../../client/io/connect.ts'
-import { printHostPort } from '../../lib/wire/config-string.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import type { Credentials, ReconfigOutcome, Reconfiguration } from '../ports/ensemble-api.ts'
+import { asSuperUser, inSession } from './session.ts'
 
 const CONNECT_MS = 10_000
 
@@ -23,20 +23,15 @@ const UNANSWERED: readonly ZkErrorCode[] = [
 export async function reconfigure(
   host: string,
   port: number,
-  { digest }: Credentials,
+  credentials: Credentials,
   { joining, leaving, ifVersion: fromConfig }: Reconfiguration,
 ): Promise<ReconfigOutcome> {
-  const auth = [{ scheme: 'digest', auth: digest }]
+  const options = { ...asSuperUser(credentials), connectTimeoutMs: CONNECT_MS }
   try {
-    const options = { auth, connectTimeoutMs: CONNECT_MS }
-    const client = await connect(printHostPort({ host, port }), options)
-    try {
+    await inSession({ host, port }, options, async client => {
       await client.reconfig({ joining, leaving, fromConfig })
       await sync(client)
-    } finally {
-      // The operator need not wait for the end of the session.
-      void client.close()
-    }
+    })
     return { ok: true }
   } catch (error) {
     const isAnswer = error instanceof ZkError && !UNANSWERED.includes(error.code)

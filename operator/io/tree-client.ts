@@ -1,4 +1,5 @@
 /** Keeps the znodes, ACLs and quotas of applications, in one short session. */
+
 import type { ZkClient } from '../../client/client.ts'
 import { ZkError } from '../../client/errors.ts'
 import { connect } from '../../client/io/connect.ts'
@@ -18,6 +19,7 @@ import {
   type TreeSession,
   type Usage,
 } from '../ports/tree-api.ts'
+import { asSuperUser } from './session.ts'
 
 const SESSION_MS = 10_000
 /** A large subtree must not delay a new password for longer. */
@@ -33,8 +35,8 @@ export class TreeClient implements TreeApi {
     this.#port = port
   }
 
-  open(host: string, { digest }: Credentials): TreeSession {
-    const options = { auth: [{ scheme: 'digest', auth: digest }], sessionTimeoutMs: SESSION_MS }
+  open(host: string, credentials: Credentials): TreeSession {
+    const options = { ...asSuperUser(credentials), sessionTimeoutMs: SESSION_MS }
     let client: Promise<ZkClient> | undefined
     /** After one time-out, further calls fail at once. */
     let lost: TreeError | undefined

@@ -5,14 +5,14 @@
 import { isSameMembership, type Membership, votersOf } from '../../lib/wire/config-string.ts'
 import { counterOf, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import type { ZkCluster } from '../api/objects.ts'
-import { isOldMember } from '../desired/migrate.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { membershipIn } from '../ports/old-ensemble.ts'
+import { isOldMember } from '../migration/desired.ts'
+import { membershipIn } from '../ports/membership.ts'
+import type { Observed, ObservedMember } from '../ports/observed.ts'
 
 /** `recorded`: the configuration that the operator followed last; undefined: there is none. */
 export function judgeLeaders(
   cluster: ZkCluster,
-  members: readonly ObservedPod[],
+  members: readonly ObservedMember[],
   recorded: Membership | undefined,
 ): Pick<Observed, 'committed' | 'split'> {
   const leaders = members
@@ -42,7 +42,7 @@ export function judgeLeaders(
 export function isChosen(
   { meta }: ZkCluster,
   config: Membership,
-  members: readonly ObservedPod[],
+  members: readonly ObservedMember[],
   recorded: Membership | undefined,
 ): boolean {
   if (recorded === undefined) return true

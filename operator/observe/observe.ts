@@ -1,4 +1,5 @@
 /** Reads the whole state once, live. Nothing is cached between reconciliations. */
+
 import type { Clock } from '../../lib/base/ports.ts'
 import { KINDS } from '../api/kinds.ts'
 import { shortKey } from '../api/manifest.ts'
@@ -7,17 +8,19 @@ import { conditionOf, controllerUid, listAt, numberAt, textAt } from '../api/rea
 import { parseTime } from '../api/time.ts'
 import { Label, ZONE_LABEL } from '../desired/labels.ts'
 import { names, voterId } from '../desired/names.ts'
-import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
+import { withFirstId, withMigration } from '../migration/observe.ts'
+import type { OldEnsembleApi } from '../migration/old-ensemble.ts'
+import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import { type KubeApi, type LiveObject, unless } from '../ports/kube-api.ts'
 import { isBehind } from '../ports/lag.ts'
+import { membershipIn } from '../ports/membership.ts'
 import type { Observed, ObservedObject, ObservedPod, ObservedSet } from '../ports/observed.ts'
-import { membershipIn, type OldEnsembleApi } from '../ports/old-ensemble.ts'
 import { lookAtBackups } from './backups.ts'
 import { lookAtClaims, lookAtClasses } from './claims.ts'
 import { isClosing } from './closing.ts'
 import { judgeLeaders } from './leaders.ts'
 import { lookAtLogins } from './logins.ts'
-import { withFirstId, withMigration } from './migrate.ts'
+import { askMember } from './members.ts'
 import { readPod } from './pods.ts'
 import { lookAtPending, lookAtRefusals, withWarnings } from './refusals.ts'
 import { isPoolEdited, readCluster, readPool } from './resources.ts'
@@ -225,18 +228,6 @@ async function lookAtPods(
       }
     })
     .sort((a, b) => (a.set === b.set ? a.ordinal - b.ordinal : a.set < b.set ? -1 : 1))
-}
-
-/** Uses the address, so that no call waits for DNS. A member with an unexpected id is ignored. */
-async function askMember(
-  ports: ObservePorts,
-  object: LiveObject,
-  id: number,
-): Promise<MemberAnswer | undefined> {
-  const address = textAt(object, 'status', 'podIP')
-  if (address === undefined || textAt(object, 'status', 'phase') !== 'Running') return undefined
-  const answer = await ports.ensemble.describe(address)
-  return answer?.id === id ? answer : undefined
 }
 
 interface Node {

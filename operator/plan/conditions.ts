@@ -11,7 +11,8 @@ import { podName } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { backupHealth } from './backups.ts'
 import { ageMs, lastCondition } from './clocks.ts'
-import { leadingPod, quorumOf, troubleText, whyUnreachable } from './gate.ts'
+import { type Finding, no, unknown, yes } from './finding.ts'
+import { quorumOf, servingLeader, syncedFollowers, troubleText, whyUnreachable } from './gate.ts'
 import { lackOfRoom } from './head-room.ts'
 import type { Plan } from './plan.ts'
 import { neededDecision, splitDecision } from './recover.ts'
@@ -35,7 +36,7 @@ import {
   voterSetOf,
 } from './world.ts'
 
-export type Finding = Pick<Condition, 'status' | 'reason' | 'message'>
+export type { Finding }
 
 type Question = (observed: Observed, plan: Plan) => Finding
 
@@ -48,14 +49,6 @@ export interface Trouble {
   /** It normally ends by itself, so it counts only after the progress deadline. */
   readonly isPassing?: boolean
 }
-
-const yes = (reason: string, message: string): Finding => ({ status: 'True', reason, message })
-const no = (reason: string, message: string): Finding => ({ status: 'False', reason, message })
-const unknown = (reason: string, message: string): Finding => ({
-  status: 'Unknown',
-  reason,
-  message,
-})
 
 const OLD_TEMPLATE = 'the StatefulSet of the voters does not match the spec yet'
 
@@ -83,7 +76,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
       : yes('Settled', observed.migration === undefined ? settledText(observed) : step.why)
   },
   QuorumAvailable: observed => {
-    const leader = leadingPod(observed)
+    const leader = servingLeader(observed)
     if (leader !== undefined) return yes('LeaderServes', `${leader.name} leads`)
     const split = splitDecision(observed)
     if (split !== undefined) return no('TwoEnsembles', split)
@@ -94,14 +87,15 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   },
   FaultTolerant: observed => {
     const { committed } = observed
-    const lead = leadingPod(observed)?.answer.leader
-    if (committed === undefined || lead === undefined) {
+    const leader = servingLeader(observed)
+    const synced = leader && syncedFollowers(observed, leader)
+    if (committed === undefined || synced === undefined) {
       return unknown('NoLeader', 'without a leader it is unknown which members are synchronised')
     }
     const voters = votersOf(committed).length
-    const margin = lead.syncedFollowers + 1 - quorumOf(voters)
+    const margin = synced + 1 - quorumOf(voters)
     const even = voters % 2 === 0 ? `, no more than with ${voters - 1} voters` : ''
-    const text = `${lead.syncedFollowers + 1} of ${voters} voters are synced`
+    const text = `${synced + 1} of ${voters} voters are synced`
     if (margin <= 0) return no('NoMargin', `${text}: the loss of one more stops the ensemble`)
     const shared = sharedPlace(observed, margin)
     if (shared?.isUnwanted === true) return no(shared.reason, `${text}, but ${shared.text}`)

@@ -2,6 +2,7 @@
  * The gate before every change: is the ensemble settled? Every step asks the members themselves
  * again, because a ready pod may still lack transactions.
  */
+
 import {
   isSameMembership,
   type Membership,
@@ -12,24 +13,27 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import { DEFAULT_TIMES, PORTS } from '../api/limits.ts'
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import { isBehind } from '../ports/lag.ts'
+import type { ObservedMember } from '../ports/observed.ts'
 import { allMembers, type Observed, type ObservedPod } from '../ports/observed.ts'
 import { isFresh } from './clocks.ts'
 import { splitText } from './split.ts'
 
 export interface OpenGate {
   readonly isSettled: true
-  readonly leader: LeadingPod
+  readonly leader: Leader
   readonly committed: Membership
   readonly voters: readonly PeerId[]
 }
 
 export type Gate = OpenGate | { readonly isSettled: false; readonly why: string }
 
-/** A pod whose member says that it is the leader. */
-export interface LeadingPod extends ObservedPod {
+/** A member that says that it is the leader. */
+export type Leader = ObservedMember & {
   readonly address: string
   readonly answer: MemberAnswer
 }
+
+export type LeadingPod = Leader & ObservedPod
 
 /** A new leader gets this many ticks before any change. */
 const LEADER_TICKS = 3
@@ -41,7 +45,7 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
   const { committed } = observed
   const split = splitText(observed)
   if (split !== undefined) return closed(split)
-  const leader = leadingPod(observed)
+  const leader = servingLeader(observed)
   if (leader === undefined) return closed(whyNoLeader(observed))
   if (committed === undefined) return closed(`the configuration of ${leader.name} is unknown`)
   const { lastSeenConfig = committed.version } = leader.answer
@@ -55,13 +59,13 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
     if (why !== undefined) return closed(why)
   }
   const others = voters.filter(id => id !== leader.id && !without.has(id)).length
-  const { leader: lead } = leader.answer
-  if (lead === undefined) return closed(`${leader.name} does not report its followers`)
-  if (lead.syncedFollowers < others) {
-    return closed(`${lead.syncedFollowers} of ${others} followers are synced with ${leader.name}`)
+  const synced = syncedFollowers(observed, leader)
+  if (synced === undefined) return closed(`${leader.name} does not report its followers`)
+  if (synced < others) {
+    return closed(`${synced} of ${others} followers are synced with ${leader.name}`)
   }
   const settledMs = LEADER_TICKS * tickMs(observed)
-  if (lead.leadingForMs < settledMs) {
+  if ((leader.answer.leader?.leadingForMs ?? settledMs) < settledMs) {
     return closed(`${leader.name} has led for less than ${settledMs / 1000} s`)
   }
   if (1 + others < quorumOf(voters.length)) {
@@ -71,7 +75,7 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
 }
 
 /** The only serving leader that is not stray; undefined if there is none, or more than one. */
-export function leadingPod(observed: Observed): LeadingPod | undefined {
+export function servingLeader(observed: Observed): Leader | undefined {
   const found = allMembers(observed).flatMap(pod => {
     const { answer, address } = pod
     if (observed.split?.some(({ name, isStray }) => isStray && name === pod.name)) return []
@@ -80,6 +84,17 @@ export function leadingPod(observed: Observed): LeadingPod | undefined {
       : []
   })
   return found.length === 1 ? found[0] : undefined
+}
+
+/**
+ * How many voters follow the leader. An old leader may not allow `mntr`, so the voters that serve
+ * count. It checks them itself before it accepts a reconfiguration.
+ */
+export function syncedFollowers(observed: Observed, { old, answer }: Leader): number | undefined {
+  if (old === undefined) return answer.leader?.syncedFollowers
+  const following = allMembers(observed).filter(each => each.answer?.role === 'follower')
+  const voters = observed.committed && votersOf(observed.committed)
+  return voters?.filter(({ id }) => following.some(each => each.id === id)).length
 }
 
 export function quorumOf(voters: number): number {
@@ -111,12 +126,15 @@ function whyNoLeader(observed: Observed): string {
 function whyNotSettled(
   observed: Observed,
   id: PeerId,
-  leader: LeadingPod,
+  leader: Leader,
   committed: Membership,
 ): string | undefined {
-  const pod = allMembers(observed).find(each => each.isVoter && each.id === id)
+  const pod = allMembers(observed).find(
+    each => (each.old !== undefined || each.isVoter) && each.id === id,
+  )
   if (pod === undefined) return `voter ${id} has no pod`
-  if (pod.isTerminating) return `${pod.name} is stopping${troubleText(pod)}`
+  if (pod.old === undefined && pod.isTerminating)
+    return `${pod.name} is stopping${troubleText(pod)}`
   const { answer } = pod
   if (answer === undefined) return `${pod.name} does not answer${troubleText(pod)}`
   if (!answer.isServing) return `${pod.name} does not serve yet`
@@ -127,7 +145,7 @@ function whyNotSettled(
     return `${pod.name} has not committed the configuration of ${leader.name} yet`
   }
   const { minReadySeconds } = observed.cluster.spec.update
-  return isFresh(observed, pod)
+  return pod.old === undefined && isFresh(observed, pod)
     ? `${pod.name} has been ready for less than ${minReadySeconds} s`
     : undefined
 }
@@ -137,7 +155,7 @@ function hasSame(text: string | undefined, committed: Membership): boolean {
 }
 
 /** The reason why a pod does not run, after a colon. */
-export function troubleText(pod: ObservedPod): string {
+export function troubleText(pod: ObservedMember): string {
   return pod.trouble === undefined ? '' : `: ${pod.trouble}`
 }
 

@@ -6,7 +6,7 @@ import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import { isBehind } from '../ports/lag.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { isFresh } from './clocks.ts'
-import type { LeadingPod } from './gate.ts'
+import type { Leader } from './gate.ts'
 import { lackOfRoom } from './head-room.ts'
 import { isUnmarked } from './repair.ts'
 import { claimsOf, joinerOf, type Rule, reconfig, voterSetOf, wait } from './world.ts'
@@ -43,22 +43,18 @@ export const join: Rule = ({ observed, desired, gate }) => {
   return reconfig(gate, { joining }, `${joiner.name} has synced: ${change}`)
 }
 
-/** Both must confirm it: the member itself, and the leader, which counts it. */
-function whyNotSynced(
-  observed: Observed,
-  pod: ObservedPod,
-  leader: LeadingPod,
-): string | undefined {
+/** Both must confirm it: the member itself, and the leader, unless that is an old one. */
+function whyNotSynced(observed: Observed, pod: ObservedPod, leader: Leader): string | undefined {
   const { name, answer } = pod
   if (answer?.isServing !== true) return `${name} is not synced yet`
   if (isBehind(answer, leader.answer)) return `${name} lacks transactions of ${leader.name}`
-  if (countedBeside(answer, leader) === 0)
+  if (leader.old === undefined && countedBeside(answer, leader) === 0)
     return `${leader.name} does not count ${name} as synced yet`
   return isFresh(observed, pod) ? `${name} synced only moments ago` : undefined
 }
 
 /** How many synchronised members without a vote have this member's role. */
-function countedBeside({ role }: MemberAnswer, { answer: { leader } }: LeadingPod): number {
+function countedBeside({ role }: MemberAnswer, { answer: { leader } }: Leader): number {
   if (leader === undefined) return 0
   return role === 'observer' ? leader.syncedObservers : leader.syncedNonVotingFollowers
 }

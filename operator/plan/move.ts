@@ -35,6 +35,7 @@ export const beginMove: Rule = ({ observed, gate }) => {
     const why = `${follower.name} moves to new claims: it leaves the configuration first`
     return reconfig(gate, { leaving: [follower.id] }, why)
   }
+  if (leader.old !== undefined) return undefined
   const to = successorOf(observed, leader)?.id
   const why = `${leader.name} leads and moves to new claims last: it hands leadership over`
   return { step: 'passLead', from: leader, to, thenRestart: false, why }

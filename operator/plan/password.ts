@@ -3,7 +3,7 @@
  * was deleted and created again, the leader knows the new password only after a restart.
  */
 import type { Observed } from '../ports/observed.ts'
-import { leadingPod } from './gate.ts'
+import { servingLeader } from './gate.ts'
 import { isLate, lostDisks } from './repair.ts'
 import { victim } from './shrink.ts'
 import { type Rule, refused } from './world.ts'
@@ -39,8 +39,10 @@ export const passwordUnknown: Rule = ({ observed }) => {
 }
 
 function whyUnknown(observed: Observed): string | undefined {
-  const leader = leadingPod(observed)
-  if (leader === undefined || leader.credentialsUid === observed.credentialsUid) return undefined
+  const leader = servingLeader(observed)
+  // An old leader has a log-in of its own.
+  if (leader === undefined || leader.old !== undefined) return undefined
+  if (leader.credentialsUid === observed.credentialsUid) return undefined
   const until = 'refuses reconfigurations until it restarts (delete its pod)'
   return `${leader.name} does not know the new password of the operator, and ${until}`
 }

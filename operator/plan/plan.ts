@@ -1,5 +1,6 @@
 /** Decides the next step. Read this file first. */
 import type { Desired } from '../desired/desired.ts'
+import { beginMigration, migrate, reportLateMigration, reportMigration } from '../migration/plan.ts'
 import type { Observed } from '../ports/observed.ts'
 import { checkAdoptedClaims } from './adopt.ts'
 import { awaitLogins, reportAuth } from './auth.ts'
@@ -26,7 +27,6 @@ import { configRefused, downgrade } from './held-values.ts'
 import { reportObserversWithoutKerberos } from './kerberos.ts'
 import { memberServices } from './member-services.ts'
 import { reportOldObservers } from './member-tls.ts'
-import { beginMigration, migrate, reportLateMigration, reportMigration } from './migrate.ts'
 import { beginMove, finishMove, reportHeldMove } from './move.ts'
 import { nameTaken, otherNameTaken } from './name-taken.ts'
 import { autoscale, dynamicObservers, observersReady, pools } from './observers.ts'
@@ -57,85 +57,133 @@ import {
   voterSetOf,
 } from './world.ts'
 
-type Rules = Readonly<Record<string, Rule>>
+interface Options {
+  /**
+   * The API server may refuse the rule's calls until the spec changes, for example because a
+   * storage class cannot expand or a port is taken. While this holds, later rules do not need them.
+   */
+  readonly skippable?: (observed: Observed) => boolean
+}
+
+interface Entry extends Options {
+  readonly rule: Rule
+  readonly runsInMigration: boolean
+}
+
+type Rules = Readonly<Record<string, Entry>>
+
+function always(rule: Rule, options: Options = {}): Entry {
+  return { rule, runsInMigration: true, ...options }
+}
+
+/** For a rule that takes every member for one of this cluster. */
+function outsideMigration(rule: Rule, options: Options = {}): Entry {
+  return { rule, runsInMigration: false, ...options }
+}
+
+function hasVoterSet(observed: Observed): boolean {
+  return voterSetOf(observed) !== undefined
+}
 
 /** Reasons to change nothing at all. */
-const HANDS_OFF: Rules = { deleting, paused, checkAdoptedClaims, nameTaken, beginMigration }
+const HANDS_OFF: Rules = {
+  deleting: always(deleting),
+  paused: always(paused),
+  checkAdoptedClaims: always(checkAdoptedClaims),
+  nameTaken: always(nameTaken),
+  beginMigration: always(beginMigration),
+}
 
 /** Disks and objects that members need before they start. */
 const PREPARE: Rules = {
-  credentials,
-  awaitEarlierCluster,
-  deleteUnboundClaims,
-  refuseMovedLog,
-  restore,
-  restoreBackup,
-  foundation,
-  extras,
-  awaitSecrets,
-  awaitLogins,
+  credentials: always(credentials),
+  awaitEarlierCluster: always(awaitEarlierCluster),
+  deleteUnboundClaims: always(deleteUnboundClaims),
+  refuseMovedLog: always(refuseMovedLog),
+  restore: always(restore),
+  restoreBackup: always(restoreBackup),
+  foundation: always(foundation),
+  extras: always(extras, { skippable: hasMembers }),
+  awaitSecrets: always(awaitSecrets),
+  awaitLogins: always(awaitLogins),
 }
 
 /** The voters' pods. After this phase the ensemble exists, and is not stopped. */
-const CREATE: Rules = { stop, voterSet, firstQuorum, markSet }
+const CREATE: Rules = {
+  stop: always(stop),
+  voterSet: always(voterSet, { skippable: hasVoterSet }),
+  firstQuorum: always(firstQuorum),
+  markSet: always(markSet),
+}
 
 /** Services, observers and the archiver do not affect the quorum, so they wait for no voter. */
-const SERVE: Rules = { admitClients, memberServices, autoscale, pools, archiver }
+const SERVE: Rules = {
+  admitClients: always(admitClients, { skippable: hasVoterSet }),
+  memberServices: always(memberServices, { skippable: hasVoterSet }),
+  autoscale: outsideMigration(autoscale, { skippable: hasVoterSet }),
+  pools: outsideMigration(pools, { skippable: hasVoterSet }),
+  archiver: outsideMigration(archiver, { skippable: hasVoterSet }),
+}
 
 /** Steps that an ensemble needs to become settled, so they cannot wait until it is. */
 const REPAIR: Rules = {
-  recover,
-  holdSplit,
-  cleanUpRemovedVoter,
-  shrinkDead: whenPasswordKnown(shrinkDead),
-  removeDemoted: whenPasswordKnown(removeDemoted),
-  markServing,
-  annotateClaims,
-  markMoves,
-  renewClaimTemplates,
-  finishMove: whenPodsCanStart(finishMove),
-  growClaims,
-  restartToGrow: whenPodsCanStart(restartToGrow),
-  restartUnreadyFirst: whenPodsCanStart(restartUnreadyFirst),
-  lostDisk: whenPasswordKnown(lostDisk),
-  migrate: whenPasswordKnown(migrate),
+  recover: always(recover),
+  holdSplit: always(holdSplit),
+  cleanUpRemovedVoter: always(cleanUpRemovedVoter),
+  shrinkDead: always(whenPasswordKnown(shrinkDead)),
+  removeDemoted: outsideMigration(whenPasswordKnown(removeDemoted)),
+  markServing: always(markServing),
+  annotateClaims: always(annotateClaims, { skippable: hasVoterSet }),
+  markMoves: always(markMoves, { skippable: hasVoterSet }),
+  renewClaimTemplates: always(renewClaimTemplates, { skippable: hasVoterSet }),
+  finishMove: outsideMigration(whenPodsCanStart(finishMove)),
+  growClaims: always(growClaims, { skippable: hasVoterSet }),
+  restartToGrow: always(whenPodsCanStart(restartToGrow)),
+  restartUnreadyFirst: always(whenPodsCanStart(restartUnreadyFirst)),
+  lostDisk: always(whenPasswordKnown(lostDisk)),
+  migrate: always(whenPasswordKnown(migrate)),
 }
 
 /** After this phase no voter is starting or stopping, and the gate is open. */
-const SETTLE: Rules = { passwordNeeded, awaitDecision, oneAtATime, waitUntilSettled }
+const SETTLE: Rules = {
+  passwordNeeded: always(passwordNeeded),
+  awaitDecision: always(awaitDecision),
+  oneAtATime: always(oneAtATime),
+  waitUntilSettled: always(waitUntilSettled),
+}
 
 /** Changes of a settled ensemble, one member at a time. */
 const CHANGE: Rules = {
-  drain: whenPasswordKnown(drain),
-  shrink: whenPasswordKnown(shrink),
-  join: whenPasswordKnown(join),
-  grow: whenPodsCanStart(grow),
-  dynamicObservers: whenPasswordKnown(dynamicObservers),
-  recreateSet,
-  roll: whenPodsCanStart(roll),
-  awaitTemplate,
-  beginMove: whenPasswordKnown(whenPodsCanStart(beginMove)),
-  prune,
+  drain: always(whenPasswordKnown(drain)),
+  shrink: always(whenPasswordKnown(shrink)),
+  join: outsideMigration(whenPasswordKnown(join)),
+  grow: outsideMigration(whenPodsCanStart(grow)),
+  dynamicObservers: outsideMigration(whenPasswordKnown(dynamicObservers)),
+  recreateSet: always(recreateSet, { skippable: hasVoterSet }),
+  roll: always(whenPodsCanStart(roll)),
+  awaitTemplate: always(awaitTemplate),
+  beginMove: outsideMigration(whenPasswordKnown(whenPodsCanStart(beginMove))),
+  prune: always(prune),
 }
 
 /** Why the cluster differs from its spec although no step is left. These rules change nothing. */
 const REPORT: Rules = {
-  reportDeletedClaims,
-  volumesGrown,
-  secretMissing,
-  passwordUnknown,
-  otherNameTaken,
-  reportOldObservers,
-  reportObserversWithoutKerberos,
-  downgrade,
-  configRefused,
-  reportAuth,
-  reportLittleRoom,
-  reportHeldMove,
-  observersReady,
-  reportHeldStop,
-  reportLateMigration,
-  reportMigration,
+  reportDeletedClaims: always(reportDeletedClaims),
+  volumesGrown: always(volumesGrown),
+  secretMissing: always(secretMissing),
+  passwordUnknown: always(passwordUnknown),
+  otherNameTaken: always(otherNameTaken),
+  reportOldObservers: always(reportOldObservers),
+  reportObserversWithoutKerberos: always(reportObserversWithoutKerberos),
+  downgrade: always(downgrade),
+  configRefused: always(configRefused),
+  reportAuth: always(reportAuth),
+  reportLittleRoom: always(reportLittleRoom),
+  reportHeldMove: outsideMigration(reportHeldMove),
+  observersReady: outsideMigration(observersReady),
+  reportHeldStop: always(reportHeldStop),
+  reportLateMigration: always(reportLateMigration),
+  reportMigration: always(reportMigration),
 }
 
 /** The first rule that returns a step decides, and their order makes the changes safe. */
@@ -143,50 +191,12 @@ const RULES = [HANDS_OFF, PREPARE, CREATE, SERVE, REPAIR, SETTLE, CHANGE, REPORT
   Object.entries(phase),
 )
 
-/**
- * The API server may refuse the calls of these rules until the spec changes, for example because
- * a storage class cannot expand or a port is taken. Once members exist, later rules do not
- * depend on them.
- */
-const SKIPPED_WHEN_REFUSED: ReadonlySet<string> = new Set([
-  'extras',
-  'voterSet',
-  'admitClients',
-  'memberServices',
-  'autoscale',
-  'pools',
-  'archiver',
-  'annotateClaims',
-  'markMoves',
-  'renewClaimTemplates',
-  'growClaims',
-  'recreateSet',
-])
-
-/** These rules wait until a migration is over: they take every member for one of this cluster. */
-const AFTER_MIGRATION: ReadonlySet<string> = new Set([
-  'autoscale',
-  'pools',
-  'archiver',
-  'removeDemoted',
-  'join',
-  'grow',
-  'dynamicObservers',
-  'beginMove',
-  'finishMove',
-  'reportHeldMove',
-  'observersReady',
-])
-
-export function isSkippedWhenRefused({ rule }: Plan, observed: Observed): boolean {
-  const isReady = rule === 'extras' ? hasMembers(observed) : voterSetOf(observed) !== undefined
-  return SKIPPED_WHEN_REFUSED.has(rule) && isReady
-}
-
 export interface Plan {
   readonly step: Step
   /** Name of the rule that decided. */
   readonly rule: string
+  /** If the API server refuses the step, later rules may decide instead. */
+  readonly isSkippable: boolean
   readonly desired: Desired
   readonly gate: Gate
 }
@@ -194,14 +204,15 @@ export interface Plan {
 /** `without`: names of rules to skip. */
 export function plan(observed: Observed, desired: Desired, without: ReadonlySet<string>): Plan {
   const world = { observed, desired, gate: gate(observed) }
-  for (const [name, rule] of RULES) {
+  for (const [name, { rule, runsInMigration, skippable }] of RULES) {
     if (without.has(name)) continue
-    if (observed.migration !== undefined && AFTER_MIGRATION.has(name)) continue
+    if (observed.migration !== undefined && !runsInMigration) continue
     const step = rule(world)
     if (step === undefined) continue
-    return { step: withEdits(observed, step), rule: name, desired, gate: world.gate }
+    const isSkippable = skippable?.(observed) === true
+    return { step: withEdits(observed, step), rule: name, isSkippable, desired, gate: world.gate }
   }
-  return { step: SETTLED, rule: 'settled', desired, gate: world.gate }
+  return { step: SETTLED, rule: 'settled', isSkippable: false, desired, gate: world.gate }
 }
 
 /** Edits of objects that the operator owns are undone, and an event reports it. */

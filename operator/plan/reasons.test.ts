@@ -10,7 +10,7 @@ const REASON = /\b(?:refused|wait|yes|no|unknown|StepError)\(\s*'([A-Z]\w+)'/g
 
 test('conditions.md explains every reason', () => {
   const files = globSync(
-    fileURLToPath(new URL('../{plan,act,controller,applications}/*.ts', import.meta.url)),
+    fileURLToPath(new URL('../{plan,act,controller,applications,migration}/*.ts', import.meta.url)),
   )
   const source = files
     .filter(file => !file.endsWith('.test.ts'))

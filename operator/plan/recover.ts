@@ -9,13 +9,13 @@ import { defined } from '../api/defined.ts'
 import { contentHash } from '../api/manifest.ts'
 import type { RecoveryStatus } from '../api/types.ts'
 import { voterName } from '../desired/names.ts'
+import { oldMembersRemedy } from '../migration/split-remedy.ts'
+import { isAccepted, reachedStage } from '../migration/status.ts'
 import type { DiskAnswer } from '../ports/ensemble-api.ts'
-import { type Observed, type ObservedPod } from '../ports/observed.ts'
-import { leadingPod, quorumOf } from './gate.ts'
-import { isAccepted, reachedStage } from './migrate-status.ts'
+import type { Observed, ObservedPod } from '../ports/observed.ts'
+import { quorumOf, servingLeader } from './gate.ts'
 import { isUnmarked, lostText } from './repair.ts'
 import { splitText, TWO_ENSEMBLES } from './split.ts'
-import { oldMembersRemedy } from './split-remedy.ts'
 import {
   hasClaims,
   hasOldVoters,
@@ -90,7 +90,7 @@ interface Decision {
 /** Undefined: the ensemble serves, or will as soon as its members run. */
 export function neededDecision(observed: Observed): Decision | undefined {
   if (!canRecover(observed)) return undefined
-  if (leadingPod(observed) !== undefined) {
+  if (servingLeader(observed) !== undefined) {
     const out = candidates(observed).filter(pod => pod.disk.isConflict)
     if (out.length === 0) return undefined
     const what = `the ensemble lacks data of ${listed(out.map(pod => pod.name))}`

@@ -4,7 +4,7 @@
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { names } from '../desired/names.ts'
 import type { Observed, ObservedClaim, ObservedPod } from '../ports/observed.ts'
-import { gate, leadingPod, quorumOf, troubleText } from './gate.ts'
+import { gate, quorumOf, servingLeader, troubleText } from './gate.ts'
 import { growingClaims } from './volumes.ts'
 import {
   claimsOf,
@@ -60,7 +60,7 @@ export const lostDisk: Rule = ({ observed }) => {
   if (first === undefined) return undefined
   const { committed } = observed
   // Without a quorum, no repair is possible. The condition DataAtRisk reports it.
-  if (leadingPod(observed) === undefined || committed === undefined) return undefined
+  if (servingLeader(observed) === undefined || committed === undefined) return undefined
   const why = lostText(lost)
   const voters = votersOf(committed).length
   if (voters - lost.length < quorumOf(voters)) {
@@ -155,7 +155,7 @@ const FOLLOWS_MS = 60_000
 function isBroken(observed: Observed, pod: ObservedPod): boolean {
   const { answer, changedMs } = pod
   if (answer?.isServing === true) return false
-  const isSpare = leadingPod(observed) !== undefined || voterPods(observed).length === 1
+  const isSpare = servingLeader(observed) !== undefined || voterPods(observed).length === 1
   if (!isSpare && !hasClaims(observed)) return false
   if (answer === undefined) return true
   return isSpare ? observed.nowMs - changedMs > FOLLOWS_MS : isLate(observed, pod)

@@ -39,7 +39,7 @@ export const roll: Rule = ({ observed, gate }) => {
   }
   const follower = able.find(pod => pod.id !== leader.id)
   if (follower !== undefined) return restart(observed, follower)
-  return restartLeader(observed, leader)
+  return leader.old === undefined ? restartLeader(observed, leader) : undefined
 }
 
 /** Waits while a single voter runs the new template, so that a bad one stops only that voter. */
@@ -156,7 +156,8 @@ function hasWork(observed: Observed): boolean {
 
 /** When the leader's node is being drained, leadership moves before the pod is evicted. */
 export const drain: Rule = ({ observed, gate }) => {
-  if (!gate.isSettled || gate.leader.isNodeClosed !== true) return undefined
+  if (!gate.isSettled || gate.leader.old !== undefined) return undefined
+  if (gate.leader.isNodeClosed !== true) return undefined
   const successor = successorOf(observed, gate.leader)
   if (successor === undefined || successor.isNodeClosed !== false) return undefined
   return {

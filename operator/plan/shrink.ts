@@ -88,7 +88,7 @@ export const shrink: Rule = world => {
   const going = victim(observed)
   if (going === undefined || !open.isSettled) return undefined
   const { leader, voters } = open
-  if (going.id === leader.id) {
+  if (leader.old === undefined && going.id === leader.id) {
     return {
       step: 'passLead',
       from: leader,

@@ -1,4 +1,5 @@
 /** Turns observations into the status of a cluster and of its pools. */
+
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
 import { defined } from '../api/defined.ts'
@@ -16,13 +17,15 @@ import { poolSelector, selectorText, voterSelector } from '../desired/labels.ts'
 import { clientHost, names } from '../desired/names.ts'
 import type { Pool } from '../desired/settings.ts'
 import { connectPort } from '../desired/tls.ts'
+import { migrationStatus } from '../migration/status.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { judge, type Verdict } from './autoscale.ts'
 import { backupHealth, backupStatus } from './backups.ts'
-import { conditions, type Finding, findings, settledText, type Trouble } from './conditions.ts'
-import { leadingPod } from './gate.ts'
+import { conditions, findings, settledText, type Trouble } from './conditions.ts'
+import type { Finding } from './finding.ts'
+import type { Leader } from './gate.ts'
+import { servingLeader } from './gate.ts'
 import { externalAddress, externalEndpoint } from './member-services.ts'
-import { migrationStatus } from './migrate-status.ts'
 import type { Plan } from './plan.ts'
 import { recoveryStatus } from './recover.ts'
 import { reasonOf } from './steps.ts'
@@ -44,7 +47,7 @@ export function clusterStatus(
 ): ZkClusterStatus {
   const { cluster, committed, nowMs } = observed
   const { name, generation } = cluster.meta
-  const leader = leadingPod(observed)
+  const leader = servingLeader(observed)
   const versions = new Set(observed.pods.flatMap(pod => pod.answer?.version ?? []))
   const [version] = versions
   const initialized = isInitialized(observed)
@@ -112,7 +115,7 @@ function summaryOf(observed: Observed, plan: Plan, trouble: Trouble | undefined)
 function memberStatus(
   observed: Observed,
   pod: ObservedPod,
-  leader: ObservedPod | undefined,
+  leader: Leader | undefined,
 ): MemberStatus {
   const { answer } = pod
   const base = {

@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Manifest, ObjectRef } from '../api/manifest.ts'
-import type { OldRef } from '../ports/old-ensemble.ts'
+import type { OldRef } from '../migration/old-ensemble.ts'
 
 export interface ClaimRef {
   readonly name: string
@@ -17,7 +17,6 @@ export interface PodRef {
   readonly uid: string
   readonly address: string
   readonly isReady: boolean
-  readonly old?: OldRef
 }
 
 /** An object in the cluster's namespace. */
@@ -73,7 +72,7 @@ type Action =
     }
   | {
       readonly step: 'reconfig'
-      readonly leader: PodRef
+      readonly leader: Pick<PodRef, 'name' | 'address'> & { readonly old?: OldRef | undefined }
       readonly joining: readonly string[]
       readonly leaving: readonly PeerId[]
       readonly ifVersion: bigint

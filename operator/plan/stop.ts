@@ -2,11 +2,12 @@
  * spec.stopped: all pods stop, and all other objects stay. The ensemble keeps its configuration, so
  * the ordinary rules start it again, as after a power failure.
  */
-import type { Condition } from '../api/types.ts'
-import { isOldMember } from '../desired/migrate.ts'
+
 import { names, podName, voterId } from '../desired/names.ts'
+import { isOldMember } from '../migration/desired.ts'
 import type { Observed } from '../ports/observed.ts'
 import { archiver } from './backups.ts'
+import type { Finding } from './finding.ts'
 import { troubleText } from './gate.ts'
 import { deletedClaims, isUnmarked, lostText } from './repair.ts'
 import type { Step } from './steps.ts'
@@ -25,8 +26,6 @@ import {
   type World,
   wait,
 } from './world.ts'
-
-type Finding = Pick<Condition, 'status' | 'reason' | 'message'>
 
 export const STOPPED_TEXT = 'the ensemble is stopped, and keeps its data'
 

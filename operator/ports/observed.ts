@@ -8,8 +8,8 @@ import type { KerberosSetup } from '../api/kerberos-setup.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkBackup, ZkCluster, ZkObservers } from '../api/objects.ts'
 import type { ClientTls, MigrationRecord, RestoreStatus } from '../api/types.ts'
+import type { OldEnsemble, OldRef } from '../migration/old-ensemble.ts'
 import type { DiskAnswer, MemberAnswer } from './ensemble-api.ts'
-import type { OldEnsemble, OldRef } from './old-ensemble.ts'
 
 /**
  * An object that the operator applies, and of which it only needs to know whether it is up to
@@ -102,9 +102,16 @@ export interface ObservedPod extends PodSetup {
   readonly answer: MemberAnswer | undefined
   /** Asked only of voters, and only without a leader, in a split, or while a member stays out. */
   readonly disk?: DiskAnswer | undefined
-  /** It stands for a member of the old ensemble of a migration, and is no pod of this cluster. */
-  readonly old?: OldRef
+  readonly old?: undefined
 }
+
+/** A member of the old ensemble of a migration. It is ready if it serves sessions. */
+export interface OldMember
+  extends Pick<ObservedPod, 'name' | 'id' | 'isReady' | 'address' | 'trouble' | 'answer'> {
+  readonly old: OldRef
+}
+
+export type ObservedMember = ObservedPod | OldMember
 
 export interface ObservedClaim extends ClaimSettings {
   readonly name: string
@@ -187,7 +194,7 @@ export interface ObservedMigration {
   readonly record: MigrationRecord
   readonly old: OldEnsemble
   /** The old members that the configuration lists. */
-  readonly members: readonly ObservedPod[]
+  readonly members: readonly OldMember[]
   /** The server lines that are known, also without a leader; empty: none. */
   readonly knownList: string
 }
@@ -243,7 +250,7 @@ export interface Observed {
   readonly split?: readonly SplitLeader[] | undefined
 }
 
-/** The pods, and during a migration the old members in the same form. */
-export function allMembers({ pods, migration }: Observed): readonly ObservedPod[] {
+/** The pods, and during a migration the old members. */
+export function allMembers({ pods, migration }: Observed): readonly ObservedMember[] {
   return migration === undefined ? pods : [...pods, ...migration.members]
 }

@@ -530,6 +530,7 @@ void describe('live migration', () => {
       await patch({
         tls: { members: { secretName }, clients: { secretName, clientAuth: 'none' } },
         auth: { members: { username: 'member', password: { secretName } } },
+        config: { enforceQuota: 'false' },
         migrateFrom: { stage: 'Shadow' },
       })
       await reached('Shadow')

@@ -16,13 +16,13 @@ import { LOGINS_VOLUME, SAMPLE_JAAS } from '../../desired/auth.ts'
 import { Annotation, Label } from '../../desired/labels.ts'
 import type { OperatorSettings } from '../../desired/settings.ts'
 import { TlsVolume } from '../../desired/tls.ts'
+import { TestOldEnsemble } from '../../migration/testing/old-ensemble.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { Result } from '../queue.ts'
 import { type Controller, reconcile } from '../reconcile.ts'
 import { type Disk, emptyDisk, TestEnsemble } from './ensemble.ts'
 import { type Mutable, TestKube } from './kube.ts'
 import { linksOf, refusalOf } from './links.ts'
-import { TestOldEnsemble } from './old-ensemble.ts'
 
 const WORLD_SETTINGS: OperatorSettings = {
   image: 'node:good',

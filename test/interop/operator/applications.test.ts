@@ -186,9 +186,9 @@ void describe('applications', () => {
     deepEqual(users.map(reasonOf), ['Accepted', 'Accepted', 'SecretMissing'])
     await accepted({ user: 'odd', password: odd })
     ok(await isAccepted({ user: 'list', password: 'two' }))
-    scene.guardsPods = true
+    scene.kube.isGuarded = true
     await scene.settle()
-    scene.guardsPods = false
+    scene.kube.isGuarded = false
     equal(reasonOf(users[0]!), 'SecretNotAllowed')
     match(secretText(scene.find(KINDS.secret, 'apps/zk-logins'), 'jaas.conf') ?? '', /user_odd=/)
   })

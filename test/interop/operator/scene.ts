@@ -45,7 +45,6 @@ export class Scene {
   readonly members: Members = new Members()
   readonly folder: string = mkdtempSync(join(tmpdir(), 'zkcluster-applications-'))
   readonly cluster: Mutable
-  guardsPods: boolean = false
   #server: Server | undefined
 
   private constructor(spec: JsonObject) {
@@ -69,7 +68,8 @@ export class Scene {
     const data = { ZOOKEEPER_HOSTS: server.connectString, ZOOKEEPER_CHROOT: '/' }
     scene.add(KINDS.configMap, `${HOME}/zk-discovery`, { data })
     const status = { phase: 'Running', podIP: '127.0.0.1' }
-    const { metadata } = scene.add(KINDS.pod, `${HOME}/zk-0`, { status })
+    const containers = [{ env: [{ name: 'ZK_POD_FIRST_ID', value: '1' }] }]
+    const { metadata } = scene.add(KINDS.pod, `${HOME}/zk-0`, { spec: { containers }, status })
     metadata.labels = { 'zkcluster.dev/cluster': 'zk', 'zkcluster.dev/role': 'voter' }
     metadata.annotations = { 'zkcluster.dev/auth': 'clients' }
     await scene.settle()
@@ -120,7 +120,6 @@ export class Scene {
       random: systemRandom,
       clock: { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs },
       namespaces: [''],
-      guardsPods: this.guardsPods,
     }
     await reconcileApplications(ports, HOME, 'zk')
     const jaas = secretText(this.find(KINDS.secret, `${HOME}/zk-logins`), 'jaas.conf') ?? ''

@@ -1,12 +1,15 @@
 /** What the objects of a cluster need during a migration. */
+
 import type { Member } from '../../lib/wire/config-string.ts'
 import { parseMembership } from '../../lib/wire/config-string.ts'
 import { limitFor } from '../../node/config/memory.ts'
+import { parseProperties } from '../../node/config/properties.ts'
 import { canonical, type Part } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
-import { memberDomain, names, voterId } from './names.ts'
-import type { DesiredInput } from './settings.ts'
-import { presentVoters } from './zoo-cfg.ts'
+import type { ZkClusterSpec } from '../api/types.ts'
+import { memberDomain, names, voterId } from '../desired/names.ts'
+import type { DesiredInput } from '../desired/settings.ts'
+import { presentVoters, zooCfg } from '../desired/zoo-cfg.ts'
 
 /** The key of the record in the ConfigMap of the ensemble. */
 export const RECORD_KEY = 'migration'
@@ -61,4 +64,15 @@ const LEAST_MIB = 256
 export function memoryFor(treeBytes: number): string {
   const steps = Math.ceil(limitFor(treeBytes / TREE_SHARE) / 2 ** 20 / STEP_MIB)
   return `${Math.max(LEAST_MIB, steps * STEP_MIB)}Mi`
+}
+
+/** Keys of zoo.cfg and system properties of the new members, except those for their links. */
+export function memberSettings(spec: ZkClusterSpec): ReadonlyMap<string, string> {
+  const flags = (spec.pod.env ?? []).flatMap(({ value }) =>
+    typeof value === 'string' ? [...value.matchAll(/-D(?:zookeeper\.)?([^=\s]+)=(\S*)/g)] : [],
+  )
+  return new Map([
+    ...flags.map(([, key = '', value = '']) => [key, value] as const),
+    ...parseProperties(zooCfg(spec, undefined, undefined, spec.auth && 'clients')).entries,
+  ])
 }

@@ -1,7 +1,8 @@
 /** What a user can do about a split between the old and the new members of a migration. */
-import { isOldMember } from '../desired/migrate.ts'
+
+import { hasOldVoters, knownVoters, listed } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
-import { hasOldVoters, knownVoters, listed } from './world.ts'
+import { isOldMember } from './desired.ts'
 
 /** Undefined outside a migration, or if the split is between pods of this cluster. */
 export function oldMembersRemedy(observed: Observed): string | undefined {

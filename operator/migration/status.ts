@@ -1,16 +1,17 @@
 /** The state of a migration: the stage reached, the obstacles, and what Shadow has shown. */
+
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { counterOf, epochOf } from '../../lib/wire/ids.ts'
 import { defined } from '../api/defined.ts'
 import { formatTime, parseTime } from '../api/time.ts'
 import type { MigrationStatus, ObstacleStatus } from '../api/types.ts'
-import { isOldMember, memoryFor } from '../desired/migrate.ts'
-import { type Observed, type ObservedMigration, type ObservedPod } from '../ports/observed.ts'
-import { findObstacles, obstacle, type Target } from '../ports/obstacles.ts'
-import { leadingPod } from './gate.ts'
-import { splitText, TWO_ENSEMBLES } from './split.ts'
+import { servingLeader } from '../plan/gate.ts'
+import { splitText, TWO_ENSEMBLES } from '../plan/split.ts'
+import { isCommittedVoter, knownVoters, listed, voterPods } from '../plan/world.ts'
+import type { Observed, ObservedMigration, ObservedPod, OldMember } from '../ports/observed.ts'
+import { isOldMember, memberSettings, memoryFor } from './desired.ts'
+import { findObstacles, obstacle, type Target } from './obstacles.ts'
 import { oldMembersRemedy } from './split-remedy.ts'
-import { isCommittedVoter, knownVoters, listed, voterPods } from './world.ts'
 
 export function isAccepted({ cluster }: Observed, name: string): boolean {
   return cluster.spec.migrateFrom?.accept?.includes(name) === true
@@ -28,13 +29,7 @@ export function reachedStage(
 }
 
 function targetOf({ cluster: { spec } }: Observed, { record }: ObservedMigration): Target {
-  const flags = (spec.pod.env ?? []).flatMap(({ value }) =>
-    typeof value === 'string' ? [...value.matchAll(/-D(?:zookeeper\.)?([^=\s]+)=(\S*)/g)] : [],
-  )
-  const keys = new Map([
-    ...flags.map(([, key = '', value = '']) => [key, value] as const),
-    ...Object.entries(spec.config),
-  ])
+  const keys = memberSettings(spec)
   return {
     voters: spec.voters,
     firstId: record.firstId,
@@ -61,7 +56,7 @@ export function obstaclesOf(
 export function silentTowards(
   { answer }: ObservedPod,
   { members }: ObservedMigration,
-): readonly ObservedPod[] {
+): readonly OldMember[] {
   return members.filter(old => old.isReady && answer?.shadow?.calledBy.includes(old.id) !== true)
 }
 
@@ -91,7 +86,7 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
   const alone = pods.filter(
     pod => pod.answer?.isServing === false && observed.nowMs - pod.changedMs > CALLED_MS,
   )
-  if (alone.length > 0 && leadingPod(observed) !== undefined) {
+  if (alone.length > 0 && servingLeader(observed) !== undefined) {
     yield obstacle(
       'NotFollowing',
       'Switch',
@@ -133,7 +128,7 @@ function digestsOf(observed: Observed): NonNullable<MigrationStatus['digests']> 
 
 /** Undefined unless all new members serve in the leader's epoch. */
 function lagOf(observed: Observed): number | undefined {
-  const zxid = leadingPod(observed)?.answer.zxid
+  const zxid = servingLeader(observed)?.answer.zxid
   const lags = voterPods(observed).map(({ answer }) => {
     if (zxid === undefined || answer?.isServing !== true) return Number.NaN
     if (counterOf(zxid) === 0) return 0
@@ -144,12 +139,12 @@ function lagOf(observed: Observed): number | undefined {
   return lags.length === 0 || lags.some(Number.isNaN) ? undefined : Math.max(0, ...lags)
 }
 
-function roleOf({ answer }: ObservedPod): string {
+function roleOf({ answer }: OldMember): string {
   return answer?.role ?? 'unreachable'
 }
 
 /** When the operator first saw an old member in its present role. */
-export function roleSinceMs({ cluster, nowMs }: Observed, member: ObservedPod): number {
+export function roleSinceMs({ cluster, nowMs }: Observed, member: OldMember): number {
   const before = cluster.status.migration?.oldMembers?.find(({ id }) => id === member.id)
   return (before?.role === roleOf(member) ? parseTime(before.since) : undefined) ?? nowMs
 }
@@ -163,7 +158,7 @@ export function migrationStatus(observed: Observed): MigrationStatus | undefined
   }
   const oldMembers = migration.members.map(member => ({
     id: member.id,
-    address: member.old === undefined ? '' : printHostPort(member.old.place),
+    address: printHostPort(member.old.place),
     role: roleOf(member),
     since: formatTime(roleSinceMs(observed, member)),
     ...defined({ connections: member.answer?.connections }),

@@ -1,21 +1,23 @@
 /** Talks to the old ensemble of a migration, with `srvr`, short sessions and the AdminServer. */
-import type { ZkClient } from '../../client/client.ts'
-import { ZkError } from '../../client/errors.ts'
-import { type ConnectOptions, connect } from '../../client/io/connect.ts'
-import { askWord, type TlsOptions } from '../../client/io/sockets.ts'
-import { askJson } from '../../lib/base/io/ask.ts'
-import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
-import type { Zxid } from '../../lib/wire/ids.ts'
-import { CONFIG_PATH } from '../../lib/wire/paths.ts'
-import { saysNotServing, srvrField, srvrMode } from '../../lib/wire/srvr.ts'
+
+import type { ZkClient } from '../../../client/client.ts'
+import { ZkError } from '../../../client/errors.ts'
+import type { ConnectOptions } from '../../../client/io/connect.ts'
+import { askWord, type TlsOptions } from '../../../client/io/sockets.ts'
+import { askJson } from '../../../lib/base/io/ask.ts'
+import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
+import type { Zxid } from '../../../lib/wire/ids.ts'
+import { CONFIG_PATH } from '../../../lib/wire/paths.ts'
+import { saysNotServing, srvrField, srvrMode } from '../../../lib/wire/srvr.ts'
+import { inSession } from '../../io/session.ts'
 import type {
   Failure,
-  Logins,
+  OldCredentials,
   OldEnsembleApi,
   OldQuestions,
   OldSettings,
   OldState,
-} from '../ports/old-ensemble.ts'
+} from '../old-ensemble.ts'
 
 /** A session with TLS and SASL takes many round trips, and a commit. */
 const ANSWER_MS = 5000
@@ -30,7 +32,7 @@ const PRAVEGA_PATH = '/zookeeper-operator'
 export const OLD_ENSEMBLE: OldEnsembleApi = {
   questions: logins => oldQuestions(optionsOf(logins)),
   reconfig: (leader, logins, { joining, leaving, ifVersion: fromConfig }) =>
-    inSession(leader, optionsOf(logins), RECONFIG_MS, async (zk, signal) => {
+    atOldMember(leader, optionsOf(logins), RECONFIG_MS, async (zk, signal) => {
       try {
         await zk.reconfig({ joining, leaving, fromConfig, signal })
         return { ok: true }
@@ -42,7 +44,7 @@ export const OLD_ENSEMBLE: OldEnsembleApi = {
     }),
 }
 
-function optionsOf({ superUser, sasl, tls }: Logins): ConnectOptions {
+function optionsOf({ superUser, sasl, tls }: OldCredentials): ConnectOptions {
   // Editors and `echo` end a file with a line break, which is no part of a password.
   const text = (base64: string | undefined): string =>
     Buffer.from(base64 ?? '', 'base64')
@@ -64,7 +66,7 @@ export function oldQuestions(options: ConnectOptions): OldQuestions {
   return {
     state: place => askState(place, tls).catch(failureOf),
     session: place =>
-      inSession(place, options, ANSWER_MS, async (zk, signal) => {
+      atOldMember(place, options, ANSWER_MS, async (zk, signal) => {
         // Before 3.5 the znode does not exist.
         const hasConfig = (await zk.exists(CONFIG_PATH, { signal })) !== undefined
         const config = hasConfig ? (await zk.getConfig({ signal })).text : ''
@@ -72,8 +74,8 @@ export function oldQuestions(options: ConnectOptions): OldQuestions {
       }).catch(failureOf),
     settings: async (place, adminPort) => {
       const [own, skipsAcl, admin, conf] = await Promise.all([
-        inSession(place, options, ANSWER_MS, askPermission).catch(() => ({})),
-        inSession(place, { tls }, ANSWER_MS, isAclSkipped).catch(() => undefined),
+        atOldMember(place, options, ANSWER_MS, askPermission).catch(() => ({})),
+        atOldMember(place, { tls }, ANSWER_MS, isAclSkipped).catch(() => undefined),
         askKeys({ host: place.host, port: adminPort }),
         word(place, 'conf', tls),
       ])
@@ -115,21 +117,15 @@ async function askState(place: HostPort, tls: TlsOptions | undefined): Promise<O
 }
 
 /** Waits for the end of the session, because its connection would count as that of a client. */
-async function inSession<T>(
+function atOldMember<T>(
   place: HostPort,
   options: ConnectOptions,
   limitMs: number,
   work: (zk: ZkClient, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const times = { sessionTimeoutMs: LONG_SESSION_MS, connectTimeoutMs: ANSWER_MS }
-  const zk = await connect(printHostPort(place), { ...options, ...times, readOnly: false })
-  const signal = AbortSignal.timeout(limitMs)
-  const late = new Promise(resolve => signal.addEventListener('abort', resolve))
-  try {
-    return await work(zk, signal)
-  } finally {
-    await Promise.race([zk.close(), late])
-  }
+  const limited = (zk: ZkClient): Promise<T> => work(zk, AbortSignal.timeout(limitMs))
+  return inSession(place, { ...options, ...times, readOnly: false }, limited, ANSWER_MS)
 }
 
 async function askPermission(zk: ZkClient, signal: AbortSignal): Promise<OldSettings> {

@@ -1,4 +1,5 @@
 /** Reads the state of a migration: its record, the ids of the voters, and the old members. */
+
 import {
   type Member,
   type Membership,
@@ -7,29 +8,22 @@ import {
 } from '../../lib/wire/config-string.ts'
 import { MIGRATION_FIRST_IDS } from '../api/limits.ts'
 import type { ZkCluster } from '../api/objects.ts'
-import { annotationOf, listAt, objectAt, textAt } from '../api/read.ts'
+import { annotationOf, objectAt, textAt } from '../api/read.ts'
 import type { MigrationRecord, MigrationSource } from '../api/types.ts'
 import { Annotation, Label, Role } from '../desired/labels.ts'
-import { isOldMember, RECORD_KEY } from '../desired/migrate.ts'
 import { names } from '../desired/names.ts'
+import { isChosen, judgeLeaders } from '../observe/leaders.ts'
+import { readFirstId } from '../observe/members.ts'
 import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { isBehind } from '../ports/lag.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { freeFirstId } from '../ports/obstacles.ts'
-import {
-  membershipIn,
-  type OldEnsemble,
-  type OldEnsembleApi,
-  type OldServer,
-  placeOf,
-  placesIn,
-  readLogins,
-  type Survey,
-  surveyOld,
-} from '../ports/old-ensemble.ts'
-import { isChosen, judgeLeaders } from './leaders.ts'
-import { readSetup } from './pods.ts'
+import { membershipIn } from '../ports/membership.ts'
+import type { Observed, ObservedPod, OldMember } from '../ports/observed.ts'
+import { readOldCredentials } from './credentials.ts'
+import { isOldMember, RECORD_KEY } from './desired.ts'
+import { freeFirstId } from './obstacles.ts'
+import type { OldEnsemble, OldEnsembleApi, OldServer } from './old-ensemble.ts'
+import { placeOf, placesIn, type Survey, surveyOld } from './survey.ts'
 
 interface Ports {
   readonly kube: KubeApi
@@ -71,15 +65,7 @@ export function withFirstId(cluster: ZkCluster, objects: Objects): ZkCluster {
   const isOfVoter = ({ metadata }: LiveObject): boolean =>
     metadata.labels?.[Label.role] === Role.voter && metadata.deletionTimestamp === undefined
   const templates = objects.sets.filter(isOfVoter).map(set => objectAt(set, 'spec', 'template'))
-  const ofPods = [...objects.pods.filter(isOfVoter), ...templates].map(pod => {
-    const variables = listAt(pod, 'spec', 'containers').flatMap(each => listAt(each, 'env'))
-    return Number(
-      textAt(
-        variables.find(each => textAt(each, 'name') === 'ZK_POD_FIRST_ID'),
-        'value',
-      ),
-    )
-  })
+  const ofPods = [...objects.pods.filter(isOfVoter), ...templates].map(readFirstId)
   const ofClaims = objects.claims
     .filter(claim => isOfVoter(claim) && annotationOf(claim, Annotation.initialized) !== undefined)
     .map(claim => {
@@ -123,8 +109,8 @@ export async function withMigration(
     isOld,
     adminPort: isUntouched ? source.adminPort : undefined,
   }
-  const old = await lookAtOld(ports, cluster, source, survey)
-  const members = asPods(observed, old.servers, source)
+  const old = await observeOld(ports, cluster, source, survey)
+  const members = oldMembers(old.servers, source)
   const oldLeader = members.find(({ answer }) => answer?.role === 'leader')?.answer
   const pods = await Promise.all(observed.pods.map(pod => askAgain(ports, pod, oldLeader)))
   const { committed, split } = judgeLeaders(cluster, [...pods, ...members], recorded ?? known)
@@ -151,7 +137,7 @@ export async function withMigration(
       hasBegun: !isNew,
       record,
       old,
-      members: members.map(member => withFollowers(member, [...pods, ...members], committed)),
+      members,
       knownList,
     },
   }
@@ -182,13 +168,13 @@ function knownMembership(
   return observed.committed ?? proven ?? recorded
 }
 
-async function lookAtOld(
+async function observeOld(
   { kube, old }: Ports,
   cluster: ZkCluster,
   source: MigrationSource,
   survey: Survey,
 ): Promise<OldEnsemble> {
-  const logins = await readLogins(kube, cluster.meta, source)
+  const logins = await readOldCredentials(kube, cluster.meta, source)
   if (!('lack' in logins)) return await surveyOld(old.questions(logins), survey)
   const { known, isOld = () => true } = survey
   const servers = (known?.members ?? []).filter(isOld).map(member => {
@@ -210,38 +196,19 @@ async function askAgain(
   return { ...pod, answer: again?.id === pod.id ? again : undefined }
 }
 
-/** In the form of pods, so that the gate and the repairs treat all voters alike. */
-function asPods(
-  { credentialsUid }: Observed,
-  servers: readonly OldServer[],
-  source: MigrationSource,
-): readonly ObservedPod[] {
+function oldMembers(servers: readonly OldServer[], source: MigrationSource): readonly OldMember[] {
   return servers.flatMap(server => {
     const { member, place, failure } = server
     if (member === undefined) return []
-    const pod: ObservedPod = {
-      ...readSetup({}),
+    return {
       name: `old member ${member.id}`,
-      uid: '',
-      set: '',
-      ordinal: -1,
       id: member.id,
-      isVoter: true,
       isReady: failure === undefined,
-      changedMs: 0,
-      isTerminating: false,
-      revision: undefined,
       address: place.host,
-      node: undefined,
-      isNodeClosed: undefined,
-      nodeAddress: undefined,
-      // It has a log-in of its own, and needs no restart for the operator's password.
-      credentialsUid,
       trouble: failure,
       answer: answerOf(member, server),
       old: { place, source },
     }
-    return [pod]
   })
 }
 
@@ -267,26 +234,4 @@ function answerOf({ id }: Member, { state, session }: OldServer): MemberAnswer |
     refusal: undefined,
     setAside: [],
   }
-}
-
-/**
- * `mntr` may not be allowed, so the members that serve count as synchronised. The old leader checks
- * that itself before it accepts a reconfiguration.
- */
-function withFollowers(
-  member: ObservedPod,
-  all: readonly ObservedPod[],
-  committed: Membership | undefined,
-): ObservedPod {
-  if (member.answer?.role !== 'leader' || committed === undefined) return member
-  const voters = new Set(votersOf(committed).map(({ id }) => id))
-  const followers = all.filter(({ answer }) => answer?.role === 'follower')
-  const syncedFollowers = followers.filter(({ id }) => voters.has(id)).length
-  const leader = {
-    syncedFollowers,
-    syncedNonVotingFollowers: followers.length - syncedFollowers,
-    syncedObservers: all.filter(({ answer }) => answer?.role === 'observer').length,
-    leadingForMs: Number.POSITIVE_INFINITY,
-  }
-  return { ...member, answer: { ...member.answer, leader } }
 }

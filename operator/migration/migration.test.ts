@@ -3,8 +3,8 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
-import { assertHealthy, SEED, settled, voters } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, settled, voters } from '../controller/testing/story.ts'
+import { TestWorld } from '../controller/testing/world.ts'
 
 const OLD = [1, 2, 3]
 const NEW = [11, 12, 13]
@@ -285,7 +285,7 @@ test('votes that an administrator gives back in one reconfiguration are followed
 
 test('with guardPods, a Secret without the label of the cluster goes nowhere', async () => {
   const world = begin('Check')
-  Object.assign(world.kube, { isGuarded: true })
+  world.kube.isGuarded = true
   await assertStuck(world, 'MigrationBlocked', /Secret super lacks the label/)
   deepEqual([...world.old.asked], [])
 })

@@ -6,10 +6,10 @@ import {
   printMembership,
 } from '../../../lib/wire/config-string.ts'
 import { textOfBase64 } from '../../act/credentials.ts'
+import { type Disk, emptyDisk, type TestEnsemble } from '../../controller/testing/ensemble.ts'
+import { linksOf } from '../../controller/testing/links.ts'
 import type { ReconfigOutcome, Reconfiguration } from '../../ports/ensemble-api.ts'
-import type { Logins, OldEnsembleApi, OldQuestions, OldSettings } from '../../ports/old-ensemble.ts'
-import { type Disk, emptyDisk, type TestEnsemble } from './ensemble.ts'
-import { linksOf } from './links.ts'
+import type { OldCredentials, OldEnsembleApi, OldQuestions, OldSettings } from '../old-ensemble.ts'
 
 const PASSWORD = 'old'
 const DOWN = { failure: 'connection refused' } as const
@@ -93,7 +93,7 @@ export class TestOldEnsemble implements OldEnsembleApi {
     this.#ensemble.processes.get(this.hostOf(id))!.connections = count
   }
 
-  questions({ superUser }: Logins): OldQuestions {
+  questions({ superUser }: OldCredentials): OldQuestions {
     const processOf = ({ host }: HostPort) => this.#ensemble.processes.get(host)
     return {
       state: async ({ host }) => {
@@ -115,7 +115,11 @@ export class TestOldEnsemble implements OldEnsembleApi {
     }
   }
 
-  reconfig({ host }: HostPort, logins: Logins, change: Reconfiguration): Promise<ReconfigOutcome> {
+  reconfig(
+    { host }: HostPort,
+    logins: OldCredentials,
+    change: Reconfiguration,
+  ): Promise<ReconfigOutcome> {
     const digest = textOfBase64(logins.superUser?.['password'] ?? '')
     return this.#ensemble.reconfig(host, { digest }, change)
   }

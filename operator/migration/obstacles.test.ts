@@ -3,9 +3,10 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parseMembership } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
-import { ACCEPTABLE } from '../api/migrate-fields.ts'
+import { ACCEPTABLE } from './fields.ts'
 import { findObstacles, freeFirstId, type Target } from './obstacles.ts'
-import { type OldSettings, type OldState, placesIn, surveyOld } from './old-ensemble.ts'
+import type { OldSettings, OldState } from './old-ensemble.ts'
+import { placesIn, surveyOld } from './survey.ts'
 
 const lines = (...ids: readonly number[]): string =>
   ids.map(id => `server.${id}=zk${id}:2888:3888;2181\n`).join('')

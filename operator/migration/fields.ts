@@ -1,6 +1,6 @@
 /** The live migration from another ensemble: spec.migrateFrom, and status.migration. */
-import { foreignList } from './pod-fields.ts'
-import { type Field, integer, OBJECT_NAME, type Rule } from './schema.ts'
+import { foreignList } from '../api/pod-fields.ts'
+import { type Field, integer, OBJECT_NAME, type Rule } from '../api/schema.ts'
 
 /** In their order. */
 export const STAGES = ['Check', 'Shadow', 'Switch', 'Finish'] as const

@@ -4,22 +4,11 @@
  */
 import { ANY_HOST, type MemberRole, printMember } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { STAGES } from '../api/migrate-fields.ts'
 import type { MigrateFrom } from '../api/types.ts'
-import { isOldMember } from '../desired/migrate.ts'
 import { voterName } from '../desired/names.ts'
-import { isBehind } from '../ports/lag.ts'
-import type { Observed, ObservedMigration, ObservedPod } from '../ports/observed.ts'
-import { gate, type OpenGate, troubleText } from './gate.ts'
-import { join } from './grow.ts'
-import {
-  isAccepted,
-  obstaclesOf,
-  reachedStage,
-  roleSinceMs,
-  silentTowards,
-} from './migrate-status.ts'
-import type { Step } from './steps.ts'
+import { gate, type OpenGate, troubleText } from '../plan/gate.ts'
+import { join } from '../plan/grow.ts'
+import type { Step } from '../plan/steps.ts'
 import {
   committedMember,
   hasOldVoters,
@@ -33,7 +22,12 @@ import {
   voterSetOf,
   type World,
   wait,
-} from './world.ts'
+} from '../plan/world.ts'
+import { isBehind } from '../ports/lag.ts'
+import type { Observed, ObservedMember, ObservedMigration } from '../ports/observed.ts'
+import { isOldMember } from './desired.ts'
+import { STAGES } from './fields.ts'
+import { isAccepted, obstaclesOf, reachedStage, roleSinceMs, silentTowards } from './status.ts'
 
 type Stage = MigrateFrom['stage']
 
@@ -184,7 +178,10 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
  * The leader stays while a successor may just have got another address. Apache's members would call
  * the former one for `initLimit` ticks, and serve no client meanwhile.
  */
-function awaitAddresses(observed: Observed, successors: readonly ObservedPod[]): Step | undefined {
+function awaitAddresses(
+  observed: Observed,
+  successors: readonly ObservedMember[],
+): Step | undefined {
   const young = successors.find(pod => {
     const sinceMs = pod.old === undefined ? pod.changedMs : roleSinceMs(observed, pod)
     return observed.nowMs - sinceMs < OLD_ADDRESS_MS
@@ -205,7 +202,7 @@ function unmark(observed: Observed): Step | undefined {
 function withRole(
   observed: Observed,
   open: OpenGate,
-  { id, old }: ObservedPod,
+  { id, old }: ObservedMember,
   role: MemberRole,
   why: string,
 ): Step | undefined {

@@ -1,9 +1,10 @@
 /** What is in the way of a live migration. The status and `zk migrate --check` show this list. */
 import { isAnyHost, isLoopback, type Member, printHostPort } from '../../lib/wire/config-string.ts'
 import { DEFAULT_TIMES, MIGRATION_FIRST_IDS, VOTERS_MAX } from '../api/limits.ts'
-import { ACCEPTABLE } from '../api/migrate-fields.ts'
 import type { ObstacleStatus as Obstacle } from '../api/types.ts'
-import { membershipIn, type OldEnsemble, type OldServer } from './old-ensemble.ts'
+import { membershipIn } from '../ports/membership.ts'
+import { ACCEPTABLE } from './fields.ts'
+import type { OldEnsemble, OldServer } from './old-ensemble.ts'
 
 /** The cluster that takes over. */
 export interface Target {

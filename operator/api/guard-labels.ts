@@ -1,0 +1,22 @@
+/**
+ * With `guardPods`, the labels of a Secret, a claim or a ServiceAccount name the one cluster that
+ * may use it. Only users who may edit that object can set them.
+ */
+import type { Manifest, ObjectKey } from './manifest.ts'
+import { GROUP } from './schema.ts'
+
+const NAME = `${GROUP}/cluster`
+/** Absent: the cluster is in the namespace of the object. */
+const NAMESPACE = `${GROUP}/cluster-namespace`
+
+/** The labels that would admit `cluster`, for a message. Undefined if the object has them. */
+export function missingGuardLabels(
+  { namespace, labels = {} }: Pick<Manifest['metadata'], 'namespace' | 'labels'>,
+  cluster: Pick<ObjectKey, 'namespace' | 'name'>,
+): string | undefined {
+  const name = `${NAME}: ${cluster.name}`
+  if ((labels[NAMESPACE] ?? namespace) !== cluster.namespace) {
+    return `the labels ${name} and ${NAMESPACE}: ${cluster.namespace}`
+  }
+  return labels[NAME] === cluster.name ? undefined : `the label ${name}`
+}

@@ -1,0 +1,22 @@
+/** Errors that become the condition Ready of one ZkUser or ZkNode. */
+
+import type { Finding } from '../plan/finding.ts'
+import { no } from '../plan/finding.ts'
+import { KubeError } from '../ports/kube-api.ts'
+
+/** Why an object is not ready. It ends the work on that object only. */
+export class NotReadyError extends Error {
+  readonly finding: Finding
+
+  constructor(finding: Finding) {
+    super(finding.message)
+    this.finding = finding
+  }
+}
+
+/** A full or terminating namespace must not hold up the others. Rethrows unexpected errors. */
+export function findingOf(error: unknown): Finding {
+  if (error instanceof NotReadyError) return error.finding
+  if (error instanceof KubeError) return no(`Kubernetes${error.reason}`, error.message)
+  throw error
+}

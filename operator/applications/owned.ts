@@ -1,0 +1,61 @@
+/** The Secret of a ZkUser and the ConfigMap of a ZkNode. */
+
+import type { Kind } from '../api/kinds.ts'
+import type { Manifest } from '../api/manifest.ts'
+import { objectAt } from '../api/read.ts'
+import { Label } from '../desired/labels.ts'
+import { FIELD_MANAGER } from '../desired/names.ts'
+import { no } from '../plan/finding.ts'
+import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
+import { NotReadyError } from './not-ready.ts'
+import type { Application } from './objects.ts'
+
+/** The metadata of the Secret or ConfigMap that has the name of its owner. */
+export function ownedBy({ kind, meta }: Application): Manifest['metadata'] {
+  const { name, namespace, uid } = meta
+  return {
+    name,
+    namespace,
+    labels: { [Label.managedBy]: FIELD_MANAGER, [Label.application]: kind.kind },
+    ownerReferences: [{ ...kind, name, uid, controller: true, blockOwnerDeletion: false }],
+  }
+}
+
+/**
+ * The object of this kind that has the name of `owner`, if it exists. Throws NotReadyError if it
+ * belongs to something else. One that has lost its owner, as in a restored namespace, is adopted.
+ */
+export async function getOwned(
+  kube: KubeApi,
+  kind: Kind,
+  owner: Application,
+): Promise<LiveObject | undefined> {
+  const { namespace, name, uid } = owner.meta
+  const found = await kube.get({ ...kind, namespace, name })
+  if (found === undefined) return undefined
+  const what = `${kind.kind} ${name}`
+  if (found.metadata.labels?.[Label.application] !== owner.kind.kind) {
+    const why = `${what} exists and does not belong to this ${owner.kind.kind}: choose another name`
+    throw new NotReadyError(no('NameTaken', why))
+  }
+  if (found.metadata.ownerReferences?.some(each => each.controller && each.uid !== uid) === true) {
+    throw new NotReadyError(no('ObjectDeleting', `${what} is being deleted with its earlier owner`))
+  }
+  return found
+}
+
+/** Applies a Secret or ConfigMap, unless `found` has its data, annotations and owner already. */
+export async function applyChanged(
+  kube: KubeApi,
+  wanted: Manifest,
+  found: Manifest | undefined,
+): Promise<void> {
+  const holds = (...path: readonly string[]): boolean => {
+    const present = objectAt(found, ...path)
+    return Object.entries(objectAt(wanted, ...path)).every(([key, value]) => present[key] === value)
+  }
+  const keysOf = (object: unknown): number => Object.keys(objectAt(object, 'data')).length
+  const hasOwner = found?.metadata.ownerReferences?.some(each => each.controller) === true
+  const hasData = holds('data') && keysOf(found) === keysOf(wanted)
+  if (!hasOwner || !hasData || !holds('metadata', 'annotations')) await kube.apply(wanted)
+}

@@ -1,0 +1,27 @@
+/** The operator's short sessions, each with exactly one member. */
+import type { ZkClient } from '../../client/client.ts'
+import { type ConnectOptions, connect } from '../../client/io/connect.ts'
+import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
+import type { Credentials } from '../ports/ensemble-api.ts'
+
+export function asSuperUser({ digest }: Credentials): ConnectOptions {
+  return { auth: [{ scheme: 'digest', auth: digest }] }
+}
+
+/** Runs `work`, then ends the session. It waits for that end for at most `closeMs`. */
+export async function inSession<T>(
+  place: HostPort,
+  options: ConnectOptions,
+  work: (zk: ZkClient) => Promise<T>,
+  closeMs: number = 0,
+): Promise<T> {
+  const zk = await connect(printHostPort(place), options)
+  try {
+    return await work(zk)
+  } finally {
+    const { promise: timeout, resolve } = Promise.withResolvers<void>()
+    const timer = setTimeout(resolve, closeMs)
+    await Promise.race([zk.close(), timeout])
+    clearTimeout(timer)
+  }
+}

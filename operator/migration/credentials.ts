@@ -1,0 +1,38 @@
+/** Reads the Secrets with which the operator logs in to old members. */
+
+import { missingGuardLabels } from '../api/guard-labels.ts'
+import { KINDS } from '../api/kinds.ts'
+import type { ObjectMeta } from '../api/objects.ts'
+import { textAt } from '../api/read.ts'
+import type { MigrationSource } from '../api/types.ts'
+import type { KubeApi } from '../ports/kube-api.ts'
+import type { OldCredentials } from './old-ensemble.ts'
+
+const NEEDED_KEYS = {
+  superUser: ['username', 'password'],
+  sasl: ['username', 'password'],
+  tls: ['ca.crt'],
+} as const
+
+/** `lack` describes the first unusable Secret. */
+export async function readOldCredentials(
+  kube: KubeApi,
+  cluster: ObjectMeta,
+  source: MigrationSource,
+): Promise<OldCredentials | { readonly lack: string }> {
+  const logins: { -readonly [K in keyof OldCredentials]: OldCredentials[K] } = {}
+  for (const kind of ['superUser', 'sasl', 'tls'] as const) {
+    const name = source[`${kind}Secret`]
+    if (name === undefined) continue
+    const secret = await kube.get({ ...KINDS.secret, namespace: cluster.namespace, name })
+    if (secret === undefined) return { lack: `Secret ${name} does not exist` }
+    // The operator sends the content to servers that the author of the ZkCluster names.
+    const labels = kube.isGuarded === true && missingGuardLabels(secret.metadata, cluster)
+    if (labels) return { lack: `Secret ${name} lacks ${labels}, which guardPods needs` }
+    const missing = NEEDED_KEYS[kind].find(key => !textAt(secret, 'data', key))
+    if (missing !== undefined) return { lack: `Secret ${name} has no ${missing}` }
+    const keys = [...NEEDED_KEYS[kind], 'tls.crt', 'tls.key']
+    logins[kind] = Object.fromEntries(keys.map(key => [key, textAt(secret, 'data', key)]))
+  }
+  return logins
+}

@@ -1,0 +1,89 @@
+/** Asks the members of an old ensemble for their state, configuration and settings. */
+
+import {
+  type HostPort,
+  isAnyHost,
+  type Member,
+  type Membership,
+  parseHostPort,
+} from '../../lib/wire/config-string.ts'
+import { membershipIn } from '../ports/membership.ts'
+import type { OldEnsemble, OldQuestions, OldServer } from './old-ensemble.ts'
+
+export function placesIn(servers: string): readonly HostPort[] {
+  return servers.split(',').flatMap(server => parseHostPort(server) ?? [])
+}
+
+export interface Survey {
+  /** The servers that the user has named. */
+  readonly named: readonly HostPort[]
+  /** Server lines name the port without TLS, so the port of the named servers counts. */
+  readonly hasTls: boolean
+  /** Undefined: the named servers are asked for it. */
+  readonly known?: Membership | undefined
+  readonly isOld?: (member: Member) => boolean
+  /** Undefined: the settings are not read. */
+  readonly adminPort: number | undefined
+}
+
+/** Where clients reach a member. */
+export function placeOf(
+  { addresses, clientAddress }: Member,
+  { named, hasTls }: Pick<Survey, 'named' | 'hasTls'>,
+): HostPort {
+  const isListed = clientAddress !== undefined && !isAnyHost(clientAddress.host)
+  const host = isListed ? clientAddress.host : (addresses[0]?.host ?? '')
+  const given = named.find(each => each.host === host) ?? named[0]
+  return { host, port: (hasTls ? undefined : clientAddress?.port) ?? given?.port ?? 0 }
+}
+
+/** Asks all old members. */
+export async function surveyOld(ask: OldQuestions, survey: Survey): Promise<OldEnsemble> {
+  const { named, known, isOld = () => true, adminPort } = survey
+  const first = known ? [] : await Promise.all(named.map(place => askServer(ask, place, undefined)))
+  // With the data of an ensemble, a standalone server still lists the members of that ensemble.
+  const listed = first
+    .filter(({ state }) => state?.mode !== 'standalone')
+    .map(({ session }) => membershipIn(session?.config))
+  const membership = known ?? listed.find(each => each !== undefined)
+  if (membership === undefined) return { membership, servers: first }
+  const asked = await Promise.all(
+    membership.members.filter(isOld).map(member => {
+      const place = placeOf(member, survey)
+      // Such an address would lead to the machine that asks.
+      if (!isAnyHost(place.host)) return askServer(ask, place, member)
+      return Promise.resolve({ ...UNASKED, place, member, failure: 'this is no address' })
+    }),
+  )
+  const leader = asked.find(({ state, session }) => state?.mode === 'leader' && session)
+  if (leader === undefined) return { membership, servers: asked }
+  // Asked again after the leader, a member that is merely a moment late has caught up.
+  const servers = await Promise.all(
+    asked.map(async server => {
+      if (server === leader || server.session === undefined) return server
+      const again = await ask.state(server.place)
+      if ('failure' in again || server.state === undefined) return server
+      return { ...server, state: { ...server.state, zxid: again.zxid } }
+    }),
+  )
+  if (adminPort === undefined) return { membership, servers }
+  return { membership, servers, settings: await ask.settings(leader.place, adminPort) }
+}
+
+const UNASKED = { state: undefined, session: undefined } as const
+
+async function askServer(
+  ask: OldQuestions,
+  place: HostPort,
+  member: Member | undefined,
+): Promise<OldServer> {
+  const server = { ...UNASKED, place, member }
+  const state = await ask.state(place)
+  if ('failure' in state) return { ...server, ...state }
+  if (state.mode === undefined || state.mode === 'read-only') {
+    return { ...server, state, failure: 'it has no leader' }
+  }
+  const session = await ask.session(place)
+  if ('failure' in session) return { ...server, state, ...session }
+  return { ...server, state, session, failure: undefined }
+}

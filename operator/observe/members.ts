@@ -1,0 +1,26 @@
+/** Asks the member in a pod for its state. */
+import { listAt, textAt } from '../api/read.ts'
+import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
+import type { LiveObject } from '../ports/kube-api.ts'
+
+/** The id of ordinal 0, from a pod or a template. NaN if it is not that of a member. */
+export function readFirstId(pod: unknown): number {
+  const variables = listAt(pod, 'spec', 'containers').flatMap(each => listAt(each, 'env'))
+  const variable = variables.find(each => textAt(each, 'name') === 'ZK_POD_FIRST_ID')
+  return Number(textAt(variable, 'value'))
+}
+
+/**
+ * Uses the address, so that no call waits for DNS. Another pod may have that address by now, so a
+ * member with an unexpected id is ignored.
+ */
+export async function askMember(
+  { ensemble }: { readonly ensemble: EnsembleApi },
+  pod: LiveObject,
+  id: number = readFirstId(pod) + Number(pod.metadata.name.split('-').at(-1)),
+): Promise<MemberAnswer | undefined> {
+  const address = textAt(pod, 'status', 'podIP')
+  if (address === undefined || textAt(pod, 'status', 'phase') !== 'Running') return undefined
+  const answer = await ensemble.describe(address)
+  return answer?.id === id ? answer : undefined
+}
