@@ -28,6 +28,9 @@ interface Options {
 }
 
 const DATA = 'version-2'
+/** The files hold all data and the hashes of passwords. In a pod, the group owns the volume. */
+const FILE_MODE = 0o660
+const FOLDER_MODE = 0o770
 
 export async function hasData(dataDir: string): Promise<boolean> {
   const names = await readdir(join(dataDir, DATA)).catch((error: NodeJS.ErrnoException) => {
@@ -65,11 +68,14 @@ export async function writeDataDirectory(
   for (const clientId of closed)
     database.apply({ clientId, cxid: 0, zxid, timeMs, body, digest: null })
   database.lastZxid = zxid
+  // Apache serves the stored server lines, and Curator would follow them to the original ensemble.
+  tree.setConfig(new Uint8Array(0), 0n, 0)
 
   const unfinished = join(dataDir, `${DATA}.unfinished`)
-  const how = { flush: true } as const
+  const how = { flush: true, mode: FILE_MODE } as const
   await rm(unfinished, { recursive: true, force: true })
-  await mkdir(unfinished, { recursive: true })
+  await mkdir(dataDir, { recursive: true })
+  await mkdir(unfinished, { mode: FOLDER_MODE })
   try {
     await writeFile(join(unfinished, snapshotName(zxid, 'plain')), snapshotBytes(database), how)
     for (const name of Object.values(EPOCH_FILES)) {

@@ -11,7 +11,8 @@ export type OwnerKind = (typeof OwnerKind)[keyof typeof OwnerKind]
 /** Upper word of the container marker 0x8000000000000000; the lower one is 0. */
 const CONTAINER_HIGH: number = 0x80000000 | 0
 const TTL_HIGH = 0xff000000 | 0
-const TTL_HIGH_MASK = 0xff000000 | 0
+/** Also covers the two bytes that tell a TTL from a session of server 255. */
+const TTL_HIGH_MASK = ~0xff
 
 /** Longest TTL: 40 bits. */
 export const TTL_MS_MAX = 0xff_ffff_ffff
@@ -37,7 +38,7 @@ export function ownerKind(high: number, low: number, rules: OwnerRules): OwnerKi
  * session ids of server 255 are a part of the time.
  */
 export function isTtlMarker(owner: bigint): boolean {
-  return (highWord(owner) & ~0xff) === TTL_HIGH
+  return (highWord(owner) & TTL_HIGH_MASK) === TTL_HIGH
 }
 
 /** The upper word of the owner of a TTL znode; the lower one is the TTL's lower half. */

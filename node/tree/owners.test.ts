@@ -15,6 +15,7 @@ test('the meaning of a stored owner depends on the enabled features', () => {
     [-(1n << 63n), container, container, container],
     [-(1n << 56n) | 5000n, ephemeral, ttl, ttl],
     [-(1n << 63n) | 5000n, ephemeral, ephemeral, ttl],
+    [-(1n << 56n) | 0xf7d6f0000000n, ephemeral, ephemeral, ttl],
     [-2n << 56n, ephemeral, ephemeral, ttl],
   ] as const
   for (const [owner, ...kinds] of table) {
