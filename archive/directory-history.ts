@@ -1,24 +1,45 @@
 /** The history in the data directory of a member, ours or Apache's. No file is changed. */
 import { InvariantError } from '../lib/base/invariant.ts'
-import { hex, NO_ZXID, type Zxid, zxid } from '../lib/wire/ids.ts'
-import type { Txn } from '../lib/wire/records/txn.ts'
+import type { Log } from '../lib/base/ports.ts'
+import { counterOf, hex, NO_ZXID, type Zxid, zxid } from '../lib/wire/ids.ts'
+import { DIGEST_VERSION, type Txn } from '../lib/wire/records/txn.ts'
 import type { Compression, Disk } from '../node/storage/disk.ts'
+import { DiskRecords } from '../node/storage/disk-records.ts'
 import { listLogs, listSnapshots, type SnapshotFile } from '../node/storage/file-names.ts'
-import { follows, newestTrace } from '../node/storage/recovery.ts'
-import { damage, readSnapshot, snapshotSource } from '../node/storage/snapshot.ts'
+import { newestTrace } from '../node/storage/recovery.ts'
+import { borrowedSnapshotSource, damage } from '../node/storage/snapshot.ts'
 import { StorageError } from '../node/storage/storage-error.ts'
 import { scanLogs } from '../node/storage/txn-log.ts'
+import type { Database } from '../node/tree/database.ts'
+import { newestTrace as newestStat } from '../node/tree/last-write.ts'
 import { ArchiveError, damaged, isDamage } from './errors.ts'
-import type { History, Reader, State } from './history.ts'
-import { newDatabase, Replay, txnAt } from './replay.ts'
-import { isBeyond, type Target, targetText, timeText } from './target.ts'
+import type { End, History, Reader, State } from './history.ts'
+import { digestOf, isHole, type Seam, SeamFinder } from './log-seams.ts'
+import { loadSnapshot, newDatabase, Replay, txnAt } from './replay.ts'
+import { Scope, WHOLE_TREE } from './scope.ts'
+import { isBeyond, NEWEST, type Target, targetText, timeText } from './target.ts'
 
 interface Directories {
   readonly disk: Disk
   readonly compression: Compression
   readonly snapshots: string
   readonly logs: string
+  readonly warn: (message: string) => void
 }
+
+interface Loaded {
+  readonly database: Database
+  /** A fuzzy snapshot shows parts of the transactions up to this one. */
+  readonly exactAt: Zxid
+  /** Of the whole tree at `exactAt`, if the snapshot states it. */
+  readonly digest: bigint | undefined
+}
+
+const ignore = (): void => {}
+const NO_LOG: Log = { trace: ignore, debug: ignore, info: ignore, warn: ignore, error: ignore }
+
+const NAME_THE_LOGS =
+  "--logs names the member's dataLogDir. `zk restore` and `zk snapshot` also take one snapshot file, without the writes after it"
 
 export class DirectoryHistory implements History {
   readonly #of: Directories
@@ -28,30 +49,95 @@ export class DirectoryHistory implements History {
   }
 
   async read(reader: Reader): Promise<void> {
+    const snapshots = (await this.#snapshots()).map(file => file.zxid)
     let last: Zxid | undefined
     await this.#scan(NO_ZXID, txn => {
       if (last !== undefined && txn.zxid <= last) return true
-      if (last === undefined || !follows(last, txn.zxid)) reader.begin(zxid(txn.zxid - 1n))
+      if (last === undefined || isHole(last, txn.zxid, snapshots)) reader.begin(zxid(txn.zxid - 1n))
       last = txn.zxid
       reader.take(txn)
       return true
     })
   }
 
-  async stateAt(wanted: Target): Promise<State> {
-    const { disk, snapshots, logs } = this.#of
-    const target = wanted.kind === 'time' ? await this.#zxidOf(wanted) : wanted
-    if ((await listLogs(disk, logs)).length === 0 && wanted.kind !== 'newest') {
-      throw new ArchiveError(
-        'target',
-        `${logs} holds no transaction log; expected those of dataLogDir`,
-      )
+  async end(): Promise<End> {
+    let end: End | undefined
+    // The newest file may have no record yet.
+    for (const start of (await this.#logStarts()).toReversed()) {
+      await this.#scan(start, txn => {
+        end = { zxid: txn.zxid, untilMs: txn.timeMs }
+        return true
+      })
+      if (end !== undefined) return end
     }
-    const files = await listSnapshots(disk, snapshots)
+    throw this.#noLog()
+  }
+
+  async stateAt(target: Target, scope: Scope = WHOLE_TREE): Promise<State> {
+    await this.#logStarts()
+    if (target.kind === 'newest') return await this.#newest(scope)
+    if (target.kind === 'time') return await this.#atTime(target, scope)
+    return await this.#restore(target, scope, target.zxid)
+  }
+
+  /** Refuses a log that ends before a transaction of which other files know. */
+  async #newest(scope: Scope): Promise<State> {
+    const { disk, snapshots, logs } = this.#of
+    // A running member writes its log first, so the log is read last.
+    const { committed = NO_ZXID, isIncomplete } = await DiskRecords.load(disk, snapshots, NO_LOG)
+    const file = (await this.#snapshots()).find(each => counterOf(each.zxid) !== 0)
+    const logged = (await this.end()).zxid
+    if (file !== undefined && logged < file.zxid) {
+      throw damaged(logs, `the log ends at ${hex(logged)}, before ${file.name}; ${NAME_THE_LOGS}`)
+    }
+    const state = await this.#restore(NEWEST, scope)
+    const { lastZxid } = state.database
+    if (!isIncomplete && (committed <= lastZxid || counterOf(committed) === 0)) return state
+    const known = isIncomplete ? 'has lost transactions' : `has committed ${hex(committed)}`
+    const remedy = `use the files of another member, or accept the loss with --at ${hex(lastZxid)}`
+    throw damaged(logs, `the log ends at ${hex(lastZxid)}, but the member ${known}; ${remedy}`)
+  }
+
+  /** Snapshots have no time, so the log has to tell. */
+  async #atTime(target: Target, scope: Scope): Promise<State> {
+    const { logs, warn } = this.#of
+    let last: Pick<Txn, 'zxid' | 'timeMs'> | undefined
+    let next: Pick<Txn, 'zxid' | 'timeMs'> | undefined
+    await this.#scan(NO_ZXID, ({ zxid, timeMs }) => {
+      if (isBeyond(target, zxid, timeMs)) next = { zxid, timeMs }
+      else last = { zxid, timeMs }
+      return next === undefined
+    })
+    if (last === undefined) {
+      if (next === undefined) throw this.#noLog()
+      throw outside(target, `${logs} holds transactions from ${timeText(next.timeMs)} on`)
+    }
+    // A later snapshot may hold transactions that the log lacks, and their times are unknown.
+    if (next !== undefined) {
+      return await this.#restore({ kind: 'before', zxid: next.zxid }, scope, last.zxid, target)
+    }
+    const state = await this.#newest(scope)
+    const end = `the log in ${logs} ends at ${hex(last.zxid)} (${timeText(last.timeMs)})`
+    // The member has written meanwhile.
+    if (state.database.lastZxid > last.zxid && isBeyond(target, NO_ZXID, state.timeMs)) {
+      return await this.#atTime(target, scope)
+    }
+    if (state.timeMs === 0 && newestStat(state.database.tree)[0] > last.zxid) {
+      throw outside(target, `${end}, before its newest snapshot`)
+    }
+    warn(`${end}; if its member has stopped, later writes are missing`)
+    return state
+  }
+
+  /** Uses no snapshot after `upTo`. `named` is the target as the user gave it. */
+  async #restore(target: Target, scope: Scope, upTo?: Zxid, named = target): Promise<State> {
+    const files = await this.#snapshots()
+    const zxids = files.map(file => file.zxid)
     let firstDamage: ArchiveError | undefined
-    for (const file of files.filter(each => !isBeyond(target, each.zxid, 0))) {
+    for (const file of files) {
+      if (isBeyond(target, file.zxid, 0) || file.zxid > (upTo ?? file.zxid)) continue
       try {
-        const state = await this.#replay(file, target)
+        const state = await this.#replay(file, target, scope, zxids)
         if (state !== undefined) return state
       } catch (error) {
         if (!isDamage(error)) throw error
@@ -60,45 +146,102 @@ export class DirectoryHistory implements History {
     }
     const oldest = files.at(-1)
     const held = oldest === undefined ? 'no snapshot' : `nothing before the end of ${oldest.name}`
-    const what = `${targetText(wanted)} is outside the window: ${snapshots} holds ${held}`
-    throw firstDamage ?? new ArchiveError('target', what)
-  }
-
-  /** Snapshots have no time, so the log has to tell. */
-  async #zxidOf(target: Extract<Target, { kind: 'time' }>): Promise<Target> {
-    let count = 0
-    let found: Target = { kind: 'newest' }
-    await this.#scan(NO_ZXID, ({ zxid, timeMs }) => {
-      if (!isBeyond(target, zxid, timeMs)) return ++count > 0
-      if (count === 0) {
-        const held = `${this.#of.logs} holds transactions from ${timeText(timeMs)} on`
-        throw new ArchiveError('target', `${targetText(target)} is outside the window: ${held}`)
-      }
-      found = { kind: 'before', zxid }
-      return false
-    })
-    return found
+    throw firstDamage ?? outside(named, `${this.#of.snapshots} holds ${held}`)
   }
 
   /** Undefined if the snapshot shows transactions beyond the target. */
-  async #replay(file: SnapshotFile, target: Target): Promise<State | undefined> {
-    const { disk, compression, logs } = this.#of
-    const database = newDatabase()
-    const source = snapshotSource(disk, compression, file)
-    const trailer = await readSnapshot(source, database).catch((cause: unknown) => {
-      throw cause instanceof InvariantError ? cause : converted(damage(file, cause))
-    })
-    const exactAt = newestTrace(file, trailer)
+  async #replay(
+    file: SnapshotFile,
+    target: Target,
+    scope: Scope,
+    snapshots: readonly Zxid[],
+  ): Promise<State | undefined> {
+    const { database, exactAt, digest } = await this.#load(file, scope)
     if (isBeyond(target, exactAt, 0)) return undefined
-    database.lastZxid = file.zxid
-    const replay = new Replay(database, target)
-    await this.#scan(zxid(file.zxid + 1n), (txn, place) => replay.take(txn, place))
+    const replay = new Replay(database, target, scope)
+    const finder = new SeamFinder(exactAt, digest)
+    const known = [...snapshots, exactAt]
+    const take = (txn: Txn, place: string): boolean => {
+      const { lastZxid } = database
+      if (!scope.isWhole && txn.zxid === exactAt && differ(digestOf(txn), digest)) {
+        throw damaged(place, `belongs to another history than ${file.path}`)
+      }
+      if (txn.zxid <= lastZxid) return true
+      if (txn.zxid > exactAt) finder.take(txn)
+      if (!replay.isDone) {
+        if (isHole(lastZxid, txn.zxid, known)) throw this.#hole(lastZxid, txn.zxid)
+        replay.take(txn, place)
+      }
+      return !replay.isDone || finder.needsWitness
+    }
+    if (!replay.isDone) await this.#scan(scope.isWhole ? zxid(file.zxid + 1n) : file.zxid, take)
     if (database.lastZxid < exactAt) {
-      throw damaged(logs, `the log ends before ${hex(exactAt)}, which ${file.name} needs`)
+      throw damaged(this.#of.logs, `the log ends before ${hex(exactAt)}, which ${file.name} needs`)
     }
     replay.compareDigest(file.path)
+    // The digest of a whole tree has covered all that was applied.
+    const seams = finder.seams.filter(each => !scope.isWhole || each.witness > database.lastZxid)
+    await this.#checkSeams(file, seams, scope)
     replay.checkTarget()
     return { database, timeMs: replay.timeMs, timeline: undefined }
+  }
+
+  /** Replays the log once more, for the znodes of the witnesses. */
+  async #checkSeams(file: SnapshotFile, all: readonly Seam[], outer: Scope): Promise<void> {
+    const seams = all.filter(({ paths, difference }) => paths.length > 0 || difference !== 0n)
+    const last = seams.at(-1)
+    if (last === undefined) return
+    const paths = seams.flatMap(seam => seam.paths)
+    const scope = new Scope(paths, 'znode', outer.checkMemory)
+    const { database } = await this.#load(file, scope)
+    await this.#scan(zxid(file.zxid + 1n), txn => {
+      if (txn.zxid <= database.lastZxid) return true
+      const seam = seams.find(({ witness }) => witness === txn.zxid)
+      const expected = seam && BigInt.asUintN(64, database.tree.digest + seam.difference)
+      scope.apply(database, txn)
+      if (seam && database.tree.digest !== expected) throw this.#hole(seam.after, seam.next)
+      return txn.zxid < last.witness
+    })
+  }
+
+  async #load(file: SnapshotFile, scope: Scope): Promise<Loaded> {
+    const source = borrowedSnapshotSource(this.#of.disk, this.#of.compression, file)
+    const { database, trailer } = await loadSnapshot(source, scope).catch((cause: unknown) => {
+      const isOurs = cause instanceof InvariantError || cause instanceof ArchiveError
+      throw isOurs ? cause : converted(damage(file, cause))
+    })
+    database.lastZxid = file.zxid
+    const stated = newestTrace(file, trailer)
+    const point = trailer.digest
+    if (stated > NO_ZXID && point?.zxid === stated && point.version === DIGEST_VERSION) {
+      return { database, exactAt: stated, digest: point.treeDigest ?? undefined }
+    }
+    // Snapshots from a leader, and those of older versions, do not say where they end.
+    const [seen] = newestStat(database.tree)
+    const exactAt = seen > stated ? seen : stated
+    const digest = exactAt === NO_ZXID ? newDatabase().tree.digest : undefined
+    return { database, exactAt, digest }
+  }
+
+  #snapshots(): Promise<readonly SnapshotFile[]> {
+    return listSnapshots(this.#of.disk, this.#of.snapshots)
+  }
+
+  /** Snapshots alone would give an old state that looks whole. */
+  async #logStarts(): Promise<readonly Zxid[]> {
+    const files = await listLogs(this.#of.disk, this.#of.logs)
+    if (files.length === 0) throw this.#noLog()
+    return files.map(file => file.zxid)
+  }
+
+  #noLog(): ArchiveError {
+    return new ArchiveError('target', `${this.#of.logs} holds no transaction log; ${NAME_THE_LOGS}`)
+  }
+
+  #hole(after: Zxid, next: Zxid): ArchiveError {
+    const what = `transactions are missing between ${hex(after)} and ${hex(next)}`
+    const remedy = `use the files of another member, or the state before the hole: --at ${hex(after)}`
+    return damaged(this.#of.logs, `${what}; ${remedy}`)
   }
 
   async #scan(from: Zxid, visit: (txn: Txn, place: string) => boolean): Promise<void> {
@@ -128,4 +271,12 @@ export class DirectoryHistory implements History {
 
 function converted({ kind, message }: StorageError): ArchiveError {
   return new ArchiveError(kind === 'io' ? 'store' : 'damaged', message)
+}
+
+function outside(target: Target, held: string): ArchiveError {
+  return new ArchiveError('target', `${targetText(target)} is outside the window: ${held}`)
+}
+
+function differ(a: bigint | undefined, b: bigint | undefined): boolean {
+  return a !== undefined && b !== undefined && a !== b
 }

@@ -2,6 +2,7 @@
 import type { Zxid } from '../lib/wire/ids.ts'
 import type { Txn } from '../lib/wire/records/txn.ts'
 import type { Database } from '../node/tree/database.ts'
+import type { Scope } from './scope.ts'
 import type { Target } from './target.ts'
 
 /** The ensemble at one moment. */
@@ -10,6 +11,12 @@ export interface State {
   /** Of the last transaction, or of the full copy if none followed it. 0: unknown. */
   readonly timeMs: number
   readonly timeline: string | undefined
+}
+
+/** How far a history reaches now. */
+export interface End {
+  readonly zxid: Zxid
+  readonly untilMs: number
 }
 
 export interface Reader {
@@ -21,7 +28,9 @@ export interface Reader {
 
 /** Calls reject with ArchiveError, and never return a part of what was asked. */
 export interface History {
-  stateAt(target: Target): Promise<State>
+  /** Without a scope, the state has the whole tree. */
+  stateAt(target: Target, scope?: Scope): Promise<State>
+  end(): Promise<End>
   /** Shows the transactions, oldest first. Those before `sinceMs` may be left out. */
   read(reader: Reader, sinceMs?: number): Promise<void>
 }

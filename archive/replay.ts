@@ -3,14 +3,30 @@ import { hex, type Zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { ANY_FIELD, JuteError, Reader } from '../lib/wire/reader.ts'
 import { DIGEST_VERSION, readTxn, type Txn, type TxnDigest } from '../lib/wire/records/txn.ts'
+import type { ByteSource } from '../node/storage/disk.ts'
 import { follows } from '../node/storage/recovery.ts'
+import { SnapshotParser, type SnapshotTrailer } from '../node/storage/snapshot-format.ts'
 import { Database } from '../node/tree/database.ts'
 import { ArchiveError, damaged } from './errors.ts'
+import { type Scope, WHOLE_TREE } from './scope.ts'
 import { isBeyond, type Target } from './target.ts'
 
 /** A tree that takes the data of any ensemble. */
 export function newDatabase(): Database {
   return new Database({ extendedTypes: true, emulate353: false, digestEnabled: true, hashSeed: 1 })
+}
+
+/** Reads an uncompressed snapshot, and checks its seals. The caller sets `lastZxid`. */
+export async function loadSnapshot(
+  source: ByteSource,
+  scope: Scope,
+): Promise<{ readonly database: Database; readonly trailer: SnapshotTrailer }> {
+  const database = newDatabase()
+  const parser = new SnapshotParser(scope.loader(database))
+  for (let chunk = await source.next(); chunk !== null; chunk = await source.next()) {
+    parser.push(chunk)
+  }
+  return { database, trailer: parser.finish() }
 }
 
 const reader = new Reader(undefined, ANY_FIELD, true)
@@ -34,9 +50,11 @@ export class Replay {
   /** The first transaction beyond the target, once it was seen. */
   next: Zxid | undefined = undefined
   readonly #target: Target
+  readonly #scope: Scope
   #expected: TxnDigest | null = null
 
-  constructor(database: Database, target: Target) {
+  constructor(database: Database, target: Target, scope: Scope = WHOLE_TREE) {
+    this.#scope = scope
     this.database = database
     this.#target = target
   }
@@ -64,7 +82,7 @@ export class Replay {
       this.next = zxid
       return false
     }
-    database.apply(txn)
+    this.#scope.apply(database, txn)
     this.timeMs = timeMs
     // A refused write has no digest and changes nothing, so the digest before it is still valid.
     if (txn.body.type !== OpCode.error) this.#expected = txn.digest
@@ -73,7 +91,7 @@ export class Replay {
 
   /** Only for a tree that is exact: a fuzzy one shows parts of later transactions. */
   compareDigest(place: string): void {
-    if (this.#expected?.version !== DIGEST_VERSION) return
+    if (!this.#scope.isWhole || this.#expected?.version !== DIGEST_VERSION) return
     const { tree, lastZxid } = this.database
     const expected = BigInt.asUintN(64, this.#expected.treeDigest)
     if (tree.digest === expected) return

@@ -15,8 +15,18 @@ import { CommandError } from './errors.ts'
 /** Each call yields all znodes again, parents first. They need not fit into memory. */
 export type Source = () => AsyncIterable<readonly Znode[]> | Iterable<readonly Znode[]>
 
-/** `unfinished`: an earlier run has written the znode, but not yet its final ACL. */
-export type State = 'missing' | 'same' | 'unfinished' | 'otherData' | 'otherAcl' | 'otherBoth'
+/**
+ * `unfinished`: an earlier run has written the znode, but not yet its final ACL. `ephemeral`: an
+ * ephemeral znode has its path, or that of a parent.
+ */
+export type State =
+  | 'missing'
+  | 'same'
+  | 'unfinished'
+  | 'otherData'
+  | 'otherAcl'
+  | 'otherBoth'
+  | 'ephemeral'
 
 export interface Counter {
   wanted: number
@@ -37,7 +47,7 @@ export interface Plan {
 /** Marks a temporary ACL. It permits nothing, and no password has this hash. */
 export const UNFINISHED: AclEntry = { scheme: 'digest', id: 'zk-copy:unfinished', perms: 0 }
 
-/** Rejects with CommandError if a znode cannot be compared or must not be written. */
+/** Rejects with CommandError if a znode cannot be compared. */
 export async function planOf({ zk, progress }: Job, source: Source): Promise<Plan> {
   const states = new Map<string, State>()
   const parents = new Set<string>()
@@ -56,6 +66,10 @@ export async function planOf({ zk, progress }: Job, source: Source): Promise<Pla
         throw new CommandError(`${shownName(path)} ${fault}`, 'nothing was changed')
       }
       const [state, reached] = found[i] ?? MISSING
+      if (state === 'ephemeral' || states.get(folderOf(path)) === 'ephemeral') {
+        states.set(path, 'ephemeral')
+        continue
+      }
       if (reached > 0) present.set(path, reached)
       if (sequence !== undefined) counters.set(path, { wanted: sequence, reached, isKnown: true })
       const parent = folderOf(path)
@@ -74,7 +88,14 @@ export async function planOf({ zk, progress }: Job, source: Source): Promise<Pla
   return { states, parents: [...parents], counters }
 }
 
-function folderOf(path: string): string {
+/** The paths that have one of these states, parents first. */
+export function pathsWith({ states }: Plan, ...wanted: readonly State[]): string[] {
+  const paths: string[] = []
+  for (const [path, state] of states) if (wanted.includes(state)) paths.push(path)
+  return paths
+}
+
+export function folderOf(path: string): string {
   return parentOf(path) || '/'
 }
 
@@ -95,12 +116,7 @@ async function compare(zk: ZkClient, wanted: Znode): Promise<Found> {
   })
   if (found === undefined) return MISSING
   const [{ data, stat }, { acl }] = found
-  if (stat.ephemeralOwner !== 0n) {
-    throw new CommandError(
-      `${shownName(path)} is there as an ephemeral znode, which belongs to a live session`,
-      'nothing was changed; stop its client, or choose another path',
-    )
-  }
+  if (stat.ephemeralOwner !== 0n) return ['ephemeral', 0]
   // An earlier run may have written an ACL that does not let this user see the hashes.
   const hasAcl = isSameAcl(acl, acl.some(isHidden) ? wanted.acl.map(hidden) : wanted.acl)
   const sequence = sequenceOf(stat)
@@ -125,7 +141,7 @@ function isSameAcl(a: readonly AclEntry[], b: readonly AclEntry[]): boolean {
 }
 
 /** The missing parents of a znode, highest first. */
-async function missingParents(zk: ZkClient, top: string): Promise<readonly string[]> {
+export async function missingParents(zk: ZkClient, top: string): Promise<readonly string[]> {
   const missing: string[] = []
   for (let path = parentOf(top); path !== '' && !(await isThere(zk, path)); ) {
     missing.unshift(path)

@@ -12,7 +12,16 @@ import { isOpenFor } from '../client/znodes.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { CommandError, commandError, EXIT_STOPPED, withOutcome } from './errors.ts'
 import { refuseNested } from './quotas.ts'
-import { isThere, type Plan, planOf, type Source, type State, UNFINISHED } from './transfer-plan.ts'
+import {
+  folderOf,
+  isThere,
+  type Plan,
+  pathsWith,
+  planOf,
+  type Source,
+  type State,
+  UNFINISHED,
+} from './transfer-plan.ts'
 
 export interface Written {
   readonly created: readonly string[]
@@ -43,10 +52,13 @@ export async function writeZnodes(
   options: WriteOptions,
 ): Promise<Written> {
   const plan = await planOf(job, source)
-  const having = (...states: readonly State[]): string[] => {
-    const paths: string[] = []
-    for (const [path, state] of plan.states) if (states.includes(state)) paths.push(path)
-    return paths
+  const having = (...states: readonly State[]): string[] => pathsWith(plan, ...states)
+  const [ephemeral] = having('ephemeral')
+  if (ephemeral !== undefined) {
+    throw new CommandError(
+      `${shownName(ephemeral)} is there as an ephemeral znode, which belongs to a live session`,
+      'nothing was changed; stop its client, or choose another path',
+    )
   }
   const different = having('otherData', 'otherAcl', 'otherBoth')
   const [first] = different
@@ -63,6 +75,28 @@ export async function writeZnodes(
   return { created: plan.parents.concat(missing), changed, same: plan.states.size - total }
 }
 
+/**
+ * Carries out a plan beside other clients. Returns the missing znodes that they have created
+ * meanwhile, which stay as they are.
+ */
+export async function writeBesideClients(
+  job: Job,
+  plan: Plan,
+  source: Source,
+  options: WriteOptions,
+): Promise<ReadonlySet<string>> {
+  const changes = options.overwrites ? (['otherData', 'otherAcl', 'otherBoth'] as const) : []
+  const total = pathsWith(plan, 'missing', 'unfinished', ...changes).length
+  const taken = new Set<string>()
+  await new Transfer(job, plan, options, total, taken).run(source)
+  return taken
+}
+
+/** Whether the name may be that of a sequential znode. */
+export function isNumbered(path: string): boolean {
+  return /\d{10}$/.test(path)
+}
+
 const CREATES_AT_ONCE = 500
 const ALL_PERMS = 31
 
@@ -71,17 +105,22 @@ class Transfer {
   readonly #plan: Plan
   readonly #options: WriteOptions
   readonly #total: number
+  /** Collects the paths that other clients have taken. Undefined: that is an error. */
+  readonly #taken: Set<string> | undefined
+  /** Znodes whose counters need no more work. */
+  readonly #raised = new Set<string>()
   #done = 0
   /** The ACLs that are still to be set, parents first. */
   readonly #finalAcls = new Map<string, readonly AclEntry[]>()
   readonly #quotas = new Map<string, QuotaLimits>()
   #ownEntry: Promise<AclEntry> | undefined = undefined
 
-  constructor(job: Job, plan: Plan, options: WriteOptions, total: number) {
+  constructor(job: Job, plan: Plan, options: WriteOptions, total: number, taken?: Set<string>) {
     this.#job = job
     this.#plan = plan
     this.#options = options
     this.#total = total
+    this.#taken = taken
   }
 
   async run(source: Source): Promise<void> {
@@ -91,7 +130,9 @@ class Transfer {
         await again(() => unless('nodeExists', zk.create(path)))
       }
       for await (const batch of source()) await this.#write(batch)
-      await this.#raiseCounters()
+      for (const [path, { wanted, reached }] of this.#plan.counters) {
+        if (wanted > reached) await this.#raiseCounter(path)
+      }
       for (const [path, limits] of this.#quotas) await this.#setQuota(path, limits)
       await this.#setFinalAcls()
     } catch (error) {
@@ -109,10 +150,12 @@ class Transfer {
       const { path, quota } = znode
       const state = this.#plan.states.get(path)
       if (state === undefined) throw new CommandError('The file has changed during the import')
+      if (state === 'ephemeral') continue
       if (quota !== undefined) this.#quotas.set(path, quota)
       if (state === 'unfinished') this.#finalAcls.set(path, znode.acl)
       if (state === 'missing') missing.push(await this.#writable(znode, false))
-      else if (state !== 'same') existing.push(znode)
+      else if (state === 'unfinished') existing.push(znode)
+      else if (state !== 'same' && this.#options.overwrites) existing.push(znode)
     }
     this.#advance(0)
     // Before the creates, which the old ACL of a parent may forbid.
@@ -153,34 +196,59 @@ class Transfer {
 
   async #create(batch: readonly Znode[]): Promise<void> {
     const { zk } = this.#job
+    const taken = this.#taken
+    const create = (znodes: readonly Znode[]): Promise<unknown> =>
+      zk.multi(
+        znodes.map(({ path, data, acl, mode, ttlMs }) =>
+          op.create(path, data, { acl, mode, ttlMs }),
+        ),
+      )
+    // A producer of sequential znodes takes the names of the copy until its counter is past them.
+    const queues = new Set(batch.flatMap(({ path }) => (isNumbered(path) ? [folderOf(path)] : [])))
+    for (const path of taken === undefined ? [] : queues) {
+      if (this.#plan.states.get(path) !== 'missing') await this.#raiseCounter(path)
+    }
     await again(async isRepeated => {
       // The user may have no right to read what was just created.
       const areThere = isRepeated ? await mapMany(batch, ({ path }) => isThere(zk, path)) : []
-      const creates = batch
-        .filter((_, i) => areThere[i] !== true)
-        .map(({ path, data, acl, mode, ttlMs }) => op.create(path, data, { acl, mode, ttlMs }))
-      if (creates.length > 0) await zk.multi(creates)
+      const rest = batch.filter((_, i) => areThere[i] !== true)
+      try {
+        if (rest.length > 0) await create(rest)
+      } catch (error) {
+        if (taken === undefined || !hasCode(error, 'nodeExists')) throw error
+        for (const path of queues) if (await isThere(zk, path)) await this.#raiseCounter(path)
+        await mapMany(rest, async znode => {
+          if ((await unless('nodeExists', create([znode]))) !== undefined) return
+          taken.add(znode.path)
+          this.#finalAcls.delete(znode.path)
+        })
+      }
     })
     this.#advance(batch.length)
   }
 
-  async #raiseCounters(): Promise<void> {
+  async #raiseCounter(path: string): Promise<void> {
     const { zk, note, progress } = this.#job
-    const behind = [...this.#plan.counters].filter(([, { wanted, reached }]) => wanted > reached)
-    for (const [path, { wanted, reached }] of behind) {
-      const steps = wanted - reached
-      const leftOut = `The sequence counter of ${shownName(path)} is left out: it is ${reached}, not ${wanted}`
-      if (steps > this.#options.stepsMax) {
-        note(`${leftOut}; --counters ${steps} raises it`)
-        continue
+    const counter = this.#plan.counters.get(path)
+    if (counter === undefined || this.#raised.has(path)) return
+    this.#raised.add(path)
+    const { wanted, reached } = counter
+    const steps = wanted - reached
+    const leftOut = `The sequence counter of ${shownName(path)} is left out: it is ${reached}, not ${wanted}`
+    if (steps > this.#options.stepsMax) {
+      note(`${leftOut}; --counters ${steps} raises it`)
+      return
+    }
+    try {
+      let most = 0
+      const onRest = (rest: number): void => {
+        most = Math.max(most, rest)
+        progress('counting', most - rest, most)
       }
-      try {
-        const onRest = (rest: number): void => progress('counting', steps - rest, steps)
-        await again(() => raiseSequence(zk, path, wanted, onRest))
-      } catch (error) {
-        if (!hasCode(error, 'noAuth', 'quotaExceeded')) throw error
-        note(`${leftOut}; ${error.reason}`)
-      }
+      await again(() => raiseSequence(zk, path, wanted, onRest))
+    } catch (error) {
+      if (!hasCode(error, 'noAuth', 'quotaExceeded')) throw error
+      if (steps > 0) note(`${leftOut}; ${error.reason}`)
     }
   }
 

@@ -1,15 +1,34 @@
 /** Brings an earlier state of a subtree back into the live ensemble. */
 
+import { unless } from '../client/persist.ts'
 import { deleteUnchanged } from '../client/subtree/delete.ts'
 import type { Job } from '../client/subtree/job.ts'
 import { pathsOf, readSubtree } from '../client/subtree/paths.ts'
 import { isCopied } from '../client/subtree/read.ts'
 import { mapMany, unlessGone } from '../client/subtree/requests.ts'
+import { sequenceOf } from '../client/subtree/sequence.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { parentOf } from '../lib/wire/paths.ts'
 import type { Result, World } from './command.ts'
-import { writeZnodes } from './transfer.ts'
-import { planOf, type Source, type State } from './transfer-plan.ts'
+import { CommandError } from './errors.ts'
+import { isNumbered, writeBesideClients } from './transfer.ts'
+import { folderOf, type Plan, pathsWith, planOf, type Source, type State } from './transfer-plan.ts'
+
+/** A subtree as it was. */
+export interface Past {
+  readonly top: string
+  readonly zxid: bigint
+  /** Describes the moment to the user. */
+  readonly moment: string
+  /** With the parents that are missing now. */
+  readonly znodes: Source
+  /** The sequence counter of the top's parent. */
+  readonly parentSequence: number
+  /** They belong to sessions, and do not return. */
+  readonly ephemerals: readonly string[]
+  /** What else does not return, for the user. */
+  readonly hints: readonly string[]
+}
 
 export interface UndoOptions {
   /** Znodes that have other data or another ACL now get the earlier ones. */
@@ -25,61 +44,100 @@ export interface UndoOptions {
 /** Of each kind, unless it is a dry run. */
 const LISTED_MAX = 20
 
-/** `past`: the subtree then. `moment` describes it to the user. */
+const TAKEN = '  (a new znode has its name: `export --at` has the earlier one)'
+
 export async function undo(
   world: Job & Pick<World, 'confirm'>,
-  top: string,
-  past: Source,
-  moment: string,
+  past: Past,
   { overwrites, prunes, isDry, stepsMax, show }: UndoOptions,
 ): Promise<Result> {
-  const { states, parents } = await planOf(world, past)
-  const having = (...wanted: readonly State[]): string[] =>
-    [...states].flatMap(([path, state]) => (wanted.includes(state) ? [path] : []))
-  const different = having('otherData', 'otherAcl', 'otherBoth')
+  const { top, ephemerals, hints } = past
+  const found = await withParentCounter(world, await planOf(world, past.znodes), past)
+  const { states } = found
+  const different = pathsWith(found, 'otherData', 'otherAcl', 'otherBoth')
+  const reused = await reusedNames(world, overwrites ? [] : different, past.zxid)
   const newer = states.get(top) === 'missing' ? [] : await newerZnodes(world, top, states)
+  if (found.parents.length > 0) {
+    throw new CommandError(
+      `A parent of ${shownName(top)} has just been deleted`,
+      'repeat the command',
+    )
+  }
   const plan = {
-    created: [...parents, ...having('missing', 'unfinished')],
+    created: pathsWith(found, 'missing', 'unfinished'),
     changed: overwrites ? different : [],
     deleted: prunes ? newer.map(({ path }) => path) : [],
-    keptChanged: overwrites ? [] : different,
+    keptChanged: overwrites ? [] : different.filter(path => !reused.has(path)),
     keptNewer: prunes ? [] : newer.map(({ path }) => path),
+    taken: [...reused, ...pathsWith(found, 'ephemeral')],
+    ephemerals,
+    hints,
   }
-  const list = (verb: string, paths: readonly string[], why: string = ''): string[] => {
+  const list = (verb: string, paths: readonly string[], reason: string = ''): string[] => {
     const shown = isDry ? paths : paths.slice(0, LISTED_MAX)
     const more = paths.length > shown.length ? [`${verb} ${paths.length - shown.length} more`] : []
-    return [...shown.map(path => `${verb} ${shownName(path)}`), ...more].map(line => line + why)
+    return [...shown.map(path => `${verb} ${shownName(path)}`), ...more].map(line => line + reason)
   }
   show(
     [
-      `${shownName(top)} as it was at ${moment}`,
+      `${shownName(top)} as it was at ${past.moment}`,
       ...list('create', plan.created),
       ...list('change', plan.changed),
       ...list('delete', plan.deleted),
       ...list('keep', plan.keptChanged, '  (changed since: --overwrite changes it back)'),
       ...list('keep', plan.keptNewer, '  (created since: --prune deletes it)'),
+      ...list('leave out', plan.taken, TAKEN),
+      ...list('leave out', ephemerals, '  (ephemeral)'),
+      ...hints,
     ].join('\n'),
   )
-  const [created, changed, deleted] = [
-    plan.created.length,
-    plan.changed.length,
-    plan.deleted.length,
-  ]
-  const kept = plan.keptChanged.length + plan.keptNewer.length
+  const [changed, deleted] = [plan.changed.length, plan.deleted.length]
+  if (!isDry) {
+    const created = plan.created.length
+    if (created + changed + deleted > 0) {
+      await world.confirm(`Create ${created}, change ${changed} and delete ${deleted} znodes?`)
+    }
+    const taken = await writeBesideClients(world, found, past.znodes, {
+      overwrites,
+      isDry,
+      stepsMax,
+    })
+    if (taken.size > 0) show(list('leave out', [...taken], TAKEN).join('\n'))
+    plan.created = plan.created.filter(path => !taken.has(path))
+    plan.taken = [...plan.taken, ...taken]
+    if (prunes) await prune(world, newer)
+  }
   const would = isDry ? 'would be ' : ''
-  const text = `${created} ${would}created, ${changed} ${would}changed, ${deleted} ${would}deleted, ${kept} later changes kept`
-  if (isDry) return { text, json: plan }
-  if (created + changed + deleted > 0) {
-    await world.confirm(`Create ${created}, change ${changed} and delete ${deleted} znodes?`)
-  }
-  // The user has not agreed to overwrite znodes that have changed since the plan was shown.
-  const left = new Set([...plan.keptChanged, ...(overwrites ? having('same') : [])])
-  const source: Source = async function* () {
-    for await (const batch of past()) yield batch.filter(({ path }) => !left.has(path))
-  }
-  await writeZnodes(world, source, { overwrites, isDry: false, stepsMax })
-  if (prunes) await prune(world, newer)
-  return { text, json: plan }
+  const leftOut = plan.taken.length + ephemerals.length
+  const counts = [
+    `${plan.created.length} ${would}created`,
+    `${changed} ${would}changed`,
+    `${deleted} ${would}deleted`,
+    `${plan.keptChanged.length + plan.keptNewer.length} later changes kept`,
+    ...(leftOut === 0 ? [] : [`${leftOut} left out`]),
+  ]
+  return { text: counts.join(', '), json: plan }
+}
+
+/** A parent that was created anew would give out the number of a sequential top again. */
+async function withParentCounter({ zk }: Job, plan: Plan, past: Past): Promise<Plan> {
+  const parent = folderOf(past.top)
+  if (!isNumbered(past.top) || plan.states.has(parent)) return plan
+  const stat = await unless('noAuth', zk.exists(parent))
+  if (stat === undefined) return plan
+  const counter = { wanted: past.parentSequence, reached: sequenceOf(stat), isKnown: true }
+  return { ...plan, counters: new Map(plan.counters).set(parent, counter) }
+}
+
+/** Sequential znodes that were created after `zxid`. They share only their names with the past. */
+async function reusedNames(
+  { zk }: Job,
+  paths: readonly string[],
+  zxid: bigint,
+): Promise<ReadonlySet<string>> {
+  const numbered = paths.filter(isNumbered)
+  const stats = await mapMany(numbered, path => zk.exists(path))
+  return new Set(numbered.filter((_, i) => (stats[i]?.czxid ?? 0n) > zxid))
 }
 
 interface Newer {

@@ -3,9 +3,10 @@ import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import { type Chain, chainFrom, chainsTo, timelinesOf, type Window, windowOf } from '../catalog.ts'
 import { type ArchiveError, damaged, isDamage } from '../errors.ts'
-import type { History, Reader, State } from '../history.ts'
+import type { End, History, Reader, State } from '../history.ts'
 import { type Copy, keyOf, type Segment } from '../names.ts'
 import { Replay, txnAt } from '../replay.ts'
+import { type Scope, WHOLE_TREE } from '../scope.ts'
 import { visitEntries } from '../segment-log.ts'
 import { placeOf, type Store } from '../store.ts'
 import { NEWEST, type Target } from '../target.ts'
@@ -81,8 +82,13 @@ async function walk(
   }
 }
 
-async function replayChain(store: Store, chain: Chain, target: Target): Promise<Replay> {
-  const replay = new Replay(await readCopy(store, chain.copy), target)
+async function replayChain(
+  store: Store,
+  chain: Chain,
+  target: Target,
+  scope: Scope = WHOLE_TREE,
+): Promise<Replay> {
+  const replay = new Replay(await readCopy(store, chain.copy, scope), target, scope)
   if (replay.isDone) return replay
   const take = (txn: Txn, place: string): boolean => replay.take(txn, place) && !replay.isDone
   await walk(store, chain.copy.zxid, chain.segments, take, place => replay.compareDigest(place))
@@ -122,13 +128,18 @@ export class ArchiveHistory implements History {
     this.#warn = warn
   }
 
-  async stateAt(target: Target): Promise<State> {
+  async end(): Promise<End> {
+    const { last, untilMs } = windowOf(await readCatalog(this.#store), NEWEST, this.#timeline)
+    return { zxid: last, untilMs }
+  }
+
+  async stateAt(target: Target, scope: Scope = WHOLE_TREE): Promise<State> {
     const store = this.#store
     const window = windowOf(await readCatalog(store), target, this.#timeline)
     let first: ArchiveError | undefined
     for (const chain of chainsTo(window, target)) {
       try {
-        const replay = await replayChain(store, chain, target)
+        const replay = await replayChain(store, chain, target, scope)
         replay.checkTarget()
         if (first !== undefined) this.#warn(`${first.message}; an older full copy was used`)
         const { database, timeMs } = replay

@@ -5,7 +5,6 @@ import { promisify } from 'node:util'
 import { createGunzip, createGzip, gunzip, gzipSync } from 'node:zlib'
 import { hex } from '../../lib/wire/ids.ts'
 import { SnapshotParser } from '../../node/storage/snapshot-format.ts'
-import { databaseTarget } from '../../node/storage/tree-stream.ts'
 import type { Database } from '../../node/tree/database.ts'
 import { type Catalog, catalogOf } from '../catalog.ts'
 import { ArchiveError, damaged, messageOf } from '../errors.ts'
@@ -18,6 +17,7 @@ import {
   type SegmentFields,
 } from '../records.ts'
 import { newDatabase } from '../replay.ts'
+import { type Scope, WHOLE_TREE } from '../scope.ts'
 import type { SegmentLog } from '../segment-log.ts'
 import { snapshotBytes } from '../snapshot-bytes.ts'
 import { type Chunks, placeOf, type Store } from '../store.ts'
@@ -138,13 +138,17 @@ export async function readManifest(store: Store, copy: Copy): Promise<CopyFields
   return parseRecord(copy, await readAll(store, keyOf(copy)), placeOf(store, keyOf(copy)))
 }
 
-export async function readCopy(store: Store, copy: Copy): Promise<Database> {
+export async function readCopy(
+  store: Store,
+  copy: Copy,
+  scope: Scope = WHOLE_TREE,
+): Promise<Database> {
   const manifest = await readManifest(store, copy)
   const key = keyOf(dataOf(copy))
   const place = placeOf(store, key)
   const { chunks, sum } = summed(store.read(key))
   const database = newDatabase()
-  const parser = new SnapshotParser(databaseTarget(database))
+  const parser = new SnapshotParser(scope.loader(database))
   try {
     for await (const chunk of through(chunks, createGunzip(GZIP))) {
       parser.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length))
@@ -156,7 +160,7 @@ export async function readCopy(store: Store, copy: Copy): Promise<Database> {
   }
   checkSum(place, sum.hash.digest('hex'), manifest.sha256)
   const digest = hex(database.tree.digest)
-  if (digest !== manifest.digest) {
+  if (scope.isWhole && digest !== manifest.digest) {
     throw damaged(place, `has the digest ${digest}; expected ${manifest.digest}`)
   }
   database.lastZxid = copy.zxid

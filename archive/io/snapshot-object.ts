@@ -2,10 +2,11 @@
 import { hex } from '../../lib/wire/ids.ts'
 import { zlibCompression } from '../../node/io/disk/gzip.ts'
 import { zxidOfName } from '../../node/storage/file-names.ts'
-import { readSnapshot, unnamedSource } from '../../node/storage/snapshot.ts'
+import { unnamedSource } from '../../node/storage/snapshot.ts'
 import { ArchiveError, damaged, messageOf } from '../errors.ts'
 import type { State } from '../history.ts'
-import { newDatabase } from '../replay.ts'
+import { loadSnapshot } from '../replay.ts'
+import { type Scope, WHOLE_TREE } from '../scope.ts'
 import { placeOf, type Store } from '../store.ts'
 
 /** Rejects with ArchiveError. `warn` is told if the snapshot would need the log after it. */
@@ -13,6 +14,7 @@ export async function readSnapshotObject(
   store: Store,
   key: string,
   warn: (message: string) => void,
+  scope: Scope = WHOLE_TREE,
 ): Promise<State> {
   const place = placeOf(store, key)
   const chunks = store.read(key)[Symbol.asyncIterator]()
@@ -20,13 +22,13 @@ export async function readSnapshotObject(
     const chunk = await chunks.next()
     return chunk.done === true ? null : new Uint8Array(chunk.value)
   }
-  const database = newDatabase()
-  const { digest, lastZxid } = await unnamedSource({ next }, zlibCompression)
-    .then(source => readSnapshot(source, database))
+  const { database, trailer } = await unnamedSource({ next }, zlibCompression)
+    .then(source => loadSnapshot(source, scope))
     .catch((error: unknown) => {
       if (error instanceof ArchiveError) throw error
       throw damaged(place, `is no whole snapshot: ${messageOf(error)}`)
     })
+  const { digest, lastZxid } = trailer
   const { zxid: written, timeMs } = database.lastWrite()
   const named = zxidOfName(key.slice(key.lastIndexOf('/') + 1))
   // Older versions do not write their zxid into the file.

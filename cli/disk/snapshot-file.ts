@@ -1,5 +1,8 @@
 /** Reads one snapshot, under any file name, as far as it can be read. */
 
+import { ArchiveError } from '../../archive/errors.ts'
+import { newDatabase } from '../../archive/replay.ts'
+import { type Scope, WHOLE_TREE } from '../../archive/scope.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import type { ByteSource, Compression, Disk } from '../../node/storage/disk.ts'
@@ -12,8 +15,8 @@ import {
   type SnapshotTrailer,
 } from '../../node/storage/snapshot-format.ts'
 import { StorageError } from '../../node/storage/storage-error.ts'
-import { databaseTarget, type TreeTarget } from '../../node/storage/tree-stream.ts'
-import { Database } from '../../node/tree/database.ts'
+import type { TreeTarget } from '../../node/storage/tree-stream.ts'
+import type { Database } from '../../node/tree/database.ts'
 
 export interface SnapshotRead {
   readonly file: string
@@ -32,22 +35,23 @@ export interface SnapshotRead {
 const SESSION_BYTES = 12
 const COUNT_BYTES = 4
 
-/** Rejects with StorageError `io` if the file cannot be read. */
+/** Rejects with StorageError `io` if the file cannot be read, or with the scope's error. */
 export async function readSnapshotFile(
   disk: Disk,
   compression: Compression,
   path: string,
+  scope: Scope = WHOLE_TREE,
 ): Promise<SnapshotRead> {
-  const rules = { extendedTypes: true, emulate353: false }
-  const database = new Database({ ...rules, digestEnabled: true, hashSeed: 1 })
+  const database = newDatabase()
   const seen = { znodes: 0, bytes: SNAPSHOT_HEADER_BYTES + COUNT_BYTES }
-  const parser = new SnapshotParser(counting(databaseTarget(database), seen))
+  const parser = new SnapshotParser(counting(scope.loader(database), seen))
   let trailer: SnapshotTrailer | undefined
   let problem: string | undefined
   try {
     const source = await unnamedSource(fileSource(disk, path), compression)
     trailer = await parse(source, parser)
   } catch (error) {
+    if (error instanceof ArchiveError) throw error
     // Everything but the disk itself: bytes of any kind can be in the file.
     if (error instanceof StorageError || isSystemError(error)) throw error
     problem = (error as Error).message

@@ -11,9 +11,13 @@ const HISTORY = {
 const FROM = '[--from archive|dataDir] [--logs dataLogDir] [--timeline name]'
 const MOMENT = {
   at: valued('time|zxid', 'the state at this time, so long ago (15m), or after this transaction'),
-  before: valued('zxid', 'the state just before this transaction'),
+  to: valued('time|zxid', 'the same as --at'),
+  before: valued('time|zxid', 'the state just before this time or transaction'),
 } as const
-const AT = '--at time|zxid | --before zxid'
+const WAIT = {
+  wait: valued('duration', 'how long to wait for an archive that is behind; default: 30s'),
+} as const
+const AT = '--at time|zxid | --before time|zxid'
 
 export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
   archive: {
@@ -59,12 +63,15 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
     run: async (given, world) => await (await import('./restore-command.ts')).restore(given, world),
   },
   blame: {
-    usage: `[--exact] [--since time] [--audit file,file] ${FROM} path`,
+    usage: `[--exact] [--since time|zxid] [--to time|zxid] [--audit file,file] ${FROM} path`,
     does: 'lists each change of a subtree with time, zxid, session and client; --exact of the znode only',
     options: {
       ...HISTORY,
       exact: flag('only this znode, not its subtree'),
-      since: valued('time', 'only changes after this time or age'),
+      since: valued('time|zxid', 'only changes from this moment on'),
+      to: valued('time|zxid', 'only changes up to this moment'),
+      at: valued('time|zxid', 'the same as --to'),
+      before: valued('time|zxid', 'only changes before this moment'),
       audit: valued('file,file', 'audit logs, which name the clients'),
     },
     words: [1, 1],
@@ -72,15 +79,12 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
     run: async (given, world) => await (await import('./past-commands.ts')).blame(given, world),
   },
   undo: {
-    usage: `[--to time|zxid | --before zxid] [--overwrite] [--prune] [--dry-run] [--yes] [--counters steps] ${FROM} path`,
+    usage: `[${AT}] [--overwrite] [--prune] [--dry-run] [--yes] [--counters steps] ${FROM} path`,
     does: 'brings a subtree back as it was then, or before it was deleted; later changes stay unless --overwrite or --prune',
     options: {
       ...HISTORY,
-      to: valued(
-        'time|zxid',
-        'the state at this time, so long ago (15m), or after this transaction',
-      ),
-      before: valued('zxid', 'the state just before this transaction'),
+      ...MOMENT,
+      ...WAIT,
       overwrite: flag('also reverts znodes that were changed since'),
       prune: flag('also deletes znodes that were created since'),
       'dry-run': flag('only lists what would change'),
@@ -93,7 +97,7 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
     words: [1, 1],
     pathAt: 0,
     run: async (given, world) =>
-      await (await import('./past-commands.ts')).undoSubtree(given, world),
+      await (await import('./undo-command.ts')).undoSubtree(given, world),
   },
 }
 
@@ -105,6 +109,7 @@ export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
     options: {
       ...HISTORY,
       ...MOMENT,
+      ...WAIT,
       s: flag('also prints the stat'),
       b: flag('prints Base64'),
       x: flag('prints a hex dump'),
@@ -117,7 +122,7 @@ export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
   export: {
     usage: `${AT} ${FROM} path [file]`,
     does: 'writes the subtree as it was then',
-    options: { ...HISTORY, ...MOMENT },
+    options: { ...HISTORY, ...MOMENT, ...WAIT },
     words: [1, 2],
     pathAt: 0,
     run: async (given, world) => await (await import('./past-commands.ts')).exportAt(given, world),

@@ -5,7 +5,7 @@ import { DirectoryHistory } from '../../archive/directory-history.ts'
 import type { History } from '../../archive/history.ts'
 import { ArchiveHistory } from '../../archive/io/archive-history.ts'
 import { isUrl, openStore } from '../../archive/io/open-store.ts'
-import { parseTarget, parseZxid, type Target } from '../../archive/target.ts'
+import { parseTarget, type Target } from '../../archive/target.ts'
 import { shownName } from '../../lib/base/shown.ts'
 import { zlibCompression } from '../../node/io/disk/gzip.ts'
 import type { Given } from '../command.ts'
@@ -34,7 +34,7 @@ export async function openHistory(
   }
   const apart = values.get('logs')
   const logs = apart === undefined ? snapshots : (dataIn(apart) ?? apart)
-  return new DirectoryHistory({ disk: DISK, compression: zlibCompression, snapshots, logs })
+  return new DirectoryHistory({ disk: DISK, compression: zlibCompression, snapshots, logs, warn })
 }
 
 function dataIn(folder: string): string | undefined {
@@ -49,12 +49,13 @@ function dataIn(folder: string): string | undefined {
   return readdirSync(folder).some(name => /^(log|snapshot)\./.test(name)) ? folder : undefined
 }
 
-/** The option `name`, or `--before`. Undefined if there is neither. */
-export function targetOf({ values }: Given, name: 'at' | 'to'): Target | undefined {
-  const [at, before] = [values.get(name), values.get('before')]
-  if (before === undefined) return at === undefined ? undefined : parseTarget(at, Date.now())
-  if (at !== undefined) throw new CommandError(`--${name} cannot be combined with --before`)
-  const zxid = parseZxid(before)
-  if (zxid !== undefined) return { kind: 'before', zxid }
-  throw new CommandError(`--before is ${shownName(before)}`, 'expected a zxid such as 0x100000a2f')
+/** The moment of `--at`, `--to` or `--before`. Undefined if there is none. */
+export function targetOf({ values }: Given): Target | undefined {
+  const [name, other] = ['at', 'to', 'before'].filter(each => values.has(each))
+  if (name === undefined) return undefined
+  if (other !== undefined) throw new CommandError(`--${name} cannot be combined with --${other}`)
+  const target = parseTarget(values.get(name) ?? '', Date.now())
+  if (name !== 'before' || target.kind === 'newest') return target
+  if (target.kind === 'time') return { kind: 'time', timeMs: target.timeMs - 1 }
+  return { kind: 'before', zxid: target.zxid }
 }

@@ -20,6 +20,7 @@ import type { Given, Result } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
 import { locationOf, openHistory, targetOf } from './history-source.ts'
+import { scopeOf } from './memory-guard.ts'
 import type { ToolWorld } from './tool.ts'
 
 export async function restore(given: Given, { terminal }: ToolWorld): Promise<Result> {
@@ -66,13 +67,13 @@ async function stateOf(
   given: Given,
   warn: (line: string) => void,
 ): Promise<State> {
-  const target = targetOf(given, 'at')
+  const target = targetOf(given)
   const isFile = !isUrl(location) && statSync(location).isFile()
   const snapshot = isFile ? basename(location) : given.values.get('snapshot')
   if (snapshot !== undefined) {
     if (target !== undefined) throw new CommandError('A snapshot holds only one moment')
     const store = await openStore(isFile ? dirname(location) : location, process.env)
-    return await readSnapshotObject(store, snapshot, warn)
+    return await readSnapshotObject(store, snapshot, warn, scopeOf())
   }
   if (given.flags.has('or-empty')) {
     const catalog = await readCatalog(await openStore(location, process.env))
@@ -81,7 +82,7 @@ async function stateOf(
       return { database: newDatabase(), timeMs: 0, timeline: undefined }
     }
   }
-  return await (await openHistory(location, given, warn)).stateAt(target ?? NEWEST)
+  return await (await openHistory(location, given, warn)).stateAt(target ?? NEWEST, scopeOf())
 }
 
 export async function backups(given: Given): Promise<Result> {

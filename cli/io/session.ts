@@ -184,7 +184,7 @@ export class Session {
       const result = await this.#runLocal(name as LocalName, given.words, run)
       return { ...result, wantsJson: given.isJson }
     }
-    const isPast = words.some(word => /^--(at|before)(=|$)/.test(word))
+    const isPast = words.some(word => /^--(at|to|before)(=|$)/.test(word))
     const tools = isPast ? { ...TOOLS, ...PAST_TOOLS } : TOOLS
     const tool = Object.hasOwn(tools, name) ? tools[name] : undefined
     if (tool !== undefined) {

@@ -22,6 +22,7 @@ import {
 } from '../disk/snapshot-znodes.ts'
 import { CommandError } from '../errors.ts'
 import { DISK, filesOf, sizeOf, twoOf } from './disk-files.ts'
+import { scopeOf } from './memory-guard.ts'
 import type { Terminal } from './terminal.ts'
 import type { ToolWorld } from './tool.ts'
 
@@ -31,17 +32,22 @@ const COMPRESSION: Compression = {
   gunzip: from => gunzipSource(from, createGunzip({ finishFlush: constants.Z_SYNC_FLUSH })),
 }
 
-export async function readSnapshot(file: string): Promise<SnapshotRead> {
+/** Keeps only the subtree `top`. */
+export async function readSnapshot(file: string, top: string = '/'): Promise<SnapshotRead> {
   if (sizeOf(file) === undefined) throw new CommandError(`${file} is a folder`)
-  return await readSnapshotFile(DISK, COMPRESSION, file)
+  return await readSnapshotFile(DISK, COMPRESSION, file, scopeOf(top))
 }
 
 /** A snapshot, or the newest one in a folder. Tells the user which, and if it is damaged. */
-export async function readNewest(path: string, terminal: Terminal): Promise<SnapshotRead> {
+export async function readNewest(
+  path: string,
+  terminal: Terminal,
+  top: string = '/',
+): Promise<SnapshotRead> {
   // A folder lists its newest snapshot first.
   const [file = '', ...older] = await filesOf('snapshot', [path], listSnapshots)
   if (older.length > 0) terminal.printError(`The newest snapshot is ${shownName(file)}`)
-  const read = await readSnapshot(file)
+  const read = await readSnapshot(file, top)
   if (read.problem !== undefined) terminal.printError(snapshotReportText(snapshotReport(read)))
   return read
 }
@@ -84,7 +90,7 @@ function printZnodes(
 }
 
 async function exported(path: string, top: string, { terminal }: ToolWorld): Promise<Result> {
-  const { database, problem } = await readNewest(path, terminal)
+  const { database, problem } = await readNewest(path, terminal, top)
   for await (const part of printExport(top, exportOf(database, top))) terminal.write(part)
   return { isPrinted: true, exitCode: problem === undefined ? 0 : 1 }
 }

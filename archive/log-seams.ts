@@ -1,0 +1,71 @@
+/**
+ * Finds transactions that a log lacks before a new epoch. Zxids do not show that, because the first
+ * one of an epoch may follow any other. But a transaction changes the leader's digest by as much as
+ * it changes its own znodes. So these few znodes are enough for the check.
+ */
+import { counterOf, epochOf, type Zxid } from '../lib/wire/ids.ts'
+import { OpCode } from '../lib/wire/opcodes.ts'
+import { DIGEST_VERSION, type Txn } from '../lib/wire/records/txn.ts'
+import { follows } from '../node/storage/recovery.ts'
+
+/** A change of the epoch, and the first transaction after it that has a digest. */
+export interface Seam {
+  readonly after: Zxid
+  readonly next: Zxid
+  readonly witness: Zxid
+  /** The znodes that the witness changes. */
+  readonly paths: readonly string[]
+  /** By how much the leader's digest has changed, in 64 unsigned bits. */
+  readonly difference: bigint
+}
+
+/**
+ * Whether the zxids show a hole. A member that gets a snapshot from its leader never logs the
+ * transactions before it. The zxid with which an epoch begins names no transaction.
+ */
+export function isHole(after: Zxid, next: Zxid, snapshots: readonly Zxid[]): boolean {
+  if (next === after + 1n) return false
+  if (!follows(after, next)) return true
+  return snapshots.some(each => after < each && each < next && counterOf(each) !== 0)
+}
+
+export function digestOf({ digest }: Txn): bigint | undefined {
+  return digest?.version === DIGEST_VERSION ? BigInt.asUintN(64, digest.treeDigest) : undefined
+}
+
+/** Collects the seams that can be checked. */
+export class SeamFinder {
+  readonly seams: Seam[] = []
+  #last: Zxid
+  #digest: bigint | undefined
+  #open: Pick<Seam, 'after' | 'next'> | undefined = undefined
+
+  /** `digest`: of the whole tree at `start`, if it is known. */
+  constructor(start: Zxid, digest: bigint | undefined) {
+    this.#last = start
+    this.#digest = digest
+  }
+
+  get needsWitness(): boolean {
+    return this.#open !== undefined
+  }
+
+  take(txn: Txn): void {
+    const { zxid, body } = txn
+    if (epochOf(zxid) !== epochOf(this.#last)) this.#open ??= { after: this.#last, next: zxid }
+    this.#last = zxid
+    const parts = body.type === OpCode.multi ? body.txns : [body]
+    if (parts.some(({ type }) => type === OpCode.error)) return
+    const [open, before, digest] = [this.#open, this.#digest, digestOf(txn)]
+    this.#open = undefined
+    this.#digest = digest
+    if (open === undefined || before === undefined || digest === undefined) return
+    const paths =
+      body.type === OpCode.closeSession
+        ? body.paths
+        : parts.flatMap(part => ('path' in part ? [part.path] : []))
+    if (paths === null) return
+    const difference = BigInt.asUintN(64, digest - before)
+    this.seams.push({ ...open, witness: zxid, paths, difference })
+  }
+}

@@ -1,0 +1,98 @@
+/** The part of a tree that a reader of the past keeps in memory. */
+import { ErrorCode } from '../lib/wire/errors.ts'
+import { OpCode } from '../lib/wire/opcodes.ts'
+import { CONFIG_PATH, parentOf, QUOTA_PATH } from '../lib/wire/paths.ts'
+import type { Reader } from '../lib/wire/reader.ts'
+import type { Txn } from '../lib/wire/records/txn.ts'
+import { databaseTarget, type TreeTarget } from '../node/storage/tree-stream.ts'
+import type { Database } from '../node/tree/database.ts'
+
+/** A znode alone, with its children, or with all that is below it. */
+export type Depth = 'znode' | 'children' | 'subtree'
+
+const CHECKED_EVERY_BYTES: number = 1 << 20
+/** About what a znode or a transaction needs beside its value. */
+const RECORD_BYTES = 256
+
+const CREATES: ReadonlySet<number> = new Set([
+  OpCode.create,
+  OpCode.create2,
+  OpCode.createContainer,
+  OpCode.createTtl,
+])
+
+/**
+ * Some znodes, their parents, and all quotas. These have their true data, ACLs and sequence
+ * counters. Their numbers of children count only what the scope holds.
+ */
+export class Scope {
+  /** Only a whole tree has the leader's digest. */
+  readonly isWhole: boolean
+  /** Throws ArchiveError if the process must not grow. */
+  readonly checkMemory: () => void
+  readonly #paths = new Set([''])
+  readonly #prefixes: readonly string[]
+  readonly #depth: Depth
+  #uncheckedBytes = 0
+
+  constructor(tops: readonly string[], depth: Depth, checkMemory: () => void = () => {}) {
+    this.isWhole = depth === 'subtree' && tops.includes('/')
+    this.checkMemory = checkMemory
+    this.#depth = depth
+    this.#prefixes = depth === 'znode' ? [] : tops.map(top => (top === '/' ? top : `${top}/`))
+    for (const top of [...tops, QUOTA_PATH, CONFIG_PATH]) {
+      for (let path = top; path !== ''; path = parentOf(path)) this.#paths.add(path)
+    }
+  }
+
+  /** Fills an empty database from a snapshot. */
+  loader(database: Database): TreeTarget {
+    const all = databaseTarget(database)
+    return {
+      ...all,
+      node: reader => {
+        this.#uncheckedBytes += reader.remaining + RECORD_BYTES
+        if (this.#isCheckDue()) this.checkMemory()
+        if (this.isWhole || this.#holds(peekPath(reader))) all.node(reader)
+      },
+    }
+  }
+
+  apply(database: Database, txn: Txn): void {
+    database.apply(txn, (body, node, err) => {
+      this.#uncheckedBytes += RECORD_BYTES
+      if (!('znode' in body)) return
+      this.#uncheckedBytes += body.znode.dataLength
+      if (this.isWhole || err !== ErrorCode.ok || !CREATES.has(body.type)) return
+      // The creation has counted in the parent, which the scope holds.
+      if (!this.#holds(body.path)) database.tree.delete(node)
+    })
+    if (!this.#isCheckDue()) return
+    if (database.isWasteful) while (database.compact());
+    this.checkMemory()
+  }
+
+  #holds(path: string): boolean {
+    if (this.#paths.has(path) || path.startsWith(`${QUOTA_PATH}/`)) return true
+    return this.#prefixes.some(
+      prefix =>
+        path.startsWith(prefix) &&
+        (this.#depth === 'subtree' || !path.includes('/', prefix.length)),
+    )
+  }
+
+  #isCheckDue(): boolean {
+    if (this.#uncheckedBytes < CHECKED_EVERY_BYTES) return false
+    this.#uncheckedBytes = 0
+    return true
+  }
+}
+
+export const WHOLE_TREE: Scope = new Scope(['/'], 'subtree')
+
+function peekPath(reader: Reader): string {
+  const { position } = reader
+  const path = reader.string()
+  reader.position = position
+  return path ?? ''
+}

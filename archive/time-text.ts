@@ -1,0 +1,85 @@
+/** Reads durations and times as people and their tools write them. */
+
+const UNITS: readonly (readonly [RegExp, number])[] = [
+  [/^ms$/, 1],
+  [/^(s|secs?|seconds?)$/, 1000],
+  [/^(m|mins?|minutes?)$/, 60_000],
+  [/^(h|hours?)$/, 3_600_000],
+  [/^(d|days?)$/, 86_400_000],
+  [/^(w|weeks?)$/, 604_800_000],
+]
+
+/** `90s`, `1h30m` or `2 days` in milliseconds; undefined for any other text. */
+export function parseDuration(text: string): number | undefined {
+  let [totalMs, length, largerMs] = [0, 0, Number.POSITIVE_INFINITY]
+  for (const [part, count, name = ''] of text.matchAll(/(\d{1,6}(?:\.\d{1,3})?) ?([a-z]+) ?/gy)) {
+    const unitMs = UNITS.find(([names]) => names.test(name))?.[1]
+    if (unitMs === undefined || unitMs >= largerMs) return undefined
+    totalMs += Number(count) * unitMs
+    length += part.length
+    largerMs = unitMs
+  }
+  return length > 0 && length === text.length ? Math.round(totalMs) : undefined
+}
+
+const MONTHS = 'JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC'.split(' ')
+
+/** Hours east of UTC. Names that the tz database has for several zones are missing: CST, IST, PST. */
+const ZONES: ReadonlyMap<string, number> = new Map(
+  Object.entries({
+    ...{ Z: 0, UT: 0, UTC: 0, GMT: 0, WET: 0, WEST: 1, BST: 1, CET: 1, CEST: 2, EET: 2, EEST: 3 },
+    ...{ MSK: 3, HKT: 8, JST: 9, KST: 9, AEST: 10, AEDT: 11, NZST: 12, NZDT: 13 },
+    ...{ EDT: -4, EST: -5, MDT: -6, MST: -7, PDT: -7 },
+  }),
+)
+
+const YEAR = String.raw`(?<year>\d{4})`
+const MONTH = '(?<month>[A-Z]{3})'
+const DAY = String.raw`(?<day>\d\d?)`
+const WEEKDAY = '(?:[A-Z]{3},? )?'
+const SECONDS = String.raw`(?::?(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?`
+const CLOCK = String.raw`(?<hour>\d\d|\d(?=:)):?(?<minute>\d\d)${SECONDS}(?: (?<half>[AP]M))?`
+const OFFSET = String.raw`(?<sign>[+-])(?<hours>\d\d|\d(?!\d))(?::?(?<minutes>[0-5]\d))?`
+/** Go and Java write the name of the zone after its offset. */
+const ZONE = String.raw`(?:(?:UTC|GMT)?${OFFSET}(?: [A-Z]{3,5})?|(?<zone>[A-Z]{1,4}))(?:\[\S+\])?`
+
+const FORMS: readonly RegExp[] = [
+  // ISO 8601
+  String.raw`${YEAR}[-/]?(?<month>\d\d)[-/]?(?<day>\d\d)[T ]${CLOCK} ?${ZONE}`,
+  // Mail, HTTP and `kubectl describe`
+  `${WEEKDAY}${DAY} ${MONTH} ${YEAR} ${CLOCK} ${ZONE}`,
+  // `date` and `zk stat`
+  `${WEEKDAY}${MONTH} ${DAY} ${CLOCK} ${ZONE} ${YEAR}`,
+  `${WEEKDAY}${DAY} ${MONTH} ${CLOCK} ${ZONE} ${YEAR}`,
+  // git
+  `${WEEKDAY}${MONTH} ${DAY} ${CLOCK} ${YEAR} ${ZONE}`,
+].map(form => new RegExp(`^${form}$`))
+
+type Parts = Readonly<Partial<Record<string, string>>>
+
+/** Milliseconds since 1970. A time needs its zone: a guess could lose hours of writes. */
+export function parseTime(text: string): number | undefined {
+  if (/^@\d{1,10}(\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000)
+  const plain = text.toUpperCase().replace(/\s+/g, ' ')
+  const parts = FORMS.map(form => form.exec(plain)?.groups).find(each => each !== undefined)
+  const [localMs, east] = parts === undefined ? [] : [localMsOf(parts), minutesEastOf(parts)]
+  return localMs === undefined || east === undefined ? undefined : localMs - east * 60_000
+}
+
+function localMsOf(parts: Parts): number | undefined {
+  const { year, month = '', day, hour, minute, second = '00', fraction = '', half } = parts
+  if (half !== undefined && Number(hour) > 12) return undefined
+  const two = (value: unknown): string => String(value).padStart(2, '0')
+  const date = `${year}-${two(MONTHS.indexOf(month) + 1 || month)}-${two(day)}`
+  const hours = half === undefined ? hour : (Number(hour) % 12) + (half === 'PM' ? 12 : 0)
+  const timeMs = Date.parse(`${date}T${two(hours)}:${minute}:${second}Z`)
+  // `Date.parse` turns the 30th of February into a day of March.
+  if (Number.isNaN(timeMs) || !new Date(date).toISOString().startsWith(date)) return undefined
+  return timeMs + Number(fraction.padEnd(3, '0').slice(0, 3))
+}
+
+function minutesEastOf({ zone, sign, hours, minutes = '0' }: Parts): number | undefined {
+  const whole = zone === undefined ? Number(hours) : ZONES.get(zone)
+  if (whole === undefined || whole > 23) return undefined
+  return (sign === '-' ? -1 : 1) * (whole * 60 + Number(minutes))
+}

@@ -1,0 +1,100 @@
+/** Finds the deletions of a subtree in a history. */
+import type { History } from '../../archive/history.ts'
+import type { SessionId, Zxid } from '../../lib/wire/ids.ts'
+import { OpCode } from '../../lib/wire/opcodes.ts'
+import type { Txn } from '../../lib/wire/records/txn.ts'
+import { changesAt } from './blame.ts'
+
+/** Deletes by one session that follow each other, as those of `deleteall` do. */
+export interface Deletion {
+  readonly first: Zxid
+  readonly firstMs: number
+  lastMs: number
+  /** The znode that was deleted last. */
+  path: string
+  count: number
+}
+
+export interface Deletions {
+  /** The last one that removed the top of the subtree. */
+  readonly ofTop: Deletion | undefined
+  /** Deletions below the top that led up to it, oldest first. */
+  readonly before: readonly Deletion[]
+  /** The last series of deletions below the top since then. */
+  readonly since: readonly Deletion[]
+}
+
+/** A recursive deletion does not pause for so long. */
+const PAUSE_MS = 10_000
+/** A person who deletes one branch after the other does not pause for so long. */
+const SERIES_PAUSE_MS = 600_000
+/** The consumers of a queue never stop deleting. */
+const SERIES_MAX = 10_000
+const HOUR_MS = 3_600_000
+
+export async function findDeletions(
+  history: History,
+  top: string,
+  nowMs: number,
+): Promise<Deletions> {
+  const search = async (sinceMs: number): Promise<Deletions> => {
+    const finder = new DeletionFinder(top)
+    await history.read(finder, sinceMs)
+    return finder
+  }
+  // An archive may hold weeks, and most mistakes are minutes old.
+  for (const sinceMs of [nowMs - HOUR_MS, nowMs - 24 * HOUR_MS]) {
+    const found = await search(sinceMs)
+    // A series near the beginning of what was read may have begun earlier.
+    if (found.ofTop !== undefined && found.ofTop.firstMs - SERIES_PAUSE_MS >= sinceMs) return found
+  }
+  return await search(Number.NEGATIVE_INFINITY)
+}
+
+class DeletionFinder implements Deletions {
+  ofTop: Deletion | undefined = undefined
+  before: readonly Deletion[] = []
+  since: Deletion[] = []
+  readonly #top: string
+  readonly #running = new Map<SessionId, Deletion>()
+  #lastMs = 0
+
+  constructor(top: string) {
+    this.#top = top
+  }
+
+  begin(): void {
+    this.#running.clear()
+    this.since = []
+  }
+
+  take(txn: Txn): void {
+    const changes = changesAt(txn, this.#top, false)
+    const paths = changes.flatMap(({ body }) =>
+      body.type === OpCode.delete || body.type === OpCode.deleteContainer ? [body.path] : [],
+    )
+    const isMixed = paths.length < changes.length
+    if (isMixed || txn.body.type === OpCode.closeSession) this.#running.delete(txn.clientId)
+    const [path, hasTop] = [paths.at(-1), paths.includes(this.#top)]
+    if (path === undefined || (isMixed && !hasTop)) return
+    const deletion = this.#deletionOf(txn)
+    deletion.lastMs = this.#lastMs = txn.timeMs
+    deletion.path = path
+    deletion.count += paths.length
+    if (!hasTop) return
+    this.ofTop = deletion
+    this.before = this.since.filter(({ first }) => first < deletion.first)
+    this.begin()
+  }
+
+  #deletionOf({ clientId, zxid, timeMs }: Txn): Deletion {
+    const known = this.#running.get(clientId)
+    if (known !== undefined && timeMs - known.lastMs < PAUSE_MS) return known
+    if (timeMs - this.#lastMs >= SERIES_PAUSE_MS) this.begin()
+    if (this.since.length === 2 * SERIES_MAX) this.since.splice(0, SERIES_MAX)
+    const deletion = { first: zxid, firstMs: timeMs, lastMs: timeMs, path: '', count: 0 }
+    this.#running.set(clientId, deletion)
+    this.since.push(deletion)
+    return deletion
+  }
+}

@@ -1,0 +1,174 @@
+/** `zk undo`: chooses the moment, and says what it does not bring back. */
+import type { History, State } from '../../archive/history.ts'
+import { type Target, timeText } from '../../archive/target.ts'
+import type { ZkClient } from '../../client/client.ts'
+import { unless } from '../../client/persist.ts'
+import { atTop, belowTop } from '../../client/subtree/export-file.ts'
+import type { Job } from '../../client/subtree/job.ts'
+import { sequenceOf } from '../../client/subtree/sequence.ts'
+import { shownName } from '../../lib/base/shown.ts'
+import { counterOf, hex, zxid } from '../../lib/wire/ids.ts'
+import { parentOf } from '../../lib/wire/paths.ts'
+import type { Given, Result } from '../command.ts'
+import { STEPS_MAX } from '../copy-commands.ts'
+import { type Deletion, findDeletions } from '../disk/deletions.ts'
+import { znodesBelow } from '../disk/snapshot-znodes.ts'
+import { CommandError } from '../errors.ts'
+import { integerOf } from '../given.ts'
+import { isThere, missingParents } from '../transfer-plan.ts'
+import { type Past, undo } from '../undo.ts'
+import { targetOf } from './history-source.ts'
+import { scopeOf } from './memory-guard.ts'
+import {
+  find,
+  historyOf,
+  momentText,
+  type Paths,
+  pathsOf,
+  stateAt,
+  waitForEnd,
+  waitMsOf,
+  znodesOf,
+} from './past-state.ts'
+import type { ToolWorld } from './tool.ts'
+
+interface Choice {
+  readonly target: Target
+  readonly hints: readonly string[]
+  /** How many znodes the deletion has removed. */
+  readonly count: number
+}
+
+export async function undoSubtree(given: Given, world: ToolWorld): Promise<Result> {
+  const { flags, values } = given
+  const paths = pathsOf(given, world)
+  const { path, full, chroot } = paths
+  const stepsMax = integerOf('--counters', values.get('counters') ?? STEPS_MAX, 0)
+  const [named, waitMs] = [targetOf(given), waitMsOf(given)]
+  const history = await historyOf(given, world)
+  const job = await world.job()
+  const command = (...words: readonly string[]): string => commandText(given, world, words)
+  const choice: Choice =
+    named === undefined
+      ? await lastDeletion(job, history, paths, waitMs, command)
+      : { target: named, hints: [], count: 0 }
+  const scope = scopeOf(full)
+  const state = await stateAt(history, choice.target, scope, waitMs, job.note)
+  const { tree, lastZxid } = state.database
+  if (tree.stat(find(state, full)).ephemeralOwner !== 0n) {
+    const advice = 'only its own session can create it again; `get --at` shows its data'
+    throw new CommandError(`${shownName(path)} was an ephemeral znode`, advice)
+  }
+  // The scope holds no other children of the parents.
+  const [highest = path] = await missingParents(job.zk, path)
+  const { count, ephemerals } = contentOf(state, paths)
+  const hints = [...choice.hints]
+  if (highest !== path) {
+    const what = `${shownName(highest)} was deleted too, and returns without its other children`
+    hints.push(`${what}. For all of them: ${command(highest)}`)
+  }
+  if (choice.count > count) {
+    const what = `${choice.count - count} znodes were created and deleted while the deletion ran`
+    hints.push(`${what}, and do not return. \`blame\` shows them.`)
+  }
+  const past: Past = {
+    top: path,
+    zxid: lastZxid,
+    moment: momentText(state),
+    znodes: () => znodesOf(state, scope, atTop(chroot, highest), chroot),
+    parentSequence: sequenceOf(tree.stat(find(state, parentOf(full) || '/'))),
+    ephemerals,
+    hints,
+  }
+  const confirm = flags.has('yes') ? async () => {} : world.confirm
+  return await undo({ ...job, confirm }, past, {
+    overwrites: flags.has('overwrite'),
+    prunes: flags.has('prune'),
+    isDry: flags.has('dry-run'),
+    stepsMax,
+    show: text => void (world.wantsJson || world.terminal.print(text)),
+  })
+}
+
+function contentOf({ database }: State, { full, chroot }: Paths) {
+  const ephemerals: string[] = []
+  let count = 0
+  for (const { id, path } of znodesBelow(database, full)) {
+    count++
+    if (database.tree.stat(id).ephemeralOwner !== 0n) ephemerals.push(belowTop(path, chroot))
+  }
+  return { count, ephemerals }
+}
+
+const LISTED_MAX = 10
+
+/** The moment before the last deletion of the subtree began. */
+async function lastDeletion(
+  { zk, note }: Job,
+  history: History,
+  { path, full, chroot }: Paths,
+  waitMs: number,
+  command: (...words: readonly string[]) => string,
+): Promise<Choice> {
+  const needed = await lastPossibleDeletion(zk, path)
+  const end = await waitForEnd(history, each => each.zxid >= needed, waitMs, note)
+  const { ofTop, before, since } = await findDeletions(history, full, Date.now())
+  const undoing = ({ first }: Deletion): string => command('--before', hex(first), path)
+  const line = ({ firstMs, first, count, path: last }: Deletion): string => {
+    const others = count === 1 ? '' : ` and ${count - 1} more`
+    return `  ${timeText(firstMs)}  ${hex(first)}  ${shownName(belowTop(last, chroot))}${others}`
+  }
+  const listed = (title: string, series: readonly Deletion[]): readonly string[] => {
+    const [oldest] = series
+    if (oldest === undefined) return []
+    const more = series.length > LISTED_MAX ? [`  ${series.length - LISTED_MAX} earlier ones`] : []
+    const lines = [...more, ...series.slice(-LISTED_MAX).map(line)]
+    return [[title, ...lines, `To undo all of them: ${undoing(oldest)}`].join('\n')]
+  }
+  if (end.zxid < needed) {
+    const known = ofTop && `. To undo the one of ${timeText(ofTop.firstMs)}: ${undoing(ofTop)}`
+    throw new CommandError(
+      `The history ends at ${hex(end.zxid)}, before ${hex(needed)}: it may lack the last deletion of ${shownName(path)}`,
+      `check that the archiver of this ensemble runs, or raise --wait${known ?? ''}`,
+    )
+  }
+  const later = listed('Znodes below it were deleted:', since)
+  if (ofTop === undefined) {
+    const advice = later[0] ?? '--at or --before names a moment that `blame` shows'
+    throw new CommandError(`The history shows no deletion of ${shownName(full)}`, advice)
+  }
+  const hints = [
+    ...listed('These deletions came just before, and are NOT undone:', before),
+    ...listed('These deletions came later, and are NOT undone:', since),
+  ]
+  return { target: { kind: 'before', zxid: ofTop.first }, hints, count: ofTop.count }
+}
+
+/** No znode of the subtree was deleted after this transaction. */
+async function lastPossibleDeletion(zk: ZkClient, path: string): Promise<bigint> {
+  await zk.sync('/')
+  const [highest = path] = await missingParents(zk, path)
+  const isGone = !(await isThere(zk, path))
+  const stat = await unless('noAuth', zk.exists(isGone ? parentOf(highest) || '/' : path))
+  // The zxid with which an epoch begins is in no history.
+  if (counterOf(zxid(zk.lastZxid)) === 0) return stat?.pzxid ?? 0n
+  const isKnown = stat !== undefined && (isGone || stat.numChildren === 0)
+  return isKnown ? stat.pzxid : zk.lastZxid
+}
+
+/** Another `undo` for the same ensemble and history, which the user can paste. */
+function commandText(
+  { values }: Given,
+  { isShell, settings }: ToolWorld,
+  words: readonly string[],
+): string {
+  const server = settings.isNamed === true ? ['-server', settings.server] : []
+  const source = ['from', 'logs', 'timeline'].flatMap(name => {
+    const value = values.get(name)
+    return value === undefined ? [] : [`--${name}`, value]
+  })
+  const quoted = (word: string): string =>
+    /^[\w/.,:@=+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'"'"'`)}'`
+  const all = [...(isShell ? [] : ['zk', ...server]), 'undo', ...source, ...words]
+  return shownName(all.map(quoted).join(' '))
+}
