@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { printMembership } from '../../lib/wire/config-string.ts'
+import { zxid } from '../../lib/wire/ids.ts'
 import { NO_VOTE, SenderState } from '../../lib/wire/notification.ts'
 import { AlarmName } from './inputs.ts'
 import { Members } from './members.ts'
@@ -70,7 +71,9 @@ test('voters that know of newer data on a voter that is away ask for its start, 
 
 test('a voter that has fallen silent may hold the newer data of an observer', () => {
   const options = { ...DEFAULT_ZAB_OPTIONS, me: 3, isEmptyTrusted: true }
-  const peer = new Peer(options, emptyState(0), membership(3, 1))
+  const base = zxid(0x100000001n)
+  const logged = { lastLogged: base, delivered: base, recent: { base, entries: [] } }
+  const peer = new Peer(options, { ...emptyState(1), ...logged }, membership(3, 1))
   peer.step({ on: 'start' })
   const say = (from: number, terms: string, state: SenderState): void => {
     const disk = diskOf(terms)
