@@ -372,6 +372,15 @@ spec:
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
+                      encryption:
+                        description: 'The server-side encryption that each upload
+                          asks for. Absent: the bucket''s default, or `aws:kms` with
+                          `kmsKeyId`.'
+                        enum:
+                        - AES256
+                        - aws:kms
+                        - aws:kms:dsse
+                        type: string
                       endpoint:
                         description: 'URL of a store that is compatible with S3. Absent:
                           AWS.'
@@ -380,6 +389,15 @@ spec:
                         x-kubernetes-validations:
                         - message: expected a URL that begins with https:// or http://
                           rule: self.matches('^https?://[^ ]+$')
+                      kmsKeyId:
+                        description: The KMS key of that encryption.
+                        maxLength: 2048
+                        type: string
+                      noProxy:
+                        description: Hosts and domains that are reached without the
+                          proxy, separated by commas.
+                        maxLength: 1024
+                        type: string
                       path:
                         description: 'A folder in that claim. Absent: its root.'
                         maxLength: 256
@@ -387,6 +405,21 @@ spec:
                         x-kubernetes-validations:
                         - message: expected a relative path such as backups/zk
                           rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
+                      proxy:
+                        description: URL of the HTTP proxy for the store and for STS.
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: expected a URL such as http://proxy:3128; one with
+                            a password belongs into proxySecretName
+                          rule: self.matches('^https?://[^ @]+$')
+                      proxySecretName:
+                        description: 'Instead of `proxy`: a Secret with that URL in
+                          the key `url`, with user and password. The archiver reads
+                          it when its pod starts.'
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
                       region:
                         description: 'Absent: us-east-1.'
                         maxLength: 64
@@ -405,6 +438,14 @@ spec:
                         description: Annotations of that ServiceAccount, such as `eks.amazonaws.com/role-arn`.
                         maxProperties: 16
                         type: object
+                      stsEndpoint:
+                        description: 'URL of the STS that accepts the cloud identity.
+                          Absent: that of AWS, also with `endpoint`.'
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: expected a URL that begins with https:// or http://
+                          rule: self.matches('^https?://[^ ]+$')
                       url:
                         description: 'A path in a bucket that exists: `s3://bucket/path`.'
                         maxLength: 1024
@@ -422,6 +463,11 @@ spec:
                       rule: has(self.url) != has(self.claimName)
                     - message: 'path: only with claimName'
                       rule: '!has(self.path) || has(self.claimName)'
+                    - message: expected either proxy or proxySecretName
+                      rule: '!has(self.proxy) || !has(self.proxySecretName)'
+                    - message: 'kmsKeyId: not with the encryption AES256'
+                      rule: '!has(self.kmsKeyId) || !has(self.encryption) || self.encryption
+                        != ''AES256'''
                   intervalSeconds:
                     default: 5
                     description: How long a transaction waits before its upload.
@@ -1743,6 +1789,15 @@ spec:
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
+                      encryption:
+                        description: 'The server-side encryption that each upload
+                          asks for. Absent: the bucket''s default, or `aws:kms` with
+                          `kmsKeyId`.'
+                        enum:
+                        - AES256
+                        - aws:kms
+                        - aws:kms:dsse
+                        type: string
                       endpoint:
                         description: 'URL of a store that is compatible with S3. Absent:
                           AWS.'
@@ -1751,6 +1806,15 @@ spec:
                         x-kubernetes-validations:
                         - message: expected a URL that begins with https:// or http://
                           rule: self.matches('^https?://[^ ]+$')
+                      kmsKeyId:
+                        description: The KMS key of that encryption.
+                        maxLength: 2048
+                        type: string
+                      noProxy:
+                        description: Hosts and domains that are reached without the
+                          proxy, separated by commas.
+                        maxLength: 1024
+                        type: string
                       path:
                         description: 'A folder in that claim. Absent: its root.'
                         maxLength: 256
@@ -1758,6 +1822,21 @@ spec:
                         x-kubernetes-validations:
                         - message: expected a relative path such as backups/zk
                           rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
+                      proxy:
+                        description: URL of the HTTP proxy for the store and for STS.
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: expected a URL such as http://proxy:3128; one with
+                            a password belongs into proxySecretName
+                          rule: self.matches('^https?://[^ @]+$')
+                      proxySecretName:
+                        description: 'Instead of `proxy`: a Secret with that URL in
+                          the key `url`, with user and password. The archiver reads
+                          it when its pod starts.'
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
                       region:
                         description: 'Absent: us-east-1.'
                         maxLength: 64
@@ -1776,6 +1855,14 @@ spec:
                         description: Annotations of that ServiceAccount, such as `eks.amazonaws.com/role-arn`.
                         maxProperties: 16
                         type: object
+                      stsEndpoint:
+                        description: 'URL of the STS that accepts the cloud identity.
+                          Absent: that of AWS, also with `endpoint`.'
+                        maxLength: 1024
+                        type: string
+                        x-kubernetes-validations:
+                        - message: expected a URL that begins with https:// or http://
+                          rule: self.matches('^https?://[^ ]+$')
                       url:
                         description: 'A path in a bucket that exists: `s3://bucket/path`.'
                         maxLength: 1024
@@ -1793,6 +1880,11 @@ spec:
                       rule: has(self.url) != has(self.claimName)
                     - message: 'path: only with claimName'
                       rule: '!has(self.path) || has(self.claimName)'
+                    - message: expected either proxy or proxySecretName
+                      rule: '!has(self.proxy) || !has(self.proxySecretName)'
+                    - message: 'kmsKeyId: not with the encryption AES256'
+                      rule: '!has(self.kmsKeyId) || !has(self.encryption) || self.encryption
+                        != ''AES256'''
                   timeline:
                     description: Needed only if several timelines of the archive hold
                       that moment.

@@ -2,7 +2,7 @@
 import { ArchiveError } from '../errors.ts'
 import type { Store } from '../store.ts'
 import { FolderStore } from './folder-store.ts'
-import type { Environment } from './s3-store.ts'
+import type { Environment } from './s3-settings.ts'
 
 export function isUrl(location: string): boolean {
   return /^[a-z][a-z\d+]+:\/\//i.test(location)
@@ -13,7 +13,8 @@ export async function openStore(location: string, env: Environment): Promise<Sto
   if (!isUrl(location) && location !== '') return new FolderStore(location)
   const [, bucket, path = ''] = /^s3:\/\/([^/]+)(\/.*)?$/i.exec(location) ?? []
   if (bucket === undefined) {
-    const expected = 'expected s3://bucket/path or a folder; AWS_ENDPOINT_URL names another store'
+    const expected =
+      'expected s3://bucket/path or a folder; docs/user/stores.md has GCS, Azure and others'
     throw new ArchiveError('target', `${JSON.stringify(location)} is no archive; ${expected}`)
   }
   const { S3Store } = await import('./s3-store.ts')

@@ -1,8 +1,6 @@
 /** An archive in a bucket of S3, or of a store that is compatible with it. */
 import { createHash } from 'node:crypto'
-import { existsSync, readFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
-import { join } from 'node:path'
 import {
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,
@@ -12,31 +10,34 @@ import {
   ListObjectsV2Command,
   PutObjectCommand,
   S3Client,
-  type S3ClientConfig,
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
-import { readText } from '../../node/io/disk/text-file.ts'
 import { ArchiveError, damaged, inColdStorage, messageOf } from '../errors.ts'
 import { type Chunks, type Listed, placeOf, type Store } from '../store.ts'
-
-export type Environment = Readonly<Record<string, string | undefined>>
+import {
+  configOf,
+  type Encryption,
+  type Environment,
+  encryptionOf,
+  SILENT_MS,
+} from './s3-settings.ts'
 
 /** With 10,000 parts an object may have 80 GB. Some stores need parts of equal size. */
 const PART_BYTES: number = 8 << 20
-const CONNECT_MS = 5000
-const SILENT_MS = 30_000
 
 export class S3Store implements Store {
   readonly location: string
   readonly #client: S3Client
   readonly #bucket: string
   readonly #prefix: string
+  readonly #encryption: Encryption
 
   /** `path` has no slash at either end. */
   constructor(bucket: string, path: string, env: Environment) {
     this.#bucket = bucket
     this.#prefix = path === '' ? '' : `${path}/`
     this.location = `s3://${bucket}/${path}`.replace(/\/$/, '')
+    this.#encryption = encryptionOf(env)
     this.#client = new S3Client(configOf(env))
   }
 
@@ -84,10 +85,11 @@ export class S3Store implements Store {
       for await (const Body of inParts(chunks)) {
         const content = { ...at, Body, ContentMD5: createHash('md5').update(Body).digest('base64') }
         if (parts.length === 0 && Body.length < PART_BYTES) {
-          await client.send(new PutObjectCommand(content))
+          await client.send(new PutObjectCommand({ ...content, ...this.#encryption }))
           return
         }
-        UploadId ??= (await client.send(new CreateMultipartUploadCommand(at))).UploadId
+        const begin = new CreateMultipartUploadCommand({ ...at, ...this.#encryption })
+        UploadId ??= (await client.send(begin)).UploadId
         const PartNumber = parts.length + 1
         const { ETag } = await client.send(
           new UploadPartCommand({ ...content, UploadId, PartNumber }),
@@ -103,13 +105,21 @@ export class S3Store implements Store {
           .send(new AbortMultipartUploadCommand({ ...at, UploadId }))
           .catch(() => undefined)
       }
-      throw this.#failure(key, error)
+      const failure = this.#failure(key, error)
+      const isPlain = this.#encryption.ServerSideEncryption === undefined
+      if (!isPlain || (error as Error).name !== 'AccessDenied') throw failure
+      const hint =
+        'if the bucket demands encryption, set ZK_S3_ENCRYPTION or the field `encryption`'
+      throw new ArchiveError('store', `${failure.message}; ${hint}`)
     }
   }
 
   /** One by one: stores disagree about the checksum that a request for many objects needs. */
   async remove(key: string): Promise<void> {
-    await this.#call(key, this.#client.send(new DeleteObjectCommand(this.#at(key))))
+    await this.#client.send(new DeleteObjectCommand(this.#at(key))).catch((error: Error) => {
+      // Unlike S3, some stores report a missing object.
+      if (error.name !== 'NoSuchKey') throw this.#failure(key, error)
+    })
   }
 
   #at(key: string): { readonly Bucket: string; readonly Key: string } {
@@ -128,41 +138,12 @@ export class S3Store implements Store {
     if (name === 'NoSuchKey') return damaged(placeOf(this, key), 'is missing')
     if (name === 'InvalidObjectState') return inColdStorage(placeOf(this, key))
     const words = [name === 'Error' ? undefined : name, messageOf(error) || code]
-    return new ArchiveError('store', `${placeOf(this, key)}: ${words.filter(Boolean).join(': ')}`)
-  }
-}
-
-/** The variables of stores.md. The SDK reads its other variables and files itself. */
-function configOf(env: Environment): S3ClientConfig {
-  const endpoint = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']
-  const region = env['AWS_REGION'] || env['AWS_DEFAULT_REGION']
-  const ca = env['AWS_CA_BUNDLE']
-  const keys = env['ZK_S3_KEYS']
-  return {
-    ...(endpoint ? { endpoint, forcePathStyle: env['ZK_S3_VIRTUAL_HOSTS'] !== 'true' } : {}),
-    ...(region || !env['AWS_PROFILE'] ? { region: region || 'us-east-1' } : {}),
-    ...(keys ? { credentials: async () => keysIn(keys) } : {}),
-    followRegionRedirects: true,
-    // Many stores refuse the checksums that the SDK sends by default.
-    requestChecksumCalculation: 'WHEN_REQUIRED',
-    responseChecksumValidation: 'WHEN_REQUIRED',
-    requestHandler: {
-      connectionTimeout: CONNECT_MS,
-      socketTimeout: SILENT_MS,
-      ...(ca ? { httpsAgent: { keepAlive: true, ca: readText(ca) } } : {}),
-    },
-  }
-}
-
-/** The files of a mounted Secret. They expire at once, so that each request reads them again. */
-function keysIn(folder: string) {
-  const read = (name: string): string => readFileSync(join(folder, name), 'utf8').trim()
-  const hasToken = existsSync(join(folder, 'AWS_SESSION_TOKEN'))
-  return {
-    accessKeyId: read('AWS_ACCESS_KEY_ID'),
-    secretAccessKey: read('AWS_SECRET_ACCESS_KEY'),
-    ...(hasToken ? { sessionToken: read('AWS_SESSION_TOKEN') } : {}),
-    expiration: new Date(),
+    // Errors of a proxy quote its URL, with the password.
+    const text = words
+      .filter(Boolean)
+      .join(': ')
+      .replace(/\/\/[^/\s]*@/g, '//')
+    return new ArchiveError('store', `${placeOf(this, key)}: ${text}`)
   }
 }
 

@@ -53,6 +53,37 @@ function location(name: string, description: string): ObjectSchema {
         ...OBJECT_NAME,
         description: "Secret with the endpoint's authority in `ca.crt`. Absent: the public ones.",
       },
+      stsEndpoint: text(
+        1024,
+        '^https?://[^ ]+$',
+        'a URL that begins with https:// or http://',
+        'URL of the STS that accepts the cloud identity. Absent: that of AWS, also with `endpoint`.',
+      ),
+      proxy: text(
+        1024,
+        '^https?://[^ @]+$',
+        'a URL such as http://proxy:3128; one with a password belongs into proxySecretName',
+        'URL of the HTTP proxy for the store and for STS.',
+      ),
+      proxySecretName: {
+        ...OBJECT_NAME,
+        description:
+          'Instead of `proxy`: a Secret with that URL in the key `url`, with user and password. ' +
+          'The archiver reads it when its pod starts.',
+      },
+      noProxy: {
+        kind: 'string',
+        maxLength: 1024,
+        description: 'Hosts and domains that are reached without the proxy, separated by commas.',
+      },
+      encryption: {
+        kind: 'string',
+        enum: ['AES256', 'aws:kms', 'aws:kms:dsse'],
+        description:
+          "The server-side encryption that each upload asks for. Absent: the bucket's default, or " +
+          '`aws:kms` with `kmsKeyId`.',
+      },
+      kmsKeyId: { kind: 'string', maxLength: 2048, description: 'The KMS key of that encryption.' },
       claimName: {
         ...OBJECT_NAME,
         description: 'Instead of `url`: a PersistentVolumeClaim that you have created.',
@@ -67,6 +98,14 @@ function location(name: string, description: string): ObjectSchema {
     rules: [
       { rule: 'has(self.url) != has(self.claimName)', message: 'expected either url or claimName' },
       { rule: '!has(self.path) || has(self.claimName)', message: 'path: only with claimName' },
+      {
+        rule: '!has(self.proxy) || !has(self.proxySecretName)',
+        message: 'expected either proxy or proxySecretName',
+      },
+      {
+        rule: "!has(self.kmsKeyId) || !has(self.encryption) || self.encryption != 'AES256'",
+        message: 'kmsKeyId: not with the encryption AES256',
+      },
     ],
   }
 }

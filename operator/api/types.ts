@@ -157,6 +157,20 @@ export interface BackupDestination {
   readonly serviceAccountAnnotations?: Readonly<Record<string, string>>
   /** Secret with the endpoint's authority in `ca.crt`. */
   readonly caSecretName?: string
+  /** URL of the STS that accepts the cloud identity. */
+  readonly stsEndpoint?: string
+  /** URL of the HTTP proxy for the store and for STS. */
+  readonly proxy?: string
+  /**
+   * Instead of `proxy`: a Secret with that URL in the key `url`, with user and password.
+   */
+  readonly proxySecretName?: string
+  /** Hosts and domains that are reached without the proxy, separated by commas. */
+  readonly noProxy?: string
+  /** The server-side encryption that each upload asks for. */
+  readonly encryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse'
+  /** The KMS key of that encryption. */
+  readonly kmsKeyId?: string
   /** Instead of `url`: a PersistentVolumeClaim that you have created. */
   readonly claimName?: string
   /** A folder in that claim. */
@@ -196,6 +210,20 @@ export interface RestoreSource {
   readonly serviceAccountAnnotations?: Readonly<Record<string, string>>
   /** Secret with the endpoint's authority in `ca.crt`. */
   readonly caSecretName?: string
+  /** URL of the STS that accepts the cloud identity. */
+  readonly stsEndpoint?: string
+  /** URL of the HTTP proxy for the store and for STS. */
+  readonly proxy?: string
+  /**
+   * Instead of `proxy`: a Secret with that URL in the key `url`, with user and password.
+   */
+  readonly proxySecretName?: string
+  /** Hosts and domains that are reached without the proxy, separated by commas. */
+  readonly noProxy?: string
+  /** The server-side encryption that each upload asks for. */
+  readonly encryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse'
+  /** The KMS key of that encryption. */
+  readonly kmsKeyId?: string
   /** Instead of `url`: a PersistentVolumeClaim that you have created. */
   readonly claimName?: string
   /** A folder in that claim. */

@@ -51,6 +51,26 @@ function state(world: TestWorld, type: string): string {
   return ['status', 'reason'].map(key => textAt(condition, key)).join(' ')
 }
 
+test('the archiver gets proxy and encryption, and an endpoint that is not for STS', async () => {
+  const world = await settled()
+  const more = { endpoint: 'https://s3.example', proxySecretName: 'proxy', encryption: 'aws:kms' }
+  world.edit({ backup: { destination: { url: 's3://backups/zk', ...more } } })
+  await run(world)
+  const pod = objectAt(world.kube.find('Deployment', 'zk-archiver'), 'spec', 'template', 'spec')
+  const valueFrom = { secretKeyRef: { name: 'proxy', key: 'url' } }
+  deepEqual(
+    listAt(listAt(pod, 'containers')[0], 'env').filter(each =>
+      /^(AWS|HTTP|ZK_S3)/.test(textAt(each, 'name') ?? ''),
+    ),
+    [
+      { name: 'AWS_ENDPOINT_URL_S3', value: 'https://s3.example' },
+      { name: 'ZK_S3_ENCRYPTION', value: 'aws:kms' },
+      { name: 'HTTP_PROXY', valueFrom },
+      { name: 'HTTPS_PROXY', valueFrom },
+    ],
+  )
+})
+
 test('backups are switched on and off without a restart, and only the archiver makes them healthy', async () => {
   const world = await settled()
   world.log.length = 0

@@ -56,19 +56,32 @@ function accessTo(place: BackupDestination): Access {
     const mounts = [{ name: 'archive', mountPath: ARCHIVE, source, subPath: path }]
     return { location: ARCHIVE, env: [], mounts }
   }
+  const proxy = place.proxySecretName
+    ? { secretKeyRef: { name: place.proxySecretName, key: 'url' } }
+    : place.proxy
   const variables = {
-    AWS_ENDPOINT_URL: place.endpoint,
+    // AWS_ENDPOINT_URL would also apply to STS.
+    AWS_ENDPOINT_URL_S3: place.endpoint,
+    AWS_ENDPOINT_URL_STS: place.stsEndpoint,
     AWS_REGION: place.region,
     AWS_CA_BUNDLE: caSecretName && `${AUTHORITY}/ca.crt`,
     ZK_S3_KEYS: secretName && KEYS,
     ZK_S3_VIRTUAL_HOSTS: place.virtualHosts === true ? 'true' : undefined,
+    ZK_S3_ENCRYPTION: place.encryption,
+    ZK_S3_KMS_KEY_ID: place.kmsKeyId,
+    HTTP_PROXY: proxy,
+    HTTPS_PROXY: proxy,
+    NO_PROXY: place.noProxy,
   }
   const items = [{ key: 'ca.crt', path: 'ca.crt' }]
   return {
     location: literal(url),
-    env: Object.entries(variables).flatMap(([name, value]) =>
-      value === undefined ? [] : [{ name, value: literal(value) }],
-    ),
+    env: Object.entries(variables).flatMap(([name, value]): readonly Part[] => {
+      if (value === undefined) return []
+      return [
+        typeof value === 'string' ? { name, value: literal(value) } : { name, valueFrom: value },
+      ]
+    }),
     mounts: [
       ...(secretName
         ? [{ name: 's3-keys', mountPath: KEYS, source: { secret: { secretName } } }]

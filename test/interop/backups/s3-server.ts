@@ -39,6 +39,7 @@ export class S3Server {
     return {
       ...KEYS,
       AWS_ENDPOINT_URL: this.endpoint,
+      no_proxy: '*',
       AWS_EC2_METADATA_DISABLED: 'true',
       AWS_CONFIG_FILE: '/dev/null',
       AWS_SHARED_CREDENTIALS_FILE: '/dev/null',

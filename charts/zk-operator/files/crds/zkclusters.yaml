@@ -640,6 +640,43 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
                           description: "Secret with the endpoint's authority in `ca.crt`. Absent: the public ones."
+                        stsEndpoint:
+                          type: string
+                          maxLength: 1024
+                          description: "URL of the STS that accepts the cloud identity. Absent: that of AWS, also with
+                            `endpoint`."
+                          x-kubernetes-validations:
+                            - rule: self.matches('^https?://[^ ]+$')
+                              message: expected a URL that begins with https:// or http://
+                        proxy:
+                          type: string
+                          maxLength: 1024
+                          description: URL of the HTTP proxy for the store and for STS.
+                          x-kubernetes-validations:
+                            - rule: self.matches('^https?://[^ @]+$')
+                              message: expected a URL such as http://proxy:3128; one with a password belongs into proxySecretName
+                        proxySecretName:
+                          type: string
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          maxLength: 253
+                          description: "Instead of `proxy`: a Secret with that URL in the key `url`, with user and password.
+                            The archiver reads it when its pod starts."
+                        noProxy:
+                          type: string
+                          maxLength: 1024
+                          description: Hosts and domains that are reached without the proxy, separated by commas.
+                        encryption:
+                          type: string
+                          enum:
+                            - AES256
+                            - aws:kms
+                            - aws:kms:dsse
+                          description: "The server-side encryption that each upload asks for. Absent: the bucket's default, or
+                            `aws:kms` with `kmsKeyId`."
+                        kmsKeyId:
+                          type: string
+                          maxLength: 2048
+                          description: The KMS key of that encryption.
                         claimName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -658,6 +695,10 @@ spec:
                           message: expected either url or claimName
                         - rule: "!has(self.path) || has(self.claimName)"
                           message: "path: only with claimName"
+                        - rule: "!has(self.proxy) || !has(self.proxySecretName)"
+                          message: expected either proxy or proxySecretName
+                        - rule: "!has(self.kmsKeyId) || !has(self.encryption) || self.encryption != 'AES256'"
+                          message: "kmsKeyId: not with the encryption AES256"
                     schedule:
                       type: string
                       maxLength: 128
@@ -755,6 +796,43 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
                           description: "Secret with the endpoint's authority in `ca.crt`. Absent: the public ones."
+                        stsEndpoint:
+                          type: string
+                          maxLength: 1024
+                          description: "URL of the STS that accepts the cloud identity. Absent: that of AWS, also with
+                            `endpoint`."
+                          x-kubernetes-validations:
+                            - rule: self.matches('^https?://[^ ]+$')
+                              message: expected a URL that begins with https:// or http://
+                        proxy:
+                          type: string
+                          maxLength: 1024
+                          description: URL of the HTTP proxy for the store and for STS.
+                          x-kubernetes-validations:
+                            - rule: self.matches('^https?://[^ @]+$')
+                              message: expected a URL such as http://proxy:3128; one with a password belongs into proxySecretName
+                        proxySecretName:
+                          type: string
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          maxLength: 253
+                          description: "Instead of `proxy`: a Secret with that URL in the key `url`, with user and password.
+                            The archiver reads it when its pod starts."
+                        noProxy:
+                          type: string
+                          maxLength: 1024
+                          description: Hosts and domains that are reached without the proxy, separated by commas.
+                        encryption:
+                          type: string
+                          enum:
+                            - AES256
+                            - aws:kms
+                            - aws:kms:dsse
+                          description: "The server-side encryption that each upload asks for. Absent: the bucket's default, or
+                            `aws:kms` with `kmsKeyId`."
+                        kmsKeyId:
+                          type: string
+                          maxLength: 2048
+                          description: The KMS key of that encryption.
                         claimName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -774,6 +852,10 @@ spec:
                           message: expected either url or claimName
                         - rule: "!has(self.path) || has(self.claimName)"
                           message: "path: only with claimName"
+                        - rule: "!has(self.proxy) || !has(self.proxySecretName)"
+                          message: expected either proxy or proxySecretName
+                        - rule: "!has(self.kmsKeyId) || !has(self.encryption) || self.encryption != 'AES256'"
+                          message: "kmsKeyId: not with the encryption AES256"
                     at:
                       type: string
                       maxLength: 40

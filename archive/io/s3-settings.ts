@@ -1,0 +1,90 @@
+/** The variables of stores.md. The SDK reads its other variables and files itself. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { rootCertificates } from 'node:tls'
+import type { PutObjectRequest, S3ClientConfig } from '@aws-sdk/client-s3'
+import { readText } from '../../node/io/disk/text-file.ts'
+import { ArchiveError } from '../errors.ts'
+
+export type Environment = Readonly<Record<string, string | undefined>>
+
+const CONNECT_MS = 5000
+export const SILENT_MS = 30_000
+
+/** Requests to STS use the same proxy and authorities. Throws ArchiveError. */
+export function configOf(env: Environment): S3ClientConfig {
+  const endpoint = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']
+  const region = env['AWS_REGION'] || env['AWS_DEFAULT_REGION']
+  const ca = env['AWS_CA_BUNDLE']
+  const keys = env['ZK_S3_KEYS']
+  // A cloud identity may come from a public STS, while the store has a private authority.
+  const publicCas = keys || env['AWS_ACCESS_KEY_ID'] ? [] : rootCertificates
+  // The timeout ends a connection to a proxy that never answers.
+  const agent = { keepAlive: true, timeout: SILENT_MS, proxyEnv: proxiesOf(env) }
+  return {
+    ...(endpoint ? { endpoint, forcePathStyle: env['ZK_S3_VIRTUAL_HOSTS'] !== 'true' } : {}),
+    ...(region || !env['AWS_PROFILE'] ? { region: region || 'us-east-1' } : {}),
+    ...(keys ? { credentials: async () => keysIn(keys) } : {}),
+    followRegionRedirects: true,
+    // Many stores refuse the checksums that the SDK sends by default.
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    // With this header, the SDK sends large uploads through an agent without proxy and authorities.
+    expectContinueHeader: false,
+    requestHandler: {
+      connectionTimeout: CONNECT_MS,
+      socketTimeout: SILENT_MS,
+      httpAgent: agent,
+      httpsAgent: { ...agent, ...(ca ? { ca: [readText(ca), ...publicCas] } : {}) },
+    },
+  }
+}
+
+/** The files of a mounted Secret. They expire at once, so that each request reads them again. */
+function keysIn(folder: string) {
+  const read = (name: string): string => readFileSync(join(folder, name), 'utf8').trim()
+  const hasToken = existsSync(join(folder, 'AWS_SESSION_TOKEN'))
+  return {
+    accessKeyId: read('AWS_ACCESS_KEY_ID'),
+    secretAccessKey: read('AWS_SECRET_ACCESS_KEY'),
+    ...(hasToken ? { sessionToken: read('AWS_SESSION_TOKEN') } : {}),
+    expiration: new Date(),
+  }
+}
+
+/** As curl reads them: a proxy needs no scheme, and a domain includes its subdomains. */
+function proxiesOf(env: Environment): Record<string, string> | undefined {
+  const variable = (name: string): string => (env[name.toLowerCase()] || env[name] || '').trim()
+  const proxies = ['HTTP_PROXY', 'HTTPS_PROXY'].filter(variable).map(name => {
+    const url = variable(name).replace(/^(?!\w+:\/\/)/, 'http://')
+    if (/^https?:/i.test(url) && URL.canParse(url)) return [name, new URL(url).href] as const
+    // The value may hold a password.
+    throw new ArchiveError('target', `${name} names no HTTP proxy; expected http://host:port`)
+  })
+  if (proxies.length === 0) return undefined
+  if (!process.allowedNodeEnvironmentFlags.has('--use-env-proxy')) {
+    process.emitWarning(
+      `Node.js ${process.version} ignores the proxy; expected 22.21, 24.5 or later`,
+    )
+  }
+  const direct = variable('NO_PROXY')
+    .split(/[\s,]+/)
+    .flatMap(host => (/^[a-z]/i.test(host) ? [host, `.${host}`] : [host]))
+  return { ...Object.fromEntries(proxies), NO_PROXY: direct.join(',') }
+}
+
+export type Encryption = Pick<PutObjectRequest, 'ServerSideEncryption' | 'SSEKMSKeyId'>
+
+const METHODS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const
+
+/** What each upload asks for. Reading needs no header. Throws ArchiveError. */
+export function encryptionOf(env: Environment): Encryption {
+  const key = env['ZK_S3_KMS_KEY_ID'] || undefined
+  const wanted = env['ZK_S3_ENCRYPTION'] || (key && 'aws:kms')
+  if (wanted === undefined) return {}
+  const methods = METHODS.filter(each => key === undefined || each !== 'AES256')
+  const method = methods.find(each => each === wanted)
+  if (method !== undefined) return { ServerSideEncryption: method, SSEKMSKeyId: key }
+  const expected = `expected ${methods.join(' or ')}${key ? ' with ZK_S3_KMS_KEY_ID' : ''}`
+  throw new ArchiveError('target', `ZK_S3_ENCRYPTION is ${JSON.stringify(wanted)}; ${expected}`)
+}
