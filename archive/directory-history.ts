@@ -90,6 +90,11 @@ export class DirectoryHistory implements History {
     if (file !== undefined && logged < file.zxid) {
       throw damaged(logs, `the log ends at ${hex(logged)}, before ${file.name}; ${NAME_THE_LOGS}`)
     }
+    // A member begins a log file with the first write after each snapshot.
+    const newestLog = (await this.#logStarts()).at(-1) ?? NO_ZXID
+    if (committed === NO_ZXID && file !== undefined && newestLog <= file.zxid) {
+      this.#of.warn(`no log follows ${file.path}: its member wrote no more, or a file is missing`)
+    }
     const state = await this.#restore(NEWEST, scope)
     const { lastZxid } = state.database
     if (!isIncomplete && (committed <= lastZxid || counterOf(committed) === 0)) return state

@@ -27,7 +27,7 @@ export interface Deletions {
 /** A recursive deletion does not pause for so long. */
 const PAUSE_MS = 10_000
 /** A person who deletes one branch after the other does not pause for so long. */
-const SERIES_PAUSE_MS = 600_000
+export const SERIES_PAUSE_MS = 600_000
 /** The consumers of a queue never stop deleting. */
 const SERIES_MAX = 10_000
 const HOUR_MS = 3_600_000

@@ -11,7 +11,7 @@ import { counterOf, hex, zxid } from '../../lib/wire/ids.ts'
 import { parentOf } from '../../lib/wire/paths.ts'
 import type { Given, Result } from '../command.ts'
 import { STEPS_MAX } from '../copy-commands.ts'
-import { type Deletion, findDeletions } from '../disk/deletions.ts'
+import { type Deletion, findDeletions, SERIES_PAUSE_MS } from '../disk/deletions.ts'
 import { znodesBelow } from '../disk/snapshot-znodes.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
@@ -136,6 +136,12 @@ async function lastDeletion(
   if (ofTop === undefined) {
     const advice = later[0] ?? '--at or --before names a moment that `blame` shows'
     throw new CommandError(`The history shows no deletion of ${shownName(full)}`, advice)
+  }
+  if ((since[0]?.firstMs ?? 0) - ofTop.lastMs >= SERIES_PAUSE_MS) {
+    throw new CommandError(
+      `${shownName(path)} was deleted at ${timeText(ofTop.firstMs)}, and znodes below it much later`,
+      [`To undo the deletion of ${shownName(path)}: ${undoing(ofTop)}`, ...later].join('\n'),
+    )
   }
   const hints = [
     ...listed('These deletions came just before, and are NOT undone:', before),

@@ -1,5 +1,6 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.util.concurrent.CountDownLatch;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.atomic.DistributedAtomicLong;
@@ -63,6 +64,13 @@ public final class CuratorPeer {
         case "lift" -> barrier.removeBarrier();
         case "enter" -> both.enter();
         case "leave" -> both.leave();
+        case "servers" -> {
+          // Callbacks run in order, so Curator has seen the configuration before this one.
+          var seen = new CountDownLatch(1);
+          client.getConfig().inBackground((_client, _event) -> seen.countDown()).forEnsemble();
+          seen.await();
+          result = " " + client.getZookeeperClient().getCurrentConnectionString();
+        }
         default -> throw new IllegalArgumentException(line);
       }
       System.out.println("did " + line + result);

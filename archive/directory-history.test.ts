@@ -1,0 +1,130 @@
+/** A data directory gives the true state of a moment, or an error. */
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
+import { test } from 'node:test'
+import { makeZxid, NO_ZXID } from '../lib/wire/ids.ts'
+import { OpCode } from '../lib/wire/opcodes.ts'
+import { createRecord } from '../lib/wire/records/create.ts'
+import { OPEN_ACL } from '../lib/wire/records/data.ts'
+import { type Txn, type TxnBody, writeTxn } from '../lib/wire/records/txn.ts'
+import { Writer } from '../lib/wire/writer.ts'
+import { DiskRecords } from '../node/storage/disk-records.ts'
+import { logName, snapshotName } from '../node/storage/file-names.ts'
+import { MemoryDisk } from '../node/storage/memory-disk.ts'
+import { noCompression, RecordingLog, txnOf } from '../node/storage/testing/world.ts'
+import type { Database } from '../node/tree/database.ts'
+import { DirectoryHistory } from './directory-history.ts'
+import { ArchiveError } from './errors.ts'
+import { newDatabase } from './replay.ts'
+import { Scope, WHOLE_TREE } from './scope.ts'
+import { SegmentLog } from './segment-log.ts'
+import { snapshotBytes } from './snapshot-bytes.ts'
+import { NEWEST, type Target } from './target.ts'
+
+function create(path: string): TxnBody {
+  const fields = { data: null, acl: OPEN_ACL, ephemeral: false, parentCVersion: -1, ttlMs: 0 }
+  return createRecord({ type: OpCode.create, path, ...fields })
+}
+
+/** Two transactions make a log file, and four an epoch. */
+const BODIES: readonly TxnBody[] = [
+  ...['/app', '/other', '/app/a', '/apple'].map(create),
+  ...['/other/x', '/app/a/b', '/app/c'].map(create),
+  { type: OpCode.delete, path: '/app/a/b' },
+  { type: OpCode.createSession, timeoutMs: 4000 },
+  create('/app/d'),
+]
+const FILES = BODIES.length / 2
+
+function treeAfter(txns: readonly Txn[]): Database {
+  const database = newDatabase()
+  for (const txn of txns) database.apply(txn)
+  return database
+}
+
+const TXNS: readonly Txn[] = BODIES.map((body, i) => ({
+  ...txnOf(makeZxid(1 + (i >> 2), 1 + (i & 3)), body),
+  timeMs: 10 * (i + 1),
+})).map((txn, i, all) => {
+  const treeDigest = BigInt.asIntN(64, treeAfter(all.slice(0, i + 1)).tree.digest)
+  return { ...txn, digest: { version: 2, treeDigest } }
+})
+
+/** `logs` has a bit for each log file. `snapshots` are numbers of transactions. */
+async function directory(logs: number, snapshots: readonly number[]) {
+  const disk = new MemoryDisk()
+  const write = (name: string, bytes: Uint8Array) =>
+    disk.writeFile(`/d/${name}`, bytes, { sync: true })
+  for (let file = 0; file < FILES; file++) {
+    const log = new SegmentLog(NO_ZXID)
+    for (const txn of TXNS.slice(2 * file, 2 * file + 2)) {
+      const writer = new Writer()
+      writeTxn(writer, txn)
+      log.add(txn.zxid, writer.written())
+    }
+    if (logs & (1 << file)) await write(logName(TXNS[2 * file]!.zxid), log.bytes)
+  }
+  for (const count of snapshots) {
+    const database = treeAfter(TXNS.slice(0, count))
+    const bytes = Uint8Array.from([...snapshotBytes(database)].flatMap(chunk => [...chunk]))
+    await write(snapshotName(database.lastZxid, 'plain'), bytes)
+  }
+  const places = { snapshots: '/d', logs: '/d', warn: () => {} }
+  return { disk, history: new DirectoryHistory({ disk, compression: noCompression, ...places }) }
+}
+
+function statsOf({ tree }: Database) {
+  const ids = ['/app', '/app/a', '/app/a/b', '/app/c', '/app/d'].map(path => tree.find(path))
+  return ids.map(id => (id < 0 ? undefined : tree.stat(id)))
+}
+
+const APP = new Scope(['/app'], 'subtree')
+const ALL_LOGS = 0b11111
+
+test('whichever log file or epoch is lost, no moment gives another state', async () => {
+  const moments = TXNS.flatMap(({ zxid, timeMs }, i): [Target, number][] => [
+    [{ kind: 'before', zxid }, i],
+    [{ kind: 'zxid', zxid }, i + 1],
+    [{ kind: 'time', timeMs: timeMs + 5 }, i + 1],
+  ]).map(([target, count]) => ({ target, count, stats: statsOf(treeAfter(TXNS.slice(0, count))) }))
+  for (const logs of [ALL_LOGS, 0b11110, 0b11101, 0b11011, 0b10111, 0b11100, 0b10011]) {
+    for (const snapshots of [[0], [0, 6]]) {
+      const { history } = await directory(logs, snapshots)
+      for (const { target, count, stats } of moments) {
+        for (const scope of [WHOLE_TREE, APP]) {
+          const state = await history.stateAt(target, scope).catch((error: unknown) => {
+            if (logs === ALL_LOGS || !(error instanceof ArchiveError)) throw error
+          })
+          const what = `logs ${logs.toString(2)}, ${target.kind} ${count}, whole ${scope.isWhole}`
+          if (state !== undefined) deepEqual(statsOf(state.database), stats, what)
+        }
+      }
+    }
+  }
+})
+
+test('the moments beside a hole can be read', async () => {
+  const { history } = await directory(0b11001, [0, 6])
+  await rejects(history.stateAt({ kind: 'time', timeMs: 45 }), /missing .* --at 0x100000002$/)
+  for (const { zxid } of [TXNS[1]!, TXNS[5]!, TXNS[9]!]) {
+    equal((await history.stateAt({ kind: 'zxid', zxid })).database.lastZxid, zxid)
+  }
+})
+
+test('the newest state needs the end of the log', async () => {
+  await rejects((await directory(0, [6])).history.stateAt(NEWEST), /no transaction log; --logs/)
+  await rejects((await directory(1, [6])).history.stateAt(NEWEST), /before snapshot.*--logs/)
+  const { disk, history } = await directory(0b01111, [6])
+  const records = await DiskRecords.load(disk, '/d', new RecordingLog())
+  records.remember(TXNS[9]!.zxid)
+  await records.sync()
+  await rejects(history.stateAt(NEWEST), /has committed 0x300000002.* --at 0x200000004$/)
+})
+
+test('a scope holds no other znodes, from the snapshot or from the log', async () => {
+  for (const count of [0, 6]) {
+    const { history } = await directory(ALL_LOGS, [count])
+    const { tree } = (await history.stateAt(NEWEST, APP)).database
+    ok(tree.find('/app/d') >= 0)
+    for (const path of ['/other', '/apple']) ok(tree.find(path) < 0, path)
+  }
+})

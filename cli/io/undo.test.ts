@@ -1,0 +1,119 @@
+/** `undo` after the usual accidents, and beside clients that go on. */
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
+import { Stage } from '../../archive/io/testing/stage.ts'
+import { op } from '../../client/multi.ts'
+import { typed } from './testing/run.ts'
+
+async function scene(stage: Stage, intervalMs: number = 20) {
+  const served = await stage.serve()
+  const running = stage.archive(served, { intervalMs })
+  await running.reaches(0n)
+  const live = (...lines: string[]) => typed(served.ensemble.connectString, lines)
+  const past = (line: string) => live(`${line} --from ${stage.folder}`)
+  return { client: served.client, running, live, past }
+}
+
+test('undo waits for the last deletion, and takes no older one', async () => {
+  await using stage = new Stage()
+  const { client, running, live, past } = await scene(stage, 400)
+  await live('create /app old', 'delete /app', 'create /app')
+  await running.reaches((await client.setData('/app', 'new')).mzxid)
+  await client.delete('/app')
+  await past('undo /app')
+  equal((await client.getData('/app')).text, 'new')
+  await client.setData('/app', 'newest')
+  equal((await past('get /app --to now')).out, 'newest\n')
+
+  await running.stop()
+  await client.delete('/app')
+  const { err } = await past('undo /app --wait 0s')
+  match(err, /may lack the last deletion of \/app\n.*archiver.* --before 0x/)
+  equal(await client.exists('/app'), undefined)
+})
+
+test('after one deletion for each branch, undo shows the command for all', async () => {
+  await using stage = new Stage()
+  const { live, past } = await scene(stage)
+  await live('create -p /app/a/1', 'create -p /app/b/2')
+  const before = (await live('export /app')).out
+  await live('deleteall /app/a')
+  match((await past('undo /app')).err, /no deletion of \/app\n.*\n.*\/app\/a and 1 more\nTo undo/)
+  await live('deleteall /app/b')
+  await live('delete /app')
+  const { out } = await past('undo /app')
+  match(out, /NOT undone:\n.*\/app\/a and 1 more\n.*\/app\/b and 1 more\n/)
+  await live(/all of them: (.*)/.exec(out)?.[1] ?? '')
+  // The first undo has raised the counter, and the second has created two children.
+  equal((await live('export /app')).out.replace('"sequence":4', '"sequence":2'), before)
+})
+
+test('an old deletion of the top is not taken for a new one below it', async t => {
+  await using stage = new Stage()
+  const { live, past } = await scene(stage)
+  await live('create -p /app/old', 'deleteall /app', 'create -p /app/new')
+  const { now } = Date
+  t.mock.method(Date, 'now', () => now() + 15 * 60_000)
+  await live('delete /app/new')
+  const { err } = await past('undo /app')
+  match(err, /below it much later\n.*--before 0x/)
+  await live(/all of them: (.*)/.exec(err)?.[1] ?? '')
+  equal((await live('ls -R /app')).out, '/app\n/app/new\n')
+})
+
+test('parents return with their data, ACLs, counters and quotas', async () => {
+  await using stage = new Stage()
+  const { live, past } = await scene(stage)
+  const asAda = (...lines: string[]) => live('addauth digest ada:secret', ...lines)
+  await asAda('create /vault key auth::cdrwa', 'create /vault/app', 'setquota -n 9 /vault')
+  await asAda('create /vault/other')
+  const before = (await asAda('export /vault')).out.replace(/,\n.*"\/other".*/, '')
+  await asAda('deleteall /vault', 'delquota /vault')
+  match(
+    (await past('undo /vault/app')).out,
+    /\/vault was deleted too.*: undo .* \/vault\n2 created/,
+  )
+  equal((await asAda('export /vault')).out, before)
+  match((await live('get /vault')).err, /Insufficient permission/)
+})
+
+test('ephemeral znodes of then and of now are named, and stop nothing', async () => {
+  await using stage = new Stage()
+  const { client, live, past } = await scene(stage)
+  await live('create -p /app/a/below', 'create /app/b')
+  await client.create('/app/lock', '', { mode: 'ephemeral' })
+  await live('deleteall /app', 'create /app other')
+  await client.create('/app/a', 'mine', { mode: 'ephemeral' })
+  const { created, taken, ephemerals } = JSON.parse((await past('undo /app --json')).out)
+  deepEqual([created, taken, ephemerals], [['/app/b'], ['/app/a', '/app/a/below'], ['/app/lock']])
+  equal((await client.create('/app/', '', { sequential: true })).path, '/app/0000000003')
+})
+
+for (const createsParent of [true, false]) {
+  const what = createsParent ? 'has created it again' : 'waits for it'
+  test(`a queue returns beside a producer that ${what}`, async () => {
+    await using stage = new Stage()
+    const { client, running, live, past } = await scene(stage)
+    const [count, how] = [1500, { sequential: true }]
+    await client.create('/q')
+    await client.multi(Array.from({ length: count }, () => op.create('/q/n', 'old', how)))
+    await live('deleteall /q', ...(createsParent ? ['create /q other'] : []))
+    await running.reaches((await client.setData('/', '')).mzxid)
+    const undoing = past('undo /q')
+    let produced = 0
+    for (const busy = Promise.resolve(); (await Promise.race([undoing, busy])) === undefined; ) {
+      if (await client.create('/q/n', 'new', how).catch(() => false)) produced++
+      await pause(5)
+    }
+    const { out, err, exitCode } = await undoing
+    equal(exitCode, 0, err)
+    doesNotMatch(out, /\/q\/n.*--overwrite/)
+    const all = (await live('export /q')).out
+    const [old = 0, fresh] = ['"old"', '"new"'].map(data => all.split(data).length - 1)
+    equal(fresh, produced)
+    equal(old + Number(/(\d+) left out/.exec(out)?.[1] ?? 0), count)
+    ok(old > count / 2, out)
+    ok((await client.create('/q/n', '', how)).path >= `/q/n000000${count}`)
+  })
+}
