@@ -24,14 +24,23 @@ export function parseDuration(text: string): number | undefined {
 
 const MONTHS = 'JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC'.split(' ')
 
-/** Hours east of UTC. Names that the tz database has for several zones are missing: CST, IST, PST. */
-const ZONES: ReadonlyMap<string, number> = new Map(
-  Object.entries({
-    ...{ Z: 0, UT: 0, UTC: 0, GMT: 0, WET: 0, WEST: 1, BST: 1, CET: 1, CEST: 2, EET: 2, EEST: 3 },
-    ...{ MSK: 3, HKT: 8, JST: 9, KST: 9, AEST: 10, AEDT: 11, NZST: 12, NZDT: 13 },
-    ...{ EDT: -4, EST: -5, MDT: -6, MST: -7, PDT: -7 },
-  }),
-)
+/** By hours east of UTC, without names that several zones of the tz database have: CST, IST. */
+const ZONES: readonly (readonly [number, ...string[]])[] = [
+  [-7, 'MST', 'PDT'],
+  [-6, 'MDT'],
+  [-5, 'EST'],
+  [-4, 'EDT'],
+  [0, 'Z', 'UT', 'UTC', 'GMT', 'WET'],
+  [1, 'WEST', 'BST', 'CET'],
+  [2, 'CEST', 'EET'],
+  [3, 'EEST', 'MSK'],
+  [8, 'HKT'],
+  [9, 'JST', 'KST'],
+  [10, 'AEST'],
+  [11, 'AEDT'],
+  [12, 'NZST'],
+  [13, 'NZDT'],
+]
 
 const YEAR = String.raw`(?<year>\d{4})`
 const MONTH = '(?<month>[A-Z]{3})'
@@ -79,7 +88,7 @@ function localMsOf(parts: Parts): number | undefined {
 }
 
 function minutesEastOf({ zone, sign, hours, minutes = '0' }: Parts): number | undefined {
-  const whole = zone === undefined ? Number(hours) : ZONES.get(zone)
+  const whole = zone === undefined ? Number(hours) : ZONES.find(each => each.includes(zone))?.[0]
   if (whole === undefined || whole > 23) return undefined
   return (sign === '-' ? -1 : 1) * (whole * 60 + Number(minutes))
 }
