@@ -14,7 +14,7 @@ import { findingOf } from './not-ready.ts'
 import { applyChanged } from './owned.ts'
 import { givenPassword, type PasswordPorts } from './passwords.ts'
 
-const OPEN: readonly Grant[] = [{ scheme: 'state', id: 'anyone', perms: Perms.all }]
+const OPEN: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: Perms.all }]
 
 export interface AuthState {
   readonly cluster: ZkCluster

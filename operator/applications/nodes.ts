@@ -31,7 +31,7 @@ export interface NodeState {
 const LETTERS = { c: Perms.create, d: Perms.delete, r: Perms.read, w: Perms.write, a: Perms.admin }
 
 /** Members refuse an empty list. */
-const CLOSED: readonly Grant[] = [{ scheme: 'state', id: 'anyone', perms: 0 }]
+const CLOSED: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: 0 }]
 
 const MATCHES = yes('Applied', 'the znode and the ConfigMap match the spec')
 
