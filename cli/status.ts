@@ -173,9 +173,13 @@ function splitOf(answers: readonly MemberAnswer[]): string | undefined {
   // Two addresses without ids may be those of one member.
   const leaders = answers.filter(answer => answer.id !== undefined && roleOf(answer) === 'leader')
   if (leaders.length < 2) return undefined
+  return twoLeadersText(`Members ${leaders.map(({ id }) => id).join(' and ')}`)
+}
+
+export function twoLeadersText(who: string): string {
   return (
-    `Members ${leaders.map(({ id }) => id).join(' and ')} each lead. If that lasts, the members are ` +
-    'split into two ensembles, and `zk recover` decides (docs/operations/two-ensembles.md).'
+    `${who} each lead. A leader that is cut off steps down within syncLimit. If this lasts longer, ` +
+    'the members are split into two ensembles, and `zk recover` decides (docs/operations/two-ensembles.md).'
   )
 }
 
@@ -229,6 +233,7 @@ function quorumText({
   margin,
   gap,
   split,
+  members,
 }: EnsembleStatus): string {
   if (split !== undefined) return shownName(split)
   if (gap !== undefined) {
@@ -237,7 +242,9 @@ function quorumText({
   const count = `${servingVoters} of ${voters} voters serve`
   if (!hasQuorum) {
     const missing = margin === undefined ? 'others' : `${-margin} more`
-    return `No quorum: ${count}; writes need ${missing}. Start the members that are missing.`
+    const areWaiting = members.every(({ isVoter, refusal }) => !isVoter || refusal !== undefined)
+    const remedy = areWaiting ? 'The members wait for you' : 'Start the members that are missing'
+    return `No quorum: ${count}; writes need ${missing}. ${remedy}.`
   }
   if (margin === undefined) return `Quorum: ${count}.`
   if (voters === 1) return `Quorum: ${count}; there is no other voter to replace it.`

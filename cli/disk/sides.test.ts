@@ -42,7 +42,7 @@ test('the way back to a folder names the voters', () => {
 test('a server without a disk report may be a second ensemble', () => {
   const beside = (other: Server): string => splitOf({ disks: [ONE], servers: [other] }) ?? ''
   assert.match(beside(server('standalone')), /zk2:2181 runs standalone/)
-  assert.match(beside(server('leader', true)), /different leaders/)
+  assert.match(beside(server('leader', true)), /each lead/)
   assert.equal(beside(server('follower', true)), '')
   assert.match(noDiskAdvice(2, [server('leader', true)]), /runs Apache/)
 })

@@ -4,7 +4,7 @@ import { shownName } from '../../lib/base/shown.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { named } from '../../node/zab/disk-text.ts'
 import { isForeign } from '../../node/zab/ensemble-id.ts'
-import { standaloneText } from '../status.ts'
+import { standaloneText, twoLeadersText } from '../status.ts'
 import { isServing, type MemberDisk } from './recovery-text.ts'
 
 /** A server that runs, but shows no disk. */
@@ -33,6 +33,8 @@ export function splitOf(sides: Sides): string | undefined {
   if (disks.filter(isServing).every(disk => rivalsOf(disk, sides).length === 0)) return undefined
   const alone = servers.find(({ mode }) => mode === 'standalone')
   if (alone !== undefined) return standaloneText(shownName(alone.address))
+  const ids = disks.filter(isServing).map(({ report }) => report.ensembleId)
+  if (!ids.some(id => ids.some(other => isForeign(id, other)))) return twoLeadersText('Two members')
   return `The members are split into two ensembles, with different leaders ${PAGE}.`
 }
 

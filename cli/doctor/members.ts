@@ -66,7 +66,8 @@ export function checkEnsemble({
   const remedy =
     '`zk status` shows the members, and the log of a member says why it does not serve.'
   if (split !== undefined) {
-    const decide = 'Decide now. The writes of one side will be lost.'
+    const decide =
+      'Check again in a minute. If both sides still serve, decide: one loses its writes.'
     findings.push({ level: 'problem', check: 'quorum', text: split, remedy: decide })
   } else if (!hasQuorum) {
     findings.push({
@@ -83,7 +84,8 @@ export function checkEnsemble({
       const isLast = isVoter && margin === 0
       const text = `${name} does not serve (${refusal?.reason ?? role}).${isLast ? ' If one more voter fails, writes stop.' : ''}`
       findings.push({
-        level: isLast || !hasQuorum ? 'problem' : 'warning',
+        // A member that waits for a decision may hold writes that the others lack.
+        level: isLast || !hasQuorum || refusal !== undefined ? 'problem' : 'warning',
         check: 'quorum',
         text,
         remedy,

@@ -34,6 +34,8 @@ export interface RecoveryScope {
   readonly cutOffAt: Zxid
   /** So many transactions after the recovery end the former sessions. 0: the sessions go on. */
   readonly closings: number
+  /** The chosen member had heard the first so many of `replaced`. It has inherited the others. */
+  readonly heard?: number
 }
 
 /** Where a history comes from. */
@@ -81,8 +83,9 @@ export function writeDiskReport(writer: Writer, report: DiskReport): void {
   writeList(writer, recovery.replaced, id => writer.long(id))
   writeList(writer, recovery.voters, id => writer.int(id))
   writeList(writer, recovery.observers, id => writer.int(id))
-  if (recovery.scope !== undefined)
-    writer.long(recovery.scope.cutOffAt).int(recovery.scope.closings)
+  const { scope } = recovery
+  if (scope !== undefined) writer.long(scope.cutOffAt).int(scope.closings)
+  if (scope?.heard !== undefined) writer.int(scope.heard)
 }
 
 /** Undefined if the rest of the reader holds no report. Bytes behind a report are ignored. */
@@ -132,10 +135,13 @@ function readRecovery(reader: Reader): Recovery {
     replaced: readList(reader, () => reader.long()),
     voters: readList(reader, () => reader.int()),
     observers: readList(reader, () => reader.int()),
-    ...(reader.remaining < 12
-      ? {}
-      : { scope: { cutOffAt: zxid(reader.long()), closings: reader.int() } }),
+    ...(reader.remaining < 12 ? {} : { scope: readScope(reader) }),
   }
+}
+
+function readScope(reader: Reader): RecoveryScope {
+  const scope = { cutOffAt: zxid(reader.long()), closings: reader.int() }
+  return reader.remaining < 4 ? scope : { ...scope, heard: reader.int() }
 }
 
 function writeList<T>(writer: Writer, items: readonly T[], write: (item: T) => void): void {

@@ -32,9 +32,9 @@ test('a changed or cut file counts as damaged', () => {
 test('the scope of a recovery has a line of its own, which version 0.2.0 skips', () => {
   const recovery = {
     ...LINEAGE.recovery,
-    scope: { cutOffAt: makeZxid(31_000_000, 7), closings: 3 },
+    scope: { cutOffAt: makeZxid(31_000_000, 7), closings: 3, heard: 1 },
   }
   const text = printLineage({ ...LINEAGE, recovery })
-  assert.deepEqual(text.split('\n').slice(0, -1), [...LINES, 'scope 3 133143986176000007'])
+  assert.deepEqual(text.split('\n').slice(0, -1), [...LINES, 'scope 3 133143986176000007 1'])
   assert.deepEqual(parseLineage(text)?.recovery, recovery)
 })

@@ -14,7 +14,9 @@ export function printLineage({ terms, recovery }: Lineage): string {
     const { epoch, timeMs, replaced, voters, observers, scope } = recovery
     const lists = [replaced.map(hex), voters, observers].map(list => list.join(',') || '-')
     lines.push(`recovery ${epoch} ${timeMs} ${lists.join(' ')}`)
-    if (scope !== undefined) lines.push(`scope ${scope.closings} ${scope.cutOffAt}`)
+    if (scope !== undefined) {
+      lines.push(`scope ${scope.closings} ${scope.cutOffAt} ${scope.heard ?? '-'}`)
+    }
   }
   return [...lines, sealOf(lines)].join('\n')
 }
@@ -30,7 +32,11 @@ export function parseLineage(text: string): Lineage | undefined {
     const [one = [], two = [], three = []] = rest.map(list => (list === '-' ? [] : list.split(',')))
     if (kind === 'term') terms.push({ last: zxid(BigInt(first)), timeMs, checksum: Number(one[0]) })
     if (kind === 'scope' && recovery !== undefined) {
-      recovery = { ...recovery, scope: { cutOffAt: zxid(BigInt(time)), closings: Number(first) } }
+      const scope = { cutOffAt: zxid(BigInt(time)), closings: Number(first) }
+      recovery = {
+        ...recovery,
+        scope: one.length === 0 ? scope : { ...scope, heard: Number(one[0]) },
+      }
     }
     if (kind !== 'recovery') continue
     const roles = { voters: two.map(Number), observers: three.map(Number) }

@@ -36,7 +36,7 @@ test('a recovery covers every disk that was heard, also one whose clock is ahead
     timeMs: WALL_MS + 5,
     replaced: [0xaan, 0xccn],
     ...roles,
-    scope: { cutOffAt: -1n, closings: 3 },
+    scope: { cutOffAt: -1n, closings: 3, heard: 2 },
   })
 })
 

@@ -82,7 +82,9 @@ export function whyNoRecovery(
   membership: Membership,
 ): string | undefined {
   const unknown = voters?.find(id => memberOf(membership, id) === undefined)
-  if (unknown !== undefined) return `member ${me} has no server line for ${unknown}`
+  if (unknown !== undefined) {
+    return `member ${me} has no server line for ${unknown}: correct the id, or add the line and restart member ${me}`
+  }
   const ids = voters ?? votersOf(membership).map(({ id }) => id)
   if (ids.includes(me) && (voters !== undefined || membership.weights.get(me) !== 0))
     return undefined
@@ -100,12 +102,12 @@ export function planRecovery(
   const epoch = unseenEpoch(known, wallMs)
   // The decision covers every disk that was heard, even if the clock of its leader was ahead.
   const timeMs = Math.max(
-    wallMs,
+    Math.floor(wallMs),
     ...disks.flatMap(({ lastWriteMs, terms }) => [lastWriteMs, terms.at(-1)?.timeMs ?? 0]),
     ...disks.map(({ recovery }) => recovery?.timeMs ?? 0),
   )
-  const ids = [...disks.map(disk => proposedId(disk.ensembleId)), ...(own.recovery?.replaced ?? [])]
-  const replaced = [...new Set(ids)].filter(id => id !== NO_ID).slice(0, REPLACED_MAX)
+  const ids = new Set(disks.map(disk => proposedId(disk.ensembleId)).filter(id => id !== NO_ID))
+  const replaced = [...ids.union(new Set(own.recovery?.replaced))].slice(0, REPLACED_MAX)
   const { committed, filed, isReconfigEnabled } = members
   const former = votersOf(committed).map(({ id }) => id)
   const roles = voters ?? former
@@ -113,7 +115,7 @@ export function planRecovery(
   // The end of the log may hold a session that the database lacks.
   const closings = keepsSessions(isLeading, former, roles) ? 0 : Math.max(1, sessions)
   const newest = disks.map(({ last }) => last).reduce((a, b) => (b > a ? b : a))
-  const scope = { cutOffAt: isCutOff ? newest : zxid(-1n), closings }
+  const scope = { cutOffAt: isCutOff ? newest : zxid(-1n), closings, heard: ids.size }
   const decided = { epoch, timeMs, replaced, voters: roles, observers: others, scope }
   const membership = withRoles(isReconfigEnabled ? committed : filed, decided)
   const isRecorded = !isReconfigEnabled && membership !== filed

@@ -66,6 +66,11 @@ export function replaces(chosen: DiskReport, disk: DiskReport): boolean {
   const cutOffAt = recovery.scope?.cutOffAt ?? -1n
   // The person took this member for dead, but it has served writes that no table showed.
   if (cutOffAt >= 0n && !disk.isStarting && disk.lastWrite > cutOffAt) return false
+  // The same holds for the other side of a split that the chosen member has not heard.
+  const heard = recovery.scope?.heard
+  const isUnheard =
+    heard !== undefined && id !== NO_ID && !recovery.replaced.slice(0, heard).includes(id)
+  if (isUnheard && !disk.isStarting && lacksAcknowledged(chosen, disk)) return false
   const noticeMs = cutOffAt >= 0n ? 0 : NOTICE_MS
   return isMeant && termMs <= recovery.timeMs && disk.lastWriteMs <= recovery.timeMs + noticeMs
 }

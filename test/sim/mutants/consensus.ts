@@ -177,6 +177,13 @@ export const CONSENSUS: readonly Mutant[] = [
     scene: 'a voter is recovered while the others serve',
   },
   {
+    name: 'a repeated recovery replaces a side that it has not heard',
+    file: 'node/zab/verdict.ts',
+    find: 'if (isUnheard &&',
+    replace: 'if (false &&',
+    scene: 'a voter is recovered while the others serve',
+  },
+  {
     name: 'a lone voter forgets the recovery that replaces it',
     file: 'node/zab/survey.ts',
     find: ' && !replaces(report, own)',

@@ -88,6 +88,11 @@ async function recoveredWhileCutOff(ensemble: Ensemble): Promise<void> {
   await recover(ensemble, alone, [alone])
   await serve(ensemble, alone, ...rest)
   if (world.random.chance(50)) await ensemble.settle(rest)
+  // A retry, or a second person, sees no more than the first.
+  if (world.random.chance(50)) {
+    await recover(ensemble, alone, [alone])
+    await serve(ensemble, alone, ...rest)
+  }
   for (const property of ensemble.properties) if (property instanceof NoQuestions) property.forget()
   net.heal()
   const all = [alone, ...rest]
