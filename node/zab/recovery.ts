@@ -107,7 +107,7 @@ export function planRecovery(
     ...disks.map(({ recovery }) => recovery?.timeMs ?? 0),
   )
   const ids = new Set(disks.map(disk => proposedId(disk.ensembleId)).filter(id => id !== NO_ID))
-  const replaced = [...ids.union(new Set(own.recovery?.replaced))].slice(0, REPLACED_MAX)
+  const replaced = [...new Set([...ids, ...(own.recovery?.replaced ?? [])])].slice(0, REPLACED_MAX)
   const { committed, filed, isReconfigEnabled } = members
   const former = votersOf(committed).map(({ id }) => id)
   const roles = voters ?? former
