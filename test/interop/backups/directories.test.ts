@@ -1,6 +1,6 @@
 /** The files of Apache's members as the source of the past, and a restore drill on Apache. */
 import assert from 'node:assert/strict'
-import { cpSync, readdirSync, statSync } from 'node:fs'
+import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
@@ -9,6 +9,7 @@ import { hex } from '../../../lib/wire/ids.ts'
 import { Dialogue } from '../clients/dialogue.ts'
 import { Ensemble, type Member } from '../ensemble/ensemble.ts'
 import { MemoryGroups, whyNoMemoryGroups } from '../faults/memory-groups.ts'
+import { type Server, startServer } from '../harness/server.ts'
 import { until } from '../harness/wait.ts'
 import { capture } from '../peers/command.ts'
 import { javaProgram } from '../peers/compiled.ts'
@@ -55,16 +56,15 @@ async function checkHole(ensemble: Ensemble): Promise<Member> {
 }
 
 /** Curator follows the server lines of /zookeeper/config. */
-async function checkCuratorStays(drill: Ensemble, original: Ensemble): Promise<void> {
+async function checkCuratorStays({ connectString }: Server): Promise<void> {
   const source = join(import.meta.dirname, '..', 'clients', 'CuratorPeer.java')
   const classPath = await javaProgram(source, await curatorClassPath())
-  const { connectString } = (await drill.leader()).server
   const args = ['-Xmx256m', '-XX:TieredStopAtLevel=1', '-cp', classPath, 'CuratorPeer']
   const java = new Dialogue('java', [...args, connectString], {})
   try {
     await java.ask('add', /^did add 5$/m, JAVA_MS)
     const [, servers = ''] = await java.ask('servers', /^did servers (.+)\n/m, JAVA_MS)
-    for (const { port } of original.members) assert.ok(!servers.includes(`:${port}`), servers)
+    assert.equal(servers, connectString)
   } finally {
     await java.end()
   }
@@ -74,23 +74,24 @@ void test("a hole in Apache's log is refused, and Curator stays with a restored 
   const cfg = { syncLimit: 30, initLimit: 40, reconfigEnabled: true }
   const jvm = { 'zookeeper.snapshotSizeFactor': -1 }
   const original = await Ensemble.start([APACHE, APACHE, APACHE], { cfg, jvm })
-  const drill = await Ensemble.prepare([APACHE, APACHE], { cfg })
+  let drill: Server | undefined
   try {
-    const { dataDir } = await checkHole(original)
-    const { err, exitCode } = await run(`restore ${dataDir} ${drill.member(1).dataDir}`)
+    const source = (await checkHole(original)).dataDir
+    const dataDir = `${source}-restored`
+    const { err, exitCode } = await run(`restore ${source} ${dataDir}`)
     assert.equal(exitCode, 0, err)
-    const [first = '', second = ''] = drill.members.map(each => join(each.dataDir, 'version-2'))
-    for (const name of ['', ...readdirSync(first)]) {
-      assert.equal(statSync(join(first, name)).mode & 0o007, 0, `others may read ${name}`)
+    const files = join(dataDir, 'version-2')
+    for (const name of ['', ...readdirSync(files)]) {
+      assert.equal(statSync(join(files, name)).mode & 0o007, 0, `others may read ${name}`)
     }
-    cpSync(first, second, { recursive: true })
-    for (const { server } of drill.members) await server.launch()
-    await drill.awaitServing()
-    await checkCuratorStays(drill, original)
-    await using client = await connect(drill.member(1).server.connectString)
+    // A standalone server has no server lines with which it would replace the stored ones.
+    drill = await startServer('apache', { dataDir })
+    await checkCuratorStays(drill)
+    await using client = await connect(drill.connectString)
     assert.equal((await client.getData('/app')).text, 'in the next epoch')
   } finally {
-    await Promise.all([original.stop(), drill.stop()])
+    await drill?.stop()
+    await original.stop()
   }
 })
 

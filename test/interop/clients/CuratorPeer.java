@@ -1,6 +1,7 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.util.concurrent.CountDownLatch;
+import org.apache.curator.ensemble.fixed.FixedEnsembleProvider;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.atomic.DistributedAtomicLong;
@@ -18,8 +19,15 @@ import org.apache.curator.retry.RetryOneTime;
 /** Executes the commands of its standard input with Curator: CuratorPeer HOST:PORT. */
 public final class CuratorPeer {
   public static void main(String[] args) throws Exception {
+    // Curator stores the servers for its next connection there, as it does with newClient.
+    FixedEnsembleProvider servers = new FixedEnsembleProvider(args[0]);
     CuratorFramework client =
-        CuratorFrameworkFactory.newClient(args[0], 10_000, 10_000, new RetryOneTime(100));
+        CuratorFrameworkFactory.builder()
+            .ensembleProvider(servers)
+            .sessionTimeoutMs(10_000)
+            .connectionTimeoutMs(10_000)
+            .retryPolicy(new RetryOneTime(100))
+            .build();
     client.start();
     InterProcessMutex mutex = new InterProcessMutex(client, "/shared/lock");
     InterProcessReadWriteLock shared = new InterProcessReadWriteLock(client, "/shared/rw");
@@ -69,7 +77,7 @@ public final class CuratorPeer {
           var seen = new CountDownLatch(1);
           client.getConfig().inBackground((_client, _event) -> seen.countDown()).forEnsemble();
           seen.await();
-          result = " " + client.getZookeeperClient().getCurrentConnectionString();
+          result = " " + servers.getConnectionString();
         }
         default -> throw new IllegalArgumentException(line);
       }
