@@ -1,8 +1,11 @@
 import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { zxid } from '../lib/wire/ids.ts'
-import { catalogOf, chainsTo, expiredKeys, windowOf } from './catalog.ts'
+import { catalogOf, chainsTo, timelineIn } from './catalog.ts'
+import { windowOf } from './choice.ts'
 import { keyOf, type Named, parseKey, timelineName } from './names.ts'
+import type { Cause, HeaderFields } from './records.ts'
+import { expiryOf } from './retention.ts'
 import { NEWEST, parseTarget, type Target } from './target.ts'
 
 const [A, B] = [timelineName(0, 10), timelineName(5000, 11)]
@@ -16,7 +19,15 @@ function segment(after: number, last: number, timeMs: number, timeline: string =
   return { kind: 'segment', timeline, after: z(after), last: z(last), timeMs }
 }
 
-const catalog = (...objects: (Named | Named[])[]) => catalogOf('s3://b', objects.flat().map(keyOf))
+function described(headers: Record<string, HeaderFields>, ...objects: (Named | Named[])[]) {
+  const listed = objects.flat().map(each => {
+    const writtenMs = 'timeMs' in each ? each.timeMs : 0
+    return { key: keyOf(each), bytes: 1, writtenMs, isCold: false }
+  })
+  return catalogOf('s3://b', listed, new Map(Object.entries(headers)))
+}
+
+const catalog = (...objects: (Named | Named[])[]) => described({}, ...objects)
 
 test('names are those of the documented format, and no other name is read', () => {
   const folder = 'timelines/19700101T000000Z-0000000a'
@@ -46,7 +57,7 @@ test('a chain begins at the last copy before the target, and skips what overlaps
     copy(6, 300),
   )
   const chains = (target: Target): string[] =>
-    chainsTo(windowOf(all, target, undefined), target).map(({ copy, segments }) =>
+    chainsTo(windowOf(all, target), target).map(({ copy, segments }) =>
       [copy.zxid, ...segments.map(({ last }) => last)].join(),
     )
   deepEqual(chains(NEWEST), ['6,9', '1,5,9'])
@@ -56,26 +67,60 @@ test('a chain begins at the last copy before the target, and skips what overlaps
   throws(() => chains({ kind: 'before', zxid: z(1) }), /outside the window/)
 })
 
+/** As archivers before owner records wrote it for B, when A ended at 5. */
+function afterA(cause: Cause): Record<string, HeaderFields> {
+  return { [B]: { cause, began: '', parent: { timeline: A, zxid: '0x5', time: '' } } }
+}
+
+const OLD = [...copy(1, 100), segment(1, 5, 200)]
+const RESTORED: number = 20_000 * 2 ** 32
+
 test('the newest state is never that of an older timeline, or from before a hole', () => {
-  const old = [...copy(1, 100), segment(1, 5, 200)]
-  throws(() => windowOf(catalog(old, segment(7, 8, 6000, B)), NEWEST, undefined), /manifest/)
-  throws(() => windowOf(catalog(old, segment(7, 8, 300)), NEWEST, undefined), /after 0x5 up to 0x7/)
-  equal(windowOf(catalog(old, copy(9, 6000, B)[1]!), NEWEST, undefined).timeline, A)
-  equal(windowOf(catalog(old, copy(9, 6000, B)), NEWEST, A).timeline, A)
-  equal(windowOf(catalog(old, copy(9, 600)), NEWEST, undefined).last, 9n)
+  throws(() => windowOf(described(afterA('gap'), OLD, segment(7, 8, 6000, B)), NEWEST), /manifest/)
+  throws(() => windowOf(catalog(OLD, segment(7, 8, 300)), NEWEST), /after 0x5 up to 0x7/)
+  equal(windowOf(catalog(OLD, copy(9, 6000, B)[1]!), NEWEST).timeline, A)
+  equal(windowOf(catalog(OLD, copy(9, 6000, B)), NEWEST, { timeline: A }).timeline, A)
+  equal(windowOf(catalog(OLD, copy(9, 600)), NEWEST).last, 9n)
 })
 
-test('retention keeps every moment of the window, and the last chain of the archiver', () => {
-  const old = [...copy(1, 100), segment(1, 5, 200)]
+test('without owner records, only a gap or a restore continues a timeline, at any time', () => {
+  const newest = (cause: Cause, ...objects: Named[]): string =>
+    windowOf(described(afterA(cause), OLD, objects), NEWEST).timeline
+  equal(newest('gap', ...copy(9, 1, B)), B)
+  equal(newest('other-history', ...copy(RESTORED, 1, B)), B)
+  const asks = new RegExp(`several lines .*${A} .*3 bytes, last write 0x5 .*, or ${B}`)
+  throws(() => newest('other-history', ...copy(0, 6000, B)), asks)
+  throws(() => newest('other-history', ...copy(RESTORED, 6000, B), segment(5, 6, 300)), /several/)
+})
+
+test('two timelines of one history are no fork, and an owner chooses its side of one', () => {
+  const header = { cause: 'first', began: '', ensemble: '0x10' } as const
+  const twins = described({ [A]: header, [B]: header }, OLD, copy(1, 100, B), segment(1, 4, 900, B))
+  equal(windowOf(twins, NEWEST).timeline, A)
+  equal(windowOf(twins, { kind: 'zxid', zxid: z(3) }).timeline, A)
+  const fork = described({ [A]: { ...header, owner: 'apps/zk' } }, OLD, copy(9, 6000, B))
+  equal(windowOf(fork, NEWEST, { owner: 'apps/zk' }).timeline, A)
+  throws(() => windowOf(fork, NEWEST, { owner: 'drill/zk' }), /several lines .* of apps.zk/)
+})
+
+test('retention keeps the window, a predecessor for one window, and other lines for ever', () => {
   const kept = [segment(5, 7, 350), ...copy(6, 300), ...copy(7, 500)]
-  const other = [{ kind: 'header', timeline: B } as const, ...copy(9, 6000, B)]
-  const expired = (own: string, sinceMs: number): string[] =>
-    expiredKeys(catalog(old, kept, other), own, sinceMs)
-      .flat()
-      .sort()
-  deepEqual(expired(B, 299), [])
-  deepEqual(expired(B, 499), old.map(keyOf).sort())
-  deepEqual(expired(B, 99_000), [...old, ...kept].map(keyOf).sort())
+  const follows = {
+    [B]: { cause: 'gap', began: '', generation: 1, follows: { [A]: '0x7' } },
+  } as const
+  const expired = (headers: Record<string, HeaderFields>, sinceMs: number, damaged = 0n) => {
+    const all = described(headers, OLD, kept, copy(9, 6000, B))
+    const { rounds } = expiryOf(all, timelineIn(all, B)!, sinceMs, each => each.zxid !== damaged)
+    return rounds.flat().sort()
+  }
+  const lastCopy = keyOf(kept.at(-1)!)
+  deepEqual(expired(follows, 299), [])
+  deepEqual(expired(follows, 499), OLD.map(keyOf).sort())
+  deepEqual(expired(follows, 499, 6n), [])
+  equal(expired(follows, 5999).includes(lastCopy), false)
+  equal(expired(follows, 6000, 9n).includes(lastCopy), false)
+  deepEqual(expired(follows, 6000), [...OLD, ...kept].map(keyOf).sort())
+  deepEqual(expired({}, 99_000), [])
 })
 
 test('a moment is a zxid, an age, or a time with its zone', () => {

@@ -1,8 +1,10 @@
 /** What an archive can restore, from the names of its objects (archive.md "Restoring"). */
-import { hex, type Zxid } from '../lib/wire/ids.ts'
-import { ArchiveError } from './errors.ts'
-import { type Copy, keyOf, type Named, parseKey, ROOT, type Segment } from './names.ts'
-import { isBeyond, type Target, targetText, timeText } from './target.ts'
+import { hex, type Zxid, zxid } from '../lib/wire/ids.ts'
+import { byDescent, type Descent, type Described } from './descent.ts'
+import { type Copy, type Named, parseKey, ROOT, type Segment } from './names.ts'
+import type { HeaderFields } from './records.ts'
+import type { Listed } from './store.ts'
+import { isBeyond, type Target, timeText } from './target.ts'
 
 /** Full copies, and segments that continue from the first of them without a hole. */
 export interface Window {
@@ -12,29 +14,43 @@ export interface Window {
   /** By `after`. They may overlap, because two archivers may write at the same time. */
   readonly segments: readonly Segment[]
   readonly last: Zxid
+  readonly fromMs: number
   readonly untilMs: number
 }
 
-export interface Timeline {
-  readonly name: string
+interface Contents extends Described {
   readonly objects: readonly Named[]
+  readonly bytes: number
   /** Oldest first. A timeline has more than one only if objects are lost. */
   readonly windows: readonly Window[]
   /** The newest time in the name of any object. */
   readonly untilMs: number
+  /** When the store last took an object of it, by the store's clock. */
+  readonly writtenMs: number
   /** Which objects are lost. */
   readonly holes: readonly string[]
   /** Transactions were archived after the end of the last window. */
   readonly isEndLost: boolean
 }
 
+export interface Timeline extends Contents, Descent {
+  /** Of its last copy. Known only if a person may have to choose between timelines. */
+  readonly znodes?: number | undefined
+}
+
 export interface Catalog {
   readonly location: string
-  /** The one that was written last comes last. */
+  readonly listed: ReadonlyMap<string, Listed>
+  /** Those that hold data, or did. Successors come after their predecessors. */
   readonly timelines: readonly Timeline[]
+  /** Timelines whose first copy is not complete. */
+  readonly unfinished: readonly Timeline[]
   /** Keys of objects that no archiver wrote. Nothing reads or deletes them. */
   readonly strays: readonly string[]
 }
+
+/** Of two clocks that differ by more, one is wrong. */
+export const CLOCK_SKEW_MS = 300_000
 
 /** A full copy, and the segments that follow it. */
 export interface Chain {
@@ -42,41 +58,80 @@ export interface Chain {
   readonly segments: readonly Segment[]
 }
 
-export function catalogOf(location: string, keys: readonly string[]): Catalog {
-  const named = new Map<string, Named[]>()
+/** `headers` has the readable records, by the name of their timeline. */
+export function catalogOf(
+  location: string,
+  objects: readonly Listed[],
+  headers: ReadonlyMap<string, HeaderFields | undefined>,
+): Catalog {
+  const listed = new Map(objects.map(each => [each.key, each]))
+  const byTimeline = new Map<string, Map<Named, Listed>>()
   const strays: string[] = []
-  for (const key of keys.toSorted()) {
-    const object = parseKey(key)
-    if (object === undefined) strays.push(key)
-    else if (named.has(object.timeline)) named.get(object.timeline)?.push(object)
-    else named.set(object.timeline, [object])
+  for (const object of objects.toSorted((a, b) => (a.key < b.key ? -1 : 1))) {
+    const named = parseKey(object.key)
+    if (named === undefined) strays.push(object.key)
+    else
+      byTimeline.set(
+        named.timeline,
+        (byTimeline.get(named.timeline) ?? new Map<Named, Listed>()).set(named, object),
+      )
   }
-  const timelines = [...named]
-    .map(([name, objects]) => timelineOf(location, name, objects))
-    .sort((a, b) => a.untilMs - b.untilMs)
-  return { location, timelines, strays }
+  const all = byDescent(
+    [...byTimeline].map(([name, found]) => contentsOf(location, name, found, headers.get(name))),
+  )
+  const hasBegun = ({ windows, isEndLost }: Timeline): boolean => windows.length > 0 || isEndLost
+  const unfinished = all.filter(each => !hasBegun(each))
+  return { location, listed, timelines: all.filter(hasBegun), unfinished, strays }
+}
+
+/** The archive after the deletion of these keys. */
+export function catalogWithout(catalog: Catalog, gone: ReadonlySet<string>): Catalog {
+  const rest = [...catalog.listed.values()].filter(({ key }) => !gone.has(key))
+  const headers = new Map(catalog.timelines.map(({ name, header }) => [name, header]))
+  return catalogOf(catalog.location, rest, headers)
+}
+
+export function timelineIn({ timelines }: Catalog, name: string): Timeline | undefined {
+  return timelines.find(each => each.name === name)
 }
 
 interface Growing extends Window {
   readonly copies: [Copy, ...Copy[]]
   readonly segments: Segment[]
   last: Zxid
+  fromMs: number
   untilMs: number
 }
 
-/** `objects` are sorted by key, and so by zxid within each kind. */
-function timelineOf(location: string, name: string, objects: readonly Named[]): Timeline {
+/** The objects of one timeline, sorted by key, and so by zxid within each kind. */
+type Found = ReadonlyMap<Named, Listed>
+
+/** A copy or a mark says nothing about the time after its upload, whatever its name is. */
+function reachMs(named: Named, found: Found): number {
+  if (named.kind === 'header' || named.kind === 'owner') return 0
+  const writtenMs = found.get(named)?.writtenMs || named.timeMs
+  const isAhead = named.kind !== 'segment' && named.timeMs > writtenMs + CLOCK_SKEW_MS
+  return isAhead ? writtenMs : named.timeMs
+}
+
+function windowsOf(timeline: string, found: Found): readonly Window[] {
+  const objects = [...found.keys()]
   const segments = objects.filter(each => each.kind === 'segment')
+  const copies = objects
+    .filter(each => each.kind === 'copy')
+    .sort((a, b) => Number(a.zxid - b.zxid) || reachMs(a, found) - reachMs(b, found))
   const windows: Growing[] = []
   let next = 0
-  for (const copy of objects.filter(each => each.kind === 'copy')) {
+  for (const copy of copies) {
     let window = windows.at(-1)
     if (window !== undefined && copy.zxid <= window.last) window.copies.push(copy)
     else {
-      window = { timeline: name, copies: [copy], segments: [], last: copy.zxid, untilMs: 0 }
+      const times = { fromMs: copy.timeMs, untilMs: 0 }
+      window = { timeline, copies: [copy], segments: [], last: copy.zxid, ...times }
       windows.push(window)
     }
-    window.untilMs = Math.max(window.untilMs, copy.timeMs)
+    window.fromMs = Math.min(window.fromMs, copy.timeMs)
+    window.untilMs = Math.max(window.untilMs, reachMs(copy, found))
     for (let each = segments[next]; each && each.after <= window.last; each = segments[++next]) {
       if (each.last <= window.copies[0].zxid) continue
       window.segments.push(each)
@@ -84,18 +139,30 @@ function timelineOf(location: string, name: string, objects: readonly Named[]): 
       if (each.last > window.last) window.last = each.last
     }
   }
-  const marks = objects.filter(each => each.kind === 'mark')
-  for (const { zxid, timeMs } of marks) {
-    const window = windows.find(({ copies, last }) => copies[0].zxid <= zxid && zxid <= last)
-    if (window !== undefined) window.untilMs = Math.max(window.untilMs, timeMs)
+  for (const mark of objects.filter(each => each.kind === 'mark')) {
+    const window = windows.find(each => each.copies[0].zxid <= mark.zxid && mark.zxid <= each.last)
+    if (window !== undefined) window.untilMs = Math.max(window.untilMs, reachMs(mark, found))
   }
+  return windows
+}
+
+function contentsOf(
+  location: string,
+  name: string,
+  found: Found,
+  header: HeaderFields | undefined,
+): Contents {
+  const [objects, listed] = [[...found.keys()], [...found.values()]]
+  const windows = windowsOf(name, found)
+  const segments = objects.filter(each => each.kind === 'segment')
+  const marks = objects.filter(each => each.kind === 'mark')
   const folder = `${location}/${ROOT}${name}`
   const lost = (after: Zxid, upTo: Zxid): string =>
     `${folder}/segments: the transactions after ${hex(after)} up to ${hex(upTo)} are missing`
   // What comes next after a window shows that a part is lost.
   const starts = [
     ...segments.map(({ after }) => after),
-    ...marks.map(({ zxid }) => zxid),
+    ...marks.map(mark => mark.zxid),
     ...windows.map(({ copies }) => copies[0].zxid),
   ].sort((a, b) => Number(a - b))
   const resumes = windows.map(({ last }) => starts.find(start => start > last))
@@ -103,73 +170,33 @@ function timelineOf(location: string, name: string, objects: readonly Named[]): 
     const upTo = resumes[i]
     return upTo === undefined ? [] : [lost(last, upTo)]
   })
-  const hasNoCopy = windows.length === 0 && starts.length > 0
+  const hadCopy = starts.length > 0 || (header?.firstZxid !== undefined && !header.pending)
+  const hasNoCopy = windows.length === 0 && hadCopy
+  const first = zxid(BigInt(header?.firstZxid ?? 0))
+  const zxids = [...starts, ...segments.map(({ last }) => last)]
   return {
     name,
+    header,
+    start: starts[0] ?? first,
+    end: zxids.reduce((most, each) => (each > most ? each : most), first),
+    markedMs: marks.reduce((most, each) => Math.max(most, reachMs(each, found)), 0),
     objects,
+    bytes: listed.reduce((sum, { bytes }) => sum + bytes, 0),
+    writtenMs: listed.reduce((most, { writtenMs }) => Math.max(most, writtenMs), 0),
     windows,
-    untilMs: objects.reduce((most, each) => Math.max(most, 'timeMs' in each ? each.timeMs : 0), 0),
+    untilMs: objects.reduce((most, each) => Math.max(most, reachMs(each, found)), 0),
     holes: hasNoCopy ? [`${folder}/copies: the manifest of its full copy is missing`] : holes,
     isEndLost: hasNoCopy || resumes.at(-1) !== undefined,
   }
 }
 
-/** Timelines that hold data, or did. One whose first copy was never completed does not count. */
-export function begunTimelines({ timelines }: Catalog): readonly Timeline[] {
-  return timelines.filter(({ windows, isEndLost }) => windows.length > 0 || isEndLost)
-}
-
-export function windowText({ copies: [first], last, untilMs }: Window): string {
-  return `${timeText(first.timeMs)} to ${timeText(untilMs)} (${hex(first.zxid)} to ${hex(last)})`
-}
-
-function holds({ copies: [first], last, untilMs }: Window, target: Target): boolean {
-  if (isBeyond(target, first.zxid, first.timeMs)) return false
-  if (target.kind === 'newest') return true
-  return target.kind === 'time' ? target.timeMs <= untilMs : target.zxid <= last
-}
-
-/** The timelines to search: all, or the one that the user named. Throws ArchiveError. */
-export function timelinesOf(catalog: Catalog, only: string | undefined): readonly Timeline[] {
-  const all = begunTimelines(catalog)
-  if (all.length === 0) throw new ArchiveError('target', `${catalog.location} holds no backup`)
-  const found = all.filter(({ name }) => only === undefined || name === only)
-  if (found.length > 0) return found
-  const names = all.map(({ name }) => name).join(', ')
-  throw new ArchiveError('target', `the archive has no timeline ${only}; expected one of ${names}`)
-}
-
-/** Messages list the newest windows only. */
-const LISTED_MAX = 5
-
-/** The window that holds the target. Throws ArchiveError, which lists the windows. */
-export function windowOf(catalog: Catalog, target: Target, only: string | undefined): Window {
-  const all = timelinesOf(catalog, only)
-  const timelines = target.kind === 'newest' ? all.slice(-1) : all
-  const found = timelines.flatMap(
-    ({ windows }) => windows.findLast(window => holds(window, target)) ?? [],
-  )
-  const list = (windows: readonly Window[]): string =>
-    windows
-      .slice(-LISTED_MAX)
-      .map(window => `${windowText(window)} in timeline ${window.timeline}`)
-      .join(', and ')
-  const what = targetText(target)
-  if (found.length > 1) {
-    const message = `several timelines hold ${what}; expected the name of one: ${list(found)}`
-    throw new ArchiveError('target', message)
-  }
-  const isLost = target.kind === 'newest' && timelines.some(({ isEndLost }) => isEndLost)
-  if (found[0] !== undefined && !isLost) return found[0]
-  const holes = timelines.flatMap(each => each.holes).slice(-LISTED_MAX)
-  const restorable = list(all.flatMap(({ windows }) => windows)) || 'nothing'
-  const message = [`${what} is outside the window: the archive holds ${restorable}`, ...holes]
-  throw new ArchiveError(isLost ? 'damaged' : 'target', message.join('; '))
+export function windowText({ copies: [first], last, fromMs, untilMs }: Window): string {
+  return `${timeText(fromMs)} to ${timeText(untilMs)} (${hex(first.zxid)} to ${hex(last)})`
 }
 
 /** The chains that lead to the target, the shortest first. */
 export function chainsTo(window: Window, target: Target): readonly Chain[] {
-  const copies = window.copies.filter(({ zxid, timeMs }) => !isBeyond(target, zxid, timeMs))
+  const copies = window.copies.filter(copy => !isBeyond(target, copy.zxid, copy.timeMs))
   return copies.toReversed().map(copy => chainFrom(window, copy))
 }
 
@@ -182,35 +209,4 @@ export function chainFrom({ segments }: Window, copy: Copy): Chain {
     return true
   })
   return { copy, segments: needed }
-}
-
-/**
- * The keys to delete so that every moment from `sinceMs` on stays restorable, in rounds that
- * follow each other (archive.md "Retention"). The caller has just verified the newest chain of `own`.
- */
-export function expiredKeys(catalog: Catalog, own: string, sinceMs: number): readonly string[][] {
-  const expired = catalog.timelines.flatMap(({ name, objects, untilMs }) => {
-    // A timeline that has only its header has no time yet: an archiver is writing its first copy.
-    const isOver = name !== own && untilMs < sinceMs && name < compact(sinceMs)
-    return isOver ? objects : expiredOf(objects, sinceMs)
-  })
-  // The manifests go first, so that an interruption leaves no copy that lacks its segments.
-  const round = ({ kind }: Named): number => (kind === 'copy' ? 0 : kind === 'header' ? 2 : 1)
-  return [0, 1, 2].map(number => expired.filter(each => round(each) === number).map(keyOf))
-}
-
-function compact(wallMs: number): string {
-  return timeText(wallMs).replace(/[-:]/g, '')
-}
-
-/** Everything before the last copy that is older than the window, and marks that are outdated. */
-function expiredOf(objects: readonly Named[], sinceMs: number): readonly Named[] {
-  const base = objects.filter(each => each.kind === 'copy').findLast(each => each.timeMs <= sinceMs)
-  const newestMark = objects.findLast(({ kind }) => kind === 'mark')
-  return objects.filter(each => {
-    if (each.kind === 'mark') return each !== newestMark
-    if (each.kind === 'header' || base === undefined) return false
-    if (each.kind === 'segment') return each.last <= base.zxid && each.timeMs < sinceMs
-    return each.zxid < base.zxid || (each.zxid === base.zxid && each.timeMs < base.timeMs)
-  })
 }

@@ -28,6 +28,11 @@ export function isDamage(error: unknown): error is ArchiveError {
   return error instanceof ArchiveError && error.kind === 'damaged'
 }
 
+export function unlessDamage(error: unknown): undefined {
+  if (isDamage(error)) return undefined
+  throw error
+}
+
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }

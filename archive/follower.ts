@@ -36,13 +36,10 @@ export interface Tip {
 /** The leader's history does not continue the tip. Only a full copy helps. */
 export class HistoryBreak extends Error {
   override readonly cause: Cause
-  /** The leader's identity, if it has one. */
-  readonly ensemble: string | undefined
 
-  constructor(cause: Cause, ensemble: string | undefined, message: string) {
+  constructor(cause: Cause, message: string) {
     super(message)
     this.cause = cause
-    this.ensemble = ensemble
   }
 }
 
@@ -118,7 +115,7 @@ export class Follower {
       case PacketType.ancestry:
         return this.#onAncestry(zxid, bytes)
       case PacketType.trunc:
-        throw this.#break('other-history', `the leader lacks what follows ${hex(zxid)}`)
+        throw new HistoryBreak('other-history', `the leader lacks what follows ${hex(zxid)}`)
       case PacketType.proposal:
         this.#proposed.set(zxid, bytes)
         return
@@ -167,14 +164,14 @@ export class Follower {
     const tip = this.#tip
     if (tip === undefined || !this.#isByIdentity) return
     if (this.ensemble !== undefined && this.ensemble !== tip.ensemble) {
-      throw this.#break('other-history', 'the ensemble has another identity')
+      throw new HistoryBreak('other-history', 'the ensemble has another identity')
     }
     const entry = common === tip.zxid && checksum !== 0 ? tip.last?.entry : undefined
     if (entry !== undefined && (adler32(ADLER_START, entry, 0, entry.length) | 0) !== checksum) {
-      throw this.#break('other-history', `the leader has another ${hex(common)}`)
+      throw new HistoryBreak('other-history', `the leader has another ${hex(common)}`)
     }
     if (entry === undefined && this.ensemble === undefined) {
-      throw this.#break('gap', 'nothing shows that the leader has the same history')
+      throw new HistoryBreak('gap', 'nothing shows that the leader has the same history')
     }
   }
 
@@ -190,10 +187,10 @@ export class Follower {
     if (zxid <= this.#reached) return
     const overlap = this.#overlap
     if (overlap !== undefined && !isSame(entry, overlap)) {
-      throw this.#break('other-history', `the leader has another ${hex(zxid)}`)
+      throw new HistoryBreak('other-history', `the leader has another ${hex(zxid)}`)
     }
     if (!follows(this.#reached, zxid)) {
-      throw this.#break('gap', `the leader sends ${hex(zxid)} after ${hex(this.#reached)}`)
+      throw new HistoryBreak('gap', `the leader sends ${hex(zxid)} after ${hex(this.#reached)}`)
     }
     this.#reached = zxid
     this.#overlap = undefined
@@ -203,7 +200,7 @@ export class Follower {
 
   #onUpToDate(): void {
     if (this.#overlap !== undefined) {
-      throw this.#break('other-history', `the leader lacks what follows ${hex(this.#reached)}`)
+      throw new HistoryBreak('other-history', `the leader lacks what follows ${hex(this.#reached)}`)
     }
     const replay = this.#replay
     replay?.compareDigest(LEADER)
@@ -211,10 +208,6 @@ export class Follower {
     this.isUpToDate = true
     this.#send(PacketType.ack, makeZxid(this.epoch, 0), null)
     this.#events.upToDate(replay && { database: replay.database, timeMs: replay.timeMs })
-  }
-
-  #break(cause: Cause, why: string): HistoryBreak {
-    return new HistoryBreak(cause, this.ensemble, why)
   }
 
   #send(type: PacketType, zxid: Zxid, data: Uint8Array | null): void {

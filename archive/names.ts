@@ -2,6 +2,8 @@
 import { hexDigits, type Zxid, zxid } from '../lib/wire/ids.ts'
 
 export const ROOT = 'timelines/'
+/** Apart from the timelines, so that one request shows a new owner. */
+export const OWNERS = 'owners/'
 
 /** The tree after the transaction `zxid`. */
 export interface Copy {
@@ -38,9 +40,15 @@ export interface Header {
   readonly timeline: string
 }
 
-export type Named = Header | Copy | CopyData | Segment | Mark
+/** The header again. It can be added to a timeline, and outlasts the loss of that folder. */
+export interface OwnerRecord {
+  readonly kind: 'owner'
+  readonly timeline: string
+}
 
-/** Names of timelines sort by the time at which they began. `random` has 31 bits. */
+export type Named = OwnerRecord | Header | Copy | CopyData | Segment | Mark
+
+/** The time in the name is only for people. `random` has 31 bits. */
 export function timelineName(wallMs: number, random: number): string {
   const time = new Date(wallMs).toISOString().replace(/[-:]|\.\d+/g, '')
   return `${time}-${random.toString(16).padStart(8, '0')}`
@@ -51,6 +59,7 @@ export function dataOf(copy: Copy): CopyData {
 }
 
 export function keyOf(named: Named): string {
+  if (named.kind === 'owner') return `${OWNERS}${named.timeline}.json`
   const folder = `${ROOT}${named.timeline}`
   if (named.kind === 'header') return `${folder}/timeline.json`
   const time = String(named.timeMs).padStart(13, '0')
@@ -70,7 +79,7 @@ function digits(value: Zxid): string {
   return hexDigits(value).padStart(16, '0')
 }
 
-const KEY = /^timelines\/(\d{8}T\d{6}Z-[0-9a-f]{8})\/(.+)$/
+const KEY = /^(?:timelines|owners)\/(\d{8}T\d{6}Z-[0-9a-f]{8})[/.](.+)$/
 const NAME = /^(copies|segments|marks)\/([0-9a-f]{16})(?:-([0-9a-f]{16}))?-(\d{13})\./
 
 /** Undefined for an object that no archiver wrote. */
@@ -85,6 +94,7 @@ export function parseKey(key: string): Named | undefined {
     { kind: 'data', timeline, zxid: at, timeMs },
     { kind: 'mark', timeline, zxid: at, timeMs },
     { kind: 'header', timeline },
+    { kind: 'owner', timeline },
   ]
   return readings.find(named => keyOf(named) === key)
 }

@@ -2,7 +2,7 @@
 import { hex } from '../lib/wire/ids.ts'
 import { decodeUtf8, utf8Bytes } from '../lib/wire/utf8.ts'
 import { ArchiveError, damaged } from './errors.ts'
-import type { Copy, Header, Mark, Segment } from './names.ts'
+import type { Copy, Header, Mark, OwnerRecord, Segment } from './names.ts'
 import { timeText } from './target.ts'
 
 /** Rises only if older readers would misread an object. They ignore unknown fields. */
@@ -24,6 +24,21 @@ export interface HeaderFields {
   readonly parent?:
     | { readonly timeline: string; readonly zxid: string; readonly time: string }
     | undefined
+  /** Of its first copy. Archivers before owner records wrote none of the fields from here on. */
+  readonly firstZxid?: string | undefined
+  readonly owner?: string | undefined
+  /** Quorum ports, for messages. */
+  readonly members?: string | undefined
+  /** Tells another archiver after which silence this one has stopped. */
+  readonly intervalMs?: number | undefined
+  /** See `Descent` for these three. */
+  readonly generation?: number | undefined
+  readonly history?: string | undefined
+  readonly follows?: Readonly<Record<string, string>> | undefined
+  /** Timelines that a take-over has ended. */
+  readonly replaces?: readonly string[] | undefined
+  /** The first copy may not be stored yet. */
+  readonly pending?: true | undefined
 }
 
 export interface CopyFields {
@@ -45,17 +60,19 @@ export interface SegmentFields {
 
 interface FieldsOf {
   readonly header: HeaderFields
+  readonly owner: HeaderFields
   readonly copy: CopyFields
   readonly segment: SegmentFields
   readonly mark: object
 }
 
-type Recorded = Header | Copy | Segment | Mark
+type Recorded = OwnerRecord | Header | Copy | Segment | Mark
 
 /** Every record repeats its name, so that a renamed or copied object is noticed. */
 function identityOf(named: Recorded): Readonly<Record<string, string>> {
   const { kind, timeline } = named
   if (named.kind === 'header') return { kind: 'timeline', timeline }
+  if (named.kind === 'owner') return { kind, timeline }
   const place =
     named.kind === 'segment'
       ? { after: hex(named.after), last: hex(named.last) }
@@ -68,7 +85,9 @@ export function encodeRecord<T extends Recorded>(
   named: T,
   fields: FieldsOf[T['kind']],
 ): Uint8Array {
-  return utf8Bytes(`${JSON.stringify({ format: FORMAT, ...identityOf(named), ...fields })}\n`)
+  const identity = { format: FORMAT, ...identityOf(named) }
+  // Fields that were read from another record still have its identity.
+  return utf8Bytes(`${JSON.stringify({ ...identity, ...fields, ...identity })}\n`)
 }
 
 /** `place` names the object in messages. Throws ArchiveError. */
@@ -91,7 +110,18 @@ export function parseRecord<T extends Recorded>(
     const found = JSON.stringify(record[name])
     throw damaged(place, `belongs elsewhere: its ${name} is ${found}; expected "${expected}"`)
   }
+  if (!zxidsIn(record).every(each => typeof each === 'string' && /^0x[\da-f]+$/.test(each))) {
+    throw damaged(place, 'has a zxid that cannot be read')
+  }
   return record as unknown as FieldsOf[T['kind']]
+}
+
+function zxidsIn({ parent, firstZxid, follows }: Partial<HeaderFields>): readonly unknown[] {
+  return [
+    parent === undefined ? '0x0' : parent?.zxid,
+    firstZxid ?? '0x0',
+    ...Object.values(follows ?? {}),
+  ]
 }
 
 function objectOf(text: string): Readonly<Record<string, unknown>> | undefined {

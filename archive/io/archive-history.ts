@@ -1,8 +1,10 @@
 /** Restores states from an archive, and verifies its chains (archive.md "Restoring"). */
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
-import { type Chain, chainFrom, chainsTo, timelinesOf, type Window, windowOf } from '../catalog.ts'
-import { type ArchiveError, damaged, isDamage } from '../errors.ts'
+import { type Chain, chainFrom, chainsTo, type Window } from '../catalog.ts'
+import { type Choice, newestOf, timelinesOf, windowOf } from '../choice.ts'
+import { lineOf } from '../descent.ts'
+import { type ArchiveError, damaged, isDamage, unlessDamage } from '../errors.ts'
 import type { End, History, Reader, State } from '../history.ts'
 import { type Copy, keyOf, type Segment } from '../names.ts'
 import { Replay, txnAt } from '../replay.ts'
@@ -13,12 +15,12 @@ import { NEWEST, type Target } from '../target.ts'
 import {
   fetchSegment,
   type ReadSegment,
-  readCatalog,
   readCopy,
   readManifest,
   sha256,
   unpackSegment,
 } from './objects.ts'
+import { readCatalog } from './read-catalog.ts'
 
 /** A chain of one day can have 17,000 small segments, and a request takes tens of milliseconds. */
 const FETCHED_AHEAD = 16
@@ -50,7 +52,7 @@ async function* segmentsOf(store: Store, all: readonly Segment[]): AsyncGenerato
 }
 
 /** Shows each transaction that follows `after` once, until `take` returns false. */
-async function walk(
+export async function walk(
   store: Store,
   after: Zxid,
   segments: readonly Segment[],
@@ -82,7 +84,7 @@ async function walk(
   }
 }
 
-async function replayChain(
+export async function replayChain(
   store: Store,
   chain: Chain,
   target: Target,
@@ -111,31 +113,25 @@ export async function verifyChain(store: Store, window: Window, copy: Copy): Pro
   throw damaged(placeOf(store, keyOf(next)), what)
 }
 
-export function unlessDamage(error: unknown): undefined {
-  if (isDamage(error)) return undefined
-  throw error
-}
-
 export class ArchiveHistory implements History {
   readonly #store: Store
-  readonly #timeline: string | undefined
+  readonly #choice: Choice
   readonly #warn: (message: string) => void
 
-  /** `timeline`: only this one counts. */
-  constructor(store: Store, timeline: string | undefined, warn: (message: string) => void) {
+  constructor(store: Store, choice: Choice, warn: (message: string) => void) {
     this.#store = store
-    this.#timeline = timeline
+    this.#choice = choice
     this.#warn = warn
   }
 
   async end(): Promise<End> {
-    const { last, untilMs } = windowOf(await readCatalog(this.#store), NEWEST, this.#timeline)
+    const { last, untilMs } = windowOf(await readCatalog(this.#store), NEWEST, this.#choice)
     return { zxid: last, untilMs }
   }
 
   async stateAt(target: Target, scope: Scope = WHOLE_TREE): Promise<State> {
     const store = this.#store
-    const window = windowOf(await readCatalog(store), target, this.#timeline)
+    const window = windowOf(await readCatalog(store), target, this.#choice)
     let first: ArchiveError | undefined
     for (const chain of chainsTo(window, target)) {
       try {
@@ -154,18 +150,39 @@ export class ArchiveHistory implements History {
     throw first
   }
 
+  /** Of the line that ends with the newest state. */
   async read(reader: Reader, sinceMs: number = 0): Promise<void> {
-    const timelines = timelinesOf(await readCatalog(this.#store), this.#timeline)
-    for (const window of timelines.flatMap(({ windows }) => windows)) {
+    const catalog = await readCatalog(this.#store)
+    const line = lineOf(timelinesOf(catalog, this.#choice), newestOf(catalog, this.#choice))
+    for (const timelines of Map.groupBy(line, ({ history }) => history).values()) {
+      const windows = timelines.flatMap(each => each.windows)
+      await this.#readOnce(
+        windows.sort((a, b) => Number(a.copies[0].zxid - b.copies[0].zxid)),
+        reader,
+        sinceMs,
+      )
+    }
+  }
+
+  /** The windows of one history overlap if two archivers have each begun a timeline. */
+  async #readOnce(windows: readonly Window[], reader: Reader, sinceMs: number): Promise<void> {
+    let reached: Zxid | undefined
+    for (const window of windows.filter(({ untilMs }) => untilMs >= sinceMs)) {
       const { copy, segments } = chainFrom(window, window.copies[0])
       const at = segments.findIndex(({ timeMs }) => timeMs >= sinceMs)
-      const after = at > 0 ? segments[at - 1]!.last : copy.zxid
-      if (at < 0 && window.untilMs < sinceMs) continue
-      reader.begin(at < 0 ? window.last : after)
-      await walk(this.#store, after, at < 0 ? [] : segments.slice(at), txn => {
-        reader.take(txn)
-        return true
-      })
+      const start = at < 0 ? window.last : (segments[at - 1]?.last ?? copy.zxid)
+      const after = reached !== undefined && reached >= start ? reached : start
+      if (after !== reached) reader.begin(after)
+      await walk(
+        this.#store,
+        after,
+        segments.filter(({ last }) => last > after),
+        txn => {
+          reader.take(txn)
+          return true
+        },
+      )
+      reached = window.last > after ? window.last : after
     }
   }
 }

@@ -6,11 +6,13 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import type { ZkClient } from '../../client/io/index.ts'
+import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { zxid } from '../../lib/wire/ids.ts'
 import type { Window } from '../catalog.ts'
-import { dataOf, keyOf, type Named } from '../names.ts'
+import { dataOf, keyOf, type Named, OWNERS } from '../names.ts'
 import { NEWEST, type Target } from '../target.ts'
-import { readCatalog } from './objects.ts'
+import { writeHeader } from './objects.ts'
+import { readCatalog } from './read-catalog.ts'
 import { type Running, Stage } from './testing/stage.ts'
 import { parseSchedule } from './upkeep.ts'
 
@@ -145,34 +147,55 @@ test('a gap is recorded, closed by a full copy, and refused as a target', async 
   await rejects(valueAt(stage, { kind: 'time', timeMs: Date.parse(gapUntil) - 1 }), window)
 })
 
-test('another ensemble with the same zxids gets its own timeline, and the first returns to its', async () => {
+test('another ensemble with the same zxids is refused until it takes the archive over', async () => {
   await using stage = new Stage()
   const [old, fresh] = [await stage.serve(), await stage.serve()]
-  const names = []
-  const targets = []
-  for (const [served, value] of [
-    [old, 'old'],
-    [fresh, 'fresh'],
-    [old, 'old again'],
-  ] as const) {
-    const running = stage.archive(served)
-    await running.until(each => each.reason === 'Archiving')
-    targets.push(await write(served.client, running, value))
-    names.push(running.archiver.status().timeline)
-    await running.stop()
-    equal(await valueAt(stage, NEWEST), value)
+  const owner = stage.archive(old, { owner: 'apps/zk' })
+  const { timeline } = await owner.reaches(0n)
+  const target = await write(old.client, owner, 'old')
+  const isRefused = ({ reason }: ArchiverStatus): boolean => reason === 'NotOwner'
+  for (const name of ['staging/zk', 'apps/zk']) {
+    const refused = stage.archive(fresh, { owner: name })
+    const { message } = await refused.until(isRefused)
+    match(message, new RegExp(`belongs to apps/zk, .* --take-over ${timeline}`))
+    await refused.stop()
   }
-  notEqual(names[0], names[1])
-  equal(names[0], names[2])
-  await rejects(valueAt(stage, targets[0]!), /several timelines hold 0x100000002/)
+  equal(await valueAt(stage, NEWEST), 'old')
+
+  const taker = stage.archive(fresh, { takeOver: timeline, retentionMs: 1 })
+  await write(fresh.client, taker, 'fresh')
+  await owner.until(isRefused)
+  await taker.copy()
+  equal(await valueAt(stage, NEWEST), 'fresh')
+  await rejects(valueAt(stage, target), /several timelines hold 0x100000002/)
+  // The option has acted, so a copy of the command line takes nothing.
+  await stage.archive(old, { takeOver: timeline }).until(isRefused)
 })
 
-test('two archivers write one timeline, through a change of the leader', async () => {
+test('a timeline from before owner records continues, and gets its owner', async () => {
+  await using stage = new Stage()
+  const served = await stage.serve()
+  const earlier = stage.archive(served)
+  await write(served.client, earlier, 'one')
+  await earlier.stop()
+  const { name: timeline, header } = (await readCatalog(stage.store)).timelines[0]!
+  const { cause, began, ensemble } = header!
+  await writeHeader(stage.store, { kind: 'header', timeline }, { cause, began, ensemble })
+  rmSync(join(stage.folder, OWNERS), { recursive: true })
+  await write(served.client, stage.archive(served, { owner: 'apps/zk' }), 'two')
+  const { timelines } = await readCatalog(stage.store)
+  deepEqual(
+    timelines.map(each => [each.name, each.header?.owner]),
+    [[timeline, 'apps/zk']],
+  )
+})
+
+test('two archivers that start together write one timeline, through a change of the leader', async () => {
   await using stage = new Stage()
   const served = await stage.serve({}, 3)
   const first = stage.archive(served)
-  const { timeline } = await first.reaches(0n)
   const second = stage.archive(served, { intervalMs: 70 })
+  const { timeline } = await first.reaches(0n)
   const targets: [Target, string][] = []
   for (let i = 0; i < 20; i++) {
     if (i === 10) {
@@ -204,8 +227,10 @@ test('retention keeps the last copy before the window, and a refusal is only a w
   )
   equal(await valueAt(stage, old), 'old')
   stage.store.fault = undefined
+  const earlier = running.lines.length
   await running.copy()
   await running.until(each => each.restorableFrom === each.lastCopyTime)
+  await running.until(() => running.lines.slice(earlier).join().includes('deleted expired'))
   equal((await newestWindow(stage)).copies.length, 1)
   await rejects(valueAt(stage, old), /outside the window/)
   equal(await valueAt(stage, NEWEST), 'new')

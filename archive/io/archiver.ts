@@ -1,11 +1,11 @@
 /** The archiver: a recorder, its upkeep, and one status for both. */
-import { setTimeout as pause } from 'node:timers/promises'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { timeText } from '../target.ts'
 import { Outbox } from './outbox.ts'
-import { Recorder, type RecorderOptions } from './recorder.ts'
-import { Upkeep, type UpkeepOptions } from './upkeep.ts'
+import { pause } from './pauses.ts'
+import { type Instant, Recorder, type RecorderOptions } from './recorder.ts'
+import { Upkeep, type UpkeepOptions, type UpkeepReport } from './upkeep.ts'
 
 export type ArchiverOptions = RecorderOptions & UpkeepOptions
 
@@ -20,7 +20,7 @@ export class Archiver {
   readonly #outbox: Outbox
   readonly #recorder: Recorder
   readonly #upkeep: Upkeep
-  readonly #startedMs: number = Date.now()
+  readonly #startedMs: number = performance.now()
 
   constructor(options: ArchiverOptions) {
     this.#options = options
@@ -43,9 +43,8 @@ export class Archiver {
     void this.#upkeep.run(signal)
     await this.#recorder.run(signal)
     clearInterval(alarm)
-    const late = pause(LAST_WRITES_MS, undefined, { signal: this.#ending.signal })
-    if (this.#recorder.heardMs > 0) await Promise.race([this.#outbox.drained(), late])
-    late.catch(() => undefined)
+    const late = pause(LAST_WRITES_MS, this.#ending.signal)
+    if (this.#recorder.report().heard) await Promise.race([this.#outbox.drained(), late])
     const isComplete = this.#outbox.bytes === 0
     this.#ending.abort()
     return isComplete
@@ -58,48 +57,65 @@ export class Archiver {
 
   status(): ArchiverStatus {
     const { timeline } = this.#recorder
-    const { stored, header } = timeline ?? {}
+    const upkeep = this.#upkeep.report()
+    const [{ findings }, stored] = [upkeep, timeline?.stored]
     const time = (wallMs: number | undefined): string | undefined =>
       wallMs === undefined || wallMs === 0 ? undefined : timeText(wallMs)
-    const isAfterGap = header?.cause === 'gap'
+    const gap = stored?.header.cause === 'gap' ? stored.header : undefined
     return {
-      ...this.#health(),
+      ...this.#health(upkeep),
       timeline: timeline?.name,
-      restorableFrom: time(stored?.fromMs),
-      restorableUntil: time(stored && Math.max(stored.untilMs, stored.copyMs)),
+      restorableFrom: time(findings && this.#fromMs(findings.soundMs, upkeep)),
+      restorableUntil: time(findings && stored && Math.max(stored.untilMs, findings.newest.timeMs)),
       lastZxid: stored && hex(stored.zxid),
       lastTransactionTime: time(stored?.transactionMs),
-      lastCopyTime: time(stored?.copyMs),
-      nextCopyTime: time(stored && this.#options.schedule(stored.copyMs)),
-      lastVerificationTime: time(this.#upkeep.verifiedMs),
-      gapFrom: isAfterGap ? header.parent?.time : undefined,
-      gapUntil: isAfterGap ? header.began : undefined,
+      lastCopyTime: time(findings?.newest.timeMs),
+      nextCopyTime: time(upkeep.nextCopyMs),
+      lastVerificationTime: time(findings?.verifiedMs),
+      gapFrom: gap?.parent?.time,
+      gapUntil: gap?.began,
       waitingBytes: this.#outbox.bytes,
-      requests: Object.fromEntries(this.#upkeep.requests),
+      requests: upkeep.requests,
     }
   }
 
-  #health(): Pick<ArchiverStatus, 'reason' | 'message'> {
-    const [recorder, upkeep, { trouble }] = [this.#recorder, this.#upkeep, this.#outbox]
-    const ageMs = (wallMs: number): number => Date.now() - (wallMs || this.#startedMs)
-    if (trouble !== undefined) return { reason: 'StoreFails', message: trouble }
-    const hasLostLeader = recorder.link === undefined && recorder.trouble !== undefined
-    if (hasLostLeader && ageMs(recorder.heardMs) > TOLERATED_MS && this.#outbox.isEmpty) {
-      return { reason: 'NoLeader', message: recorder.trouble ?? '' }
+  /** Without copies that have expired: this archiver, or a second one, may delete them at once. */
+  #fromMs(copiesMs: readonly number[], { failure }: UpkeepReport): number {
+    const sinceMs = Date.now() - this.#options.retentionMs
+    const fromMs = copiesMs.findLast(each => each <= sinceMs) ?? Math.min(...copiesMs)
+    // While checks fail, the store may have later copies than these.
+    return failure?.reason === 'StoreFails' ? Math.max(fromMs, sinceMs) : fromMs
+  }
+
+  #health({
+    findings,
+    failure,
+    fork,
+    warning,
+  }: UpkeepReport): Pick<ArchiverStatus, 'reason' | 'message'> {
+    const outbox = this.#outbox
+    const { heard, caughtUp, linkFailure, refusal } = this.#recorder.report()
+    const ageMs = (instant: Instant | undefined): number =>
+      performance.now() - (instant?.monotonicMs ?? this.#startedMs)
+    if (outbox.failure !== undefined) return { reason: 'StoreFails', message: outbox.failure }
+    if (linkFailure !== undefined && ageMs(heard) > TOLERATED_MS && outbox.isEmpty) {
+      return { reason: 'NoLeader', message: linkFailure }
     }
-    if (upkeep.trouble !== undefined) return upkeep.trouble
-    if (upkeep.olderDamage !== undefined) {
-      const message = `${upkeep.olderDamage}; the newest full copy and what follows it are sound`
+    if (refusal !== undefined) return { reason: 'NotOwner', message: refusal }
+    if (failure !== undefined) return failure
+    if (fork?.isContested === true) return { reason: 'Forked', message: fork.message }
+    if (findings?.olderDamage !== undefined) {
+      const message = `${findings.olderDamage}; the newest full copy and what follows it are sound`
       return { reason: 'VerificationFailed', message }
     }
-    if (recorder.caughtUpMs === 0 || !upkeep.hasVerified) {
+    if (caughtUp === undefined || findings === undefined) {
       return { reason: 'Starting', message: 'no chain of this timeline is stored and verified yet' }
     }
-    if (ageMs(recorder.caughtUpMs) > 2 * this.#options.intervalMs + TOLERATED_MS) {
-      const message = `the store lacks the transactions since ${timeText(recorder.caughtUpMs)}`
+    if (ageMs(caughtUp) > 2 * this.#options.intervalMs + TOLERATED_MS) {
+      const message = `the store lacks the transactions since ${timeText(caughtUp.wallMs)}`
       return { reason: 'Behind', message }
     }
-    const message = `transactions go to ${this.#options.store.location}`
-    return { reason: 'Archiving', message: [message, upkeep.warning ?? []].flat().join('; ') }
+    const parts = [`transactions go to ${this.#options.store.location}`, warning, fork?.message]
+    return { reason: 'Archiving', message: parts.filter(Boolean).join('; ') }
   }
 }

@@ -78,7 +78,7 @@ export class FolderStore implements Store {
   async remove(key: string): Promise<void> {
     const path = this.#path(key)
     await this.#call(key, () => rm(path, { force: true }))
-    // The header of a timeline is deleted last. Folders that still hold files stay.
+    // The header of a timeline is the last file in its folder. Folders that still hold files stay.
     if (!key.endsWith('/timeline.json')) return
     for (const name of ['copies', 'segments', 'marks', '']) {
       await rmdir(join(dirname(path), name)).catch(() => undefined)

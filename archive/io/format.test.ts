@@ -6,14 +6,15 @@ import { test } from 'node:test'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import type { Log } from '../../lib/base/ports.ts'
 import { makeZxid } from '../../lib/wire/ids.ts'
-import { windowOf } from '../catalog.ts'
+import { windowOf } from '../choice.ts'
 import { keyOf } from '../names.ts'
 import { newDatabase } from '../replay.ts'
 import { NEWEST } from '../target.ts'
 import { ArchiveHistory, verifyChain } from './archive-history.ts'
 import { FolderStore } from './folder-store.ts'
-import { readCatalog, sha256 } from './objects.ts'
+import { sha256 } from './objects.ts'
 import { Outbox } from './outbox.ts'
+import { readCatalog } from './read-catalog.ts'
 import { Stage } from './testing/stage.ts'
 import { TimelineWriter } from './timeline-writer.ts'
 
@@ -21,12 +22,12 @@ const FORMAT_1 = join(import.meta.dirname, 'testdata', 'format-1')
 
 test('an archive of format 1 gives each of its states', async () => {
   const store = new FolderStore(FORMAT_1)
-  const history = new ArchiveHistory(store, undefined, message => equal(message, ''))
+  const history = new ArchiveHistory(store, {}, message => equal(message, ''))
   for (const [i, value] of ['one', 'two', 'three'].entries()) {
     const { tree } = (await history.stateAt({ kind: 'zxid', zxid: makeZxid(1, i + 2) })).database
     equal(Buffer.from(tree.data(tree.find('/app')) ?? []).toString(), value)
   }
-  const window = windowOf(await readCatalog(store), NEWEST, undefined)
+  const window = windowOf(await readCatalog(store), NEWEST)
   equal(window.copies.length, 2)
   for (const copy of window.copies) await verifyChain(store, window, copy)
 })
@@ -34,7 +35,7 @@ test('an archive of format 1 gives each of its states', async () => {
 test("a wrong transaction with a right checksum is noticed by the leader's digest", async () => {
   await using stage = new Stage()
   cpSync(FORMAT_1, stage.folder, { recursive: true })
-  const { segments } = windowOf(await readCatalog(stage.store), NEWEST, undefined)
+  const { segments } = windowOf(await readCatalog(stage.store), NEWEST)
   const file = join(stage.folder, keyOf(segments.at(-1)!))
   const text = gunzipSync(readFileSync(file)).toString('latin1').replace('three', 'THREE')
   const sum = sha256(Buffer.from(text.slice(text.indexOf('\n') + 1), 'latin1'))
@@ -55,7 +56,13 @@ test('what a leader sends before it has a quorum never reaches the store', async
   const outbox = new Outbox(log, new AbortController().signal)
   const [name, header] = ['20261125T140500Z-00000001', { cause: 'first', began: '' } as const]
   const tree = { database: newDatabase(), timeMs: 0 }
-  const writer = TimelineWriter.begin({ store: stage.store, outbox }, name, header, tree, 1)
+  const writer = TimelineWriter.begin(
+    { store: stage.store, outbox },
+    name,
+    undefined,
+    tree,
+    async () => header,
+  )
   for (const epoch of [1, 2]) {
     writer.add(makeZxid(epoch, 1), new Uint8Array(32))
     writer.seal()
@@ -63,7 +70,7 @@ test('what a leader sends before it has a quorum never reaches the store', async
     writer.endLink()
   }
   await outbox.drained()
-  const { segments } = windowOf(await readCatalog(stage.store), NEWEST, undefined)
+  const { segments } = windowOf(await readCatalog(stage.store), NEWEST)
   deepEqual(
     segments.map(({ after, last }) => [after, last]),
     [[0n, makeZxid(2, 1)]],

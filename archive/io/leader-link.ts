@@ -24,6 +24,18 @@ export interface LinkEvents {
   heard(link: Link): void
 }
 
+/** How a link presents itself to the leader. */
+export interface Learner {
+  /** Differs from that of all links that are open at the same time. */
+  readonly serverId: bigint
+  /** Undefined: it asks for the whole tree. */
+  readonly tip: Tip | undefined
+}
+
+export function newServerId(): bigint {
+  return BigInt(-randomInt(2, 2 ** 31))
+}
+
 /** Larger than any realistic jute.maxbuffer. */
 const FIELD_MAX_BYTES: number = 256 << 20
 
@@ -39,7 +51,7 @@ export class Link {
   constructor(
     address: HostPort,
     { security, silentMs }: Ensemble,
-    tip: Tip | undefined,
+    { serverId, tip }: Learner,
     events: LinkEvents,
     onAnswer: (link: Link) => void = () => {},
   ) {
@@ -71,7 +83,7 @@ export class Link {
           this.close(error as Error)
         }
       })
-      follower.open(BigInt(-randomInt(2, 2 ** 31)))
+      follower.open(serverId)
     })
     let reason: Error | undefined
     this.close = why => {
@@ -97,7 +109,7 @@ const QUICK_ROUNDS = 50
  */
 export function findLeader(
   ensemble: Ensemble,
-  tip: Tip | undefined,
+  learner: Learner,
   events: LinkEvents,
   onFailure: (reasons: string) => void,
   signal: AbortSignal,
@@ -119,7 +131,7 @@ export function findLeader(
       for (const address of ensemble.addresses()) {
         const name = printHostPort(address)
         if (dialled.has(name)) continue
-        const link = new Link(address, ensemble, tip, events, finish)
+        const link = new Link(address, ensemble, learner, events, finish)
         dialled.set(name, link)
         void link.ended.then(error => {
           if (!dialled.delete(name)) return
@@ -133,4 +145,25 @@ export function findLeader(
     if (signal.aborted) giveUp()
     else dial()
   })
+}
+
+/** The whole tree, over a second link to the same leader. */
+export async function treeOf(
+  { address, follower }: Link,
+  ensemble: Ensemble,
+  serverId: bigint,
+): Promise<Taken> {
+  let taken: Taken | undefined
+  const learner = { serverId, tip: undefined }
+  const second: Link = new Link(address, ensemble, learner, {
+    transaction: () => {},
+    heard: () => {},
+    upToDate: (_link, tree) => {
+      if (second.follower.epoch === follower.epoch) taken = tree
+      second.close(new Error('the leader has changed'))
+    },
+  })
+  const error = await second.ended
+  if (taken === undefined) throw new Error(`the leader sent no tree: ${error.message}`)
+  return taken
 }

@@ -6,9 +6,8 @@ import { createGunzip, createGzip, gunzip, gzipSync } from 'node:zlib'
 import { hex } from '../../lib/wire/ids.ts'
 import { SnapshotParser } from '../../node/storage/snapshot-format.ts'
 import type { Database } from '../../node/tree/database.ts'
-import { type Catalog, catalogOf } from '../catalog.ts'
 import { ArchiveError, damaged, messageOf } from '../errors.ts'
-import { type Copy, dataOf, keyOf, ROOT, type Segment } from '../names.ts'
+import { type Copy, dataOf, type Header, keyOf, type OwnerRecord, type Segment } from '../names.ts'
 import {
   type CopyFields,
   encodeRecord,
@@ -30,13 +29,6 @@ export function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex')
 }
 
-export async function readCatalog(store: Store): Promise<Catalog> {
-  return catalogOf(
-    store.location,
-    (await store.list(ROOT)).map(({ key }) => key),
-  )
-}
-
 async function readAll(store: Store, key: string): Promise<Buffer> {
   const chunks: Uint8Array[] = []
   for await (const chunk of store.read(key)) chunks.push(chunk)
@@ -53,14 +45,17 @@ export async function writeChecked(store: Store, key: string, bytes: Uint8Array)
   throw new ArchiveError('store', `${placeOf(store, key)}: the store has kept other bytes`)
 }
 
-export function writeHeader(store: Store, timeline: string, fields: HeaderFields): Promise<void> {
-  const header = { kind: 'header', timeline } as const
-  return writeChecked(store, keyOf(header), encodeRecord(header, fields))
+/** Without reading it back: a second archiver may write it too. The next listing shows a loss. */
+export function writeHeader(
+  store: Store,
+  named: Header | OwnerRecord,
+  fields: HeaderFields,
+): Promise<void> {
+  return store.write(keyOf(named), [encodeRecord(named, fields)])
 }
 
-export async function readHeader(store: Store, timeline: string): Promise<HeaderFields> {
-  const header = { kind: 'header', timeline } as const
-  return parseRecord(header, await readAll(store, keyOf(header)), placeOf(store, keyOf(header)))
+export async function readHeader(store: Store, named: Header | OwnerRecord): Promise<HeaderFields> {
+  return parseRecord(named, await readAll(store, keyOf(named)), placeOf(store, keyOf(named)))
 }
 
 /** `before` is the transaction that the segment follows, if it is known. */
@@ -138,10 +133,17 @@ export async function readManifest(store: Store, copy: Copy): Promise<CopyFields
   return parseRecord(copy, await readAll(store, keyOf(copy)), placeOf(store, keyOf(copy)))
 }
 
+/** Compares the checksum of a snapshot, without building its tree. */
+export async function checkSnapshot(store: Store, copy: Copy, manifest: CopyFields): Promise<void> {
+  const [key, hash] = [keyOf(dataOf(copy)), createHash('sha256')]
+  for await (const chunk of store.read(key)) hash.update(chunk)
+  checkSum(placeOf(store, key), hash.digest('hex'), manifest.sha256)
+}
+
 export async function readCopy(
   store: Store,
   copy: Copy,
-  scope: Scope = WHOLE_TREE,
+  scope: Pick<Scope, 'isWhole' | 'loader'> = WHOLE_TREE,
 ): Promise<Database> {
   const manifest = await readManifest(store, copy)
   const key = keyOf(dataOf(copy))

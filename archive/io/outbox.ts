@@ -1,15 +1,11 @@
 /** Writes to the store, one after the other. Each is repeated until it succeeds. */
-import { setTimeout as pause } from 'node:timers/promises'
 import type { Log } from '../../lib/base/ports.ts'
 import { messageOf } from '../errors.ts'
-
-const RETRY_MS = { first: 200, max: 3000 } as const
+import { Backoff, pause } from './pauses.ts'
 
 export class Outbox {
-  /** Memory that the waiting writes hold. */
-  bytes = 0
-  /** Why the oldest write has failed; undefined: it has not. */
-  trouble: string | undefined = undefined
+  #bytes = 0
+  #failure: string | undefined = undefined
   readonly #log: Log
   readonly #signal: AbortSignal
   #count = 0
@@ -19,6 +15,16 @@ export class Outbox {
   constructor(log: Log, signal: AbortSignal) {
     this.#log = log
     this.#signal = signal
+  }
+
+  /** Memory that the waiting writes hold. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  /** Why the oldest write has failed; undefined: it has not. */
+  get failure(): string | undefined {
+    return this.#failure
   }
 
   get isEmpty(): boolean {
@@ -31,29 +37,30 @@ export class Outbox {
   }
 
   add(bytes: number, write: () => Promise<void>): void {
-    this.bytes += bytes
+    this.#bytes += bytes
     this.#count++
     this.#last = this.#last.then(async () => {
       await this.#repeat(write)
-      this.bytes -= bytes
+      this.#bytes -= bytes
       this.#count--
     })
   }
 
   async #repeat(write: () => Promise<void>): Promise<void> {
     const signal = this.#signal
-    for (let waitMs: number = RETRY_MS.first; !signal.aborted; waitMs *= 2) {
+    const backoff = new Backoff(200, 3000)
+    while (!signal.aborted) {
       try {
         await write()
-        if (this.trouble !== undefined) this.#log.info('the store works again')
-        this.trouble = undefined
+        if (this.#failure !== undefined) this.#log.info('the store works again')
+        this.#failure = undefined
         return
       } catch (error) {
-        const trouble = messageOf(error)
-        if (trouble !== this.trouble) this.#log.error('the store fails', { error: trouble })
-        this.trouble = trouble
+        const failure = messageOf(error)
+        if (failure !== this.#failure) this.#log.error('the store fails', { error: failure })
+        this.#failure = failure
       }
-      await pause(Math.min(waitMs, RETRY_MS.max), undefined, { signal }).catch(() => undefined)
+      await pause(backoff.nextMs(), signal)
     }
   }
 }

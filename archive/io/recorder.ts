@@ -3,55 +3,90 @@
  * Members never wait for it: if the store falls behind, the recorder ends its link.
  */
 import { randomInt } from 'node:crypto'
-import { setTimeout as pause } from 'node:timers/promises'
 import type { Log } from '../../lib/base/ports.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { counterOf, hex } from '../../lib/wire/ids.ts'
-import { begunTimelines, type Timeline } from '../catalog.ts'
-import { messageOf } from '../errors.ts'
+import { messageOf, unlessDamage } from '../errors.ts'
 import { HistoryBreak, type Taken } from '../follower.ts'
-import { timelineName } from '../names.ts'
-import type { Cause, HeaderFields } from '../records.ts'
+import { keyOf, OWNERS, timelineName } from '../names.ts'
+import { adopted, type Claimant, type Identity, ownTimeline } from '../ownership.ts'
+import type { HeaderFields } from '../records.ts'
+import { timeOf } from '../segment-log.ts'
 import type { Store } from '../store.ts'
 import { timeText } from '../target.ts'
-import { unlessDamage } from './archive-history.ts'
-import { type Ensemble, findLeader, Link, type LinkEvents } from './leader-link.ts'
-import { readCatalog, readHeader } from './objects.ts'
+import { admit, type Candidate, COLLISION, claim, type Refusal } from './admission.ts'
+import {
+  type Ensemble,
+  findLeader,
+  type Link,
+  type LinkEvents,
+  newServerId,
+  treeOf,
+} from './leader-link.ts'
 import type { Outbox } from './outbox.ts'
+import { Backoff, pause } from './pauses.ts'
+import { ownersVersion, readCatalog } from './read-catalog.ts'
+import { RemoteClock } from './remote-clock.ts'
 import { TimelineWriter } from './timeline-writer.ts'
 
-export interface RecorderOptions {
+export interface RecorderOptions extends Claimant {
   readonly store: Store
   readonly ensemble: Ensemble
   /** Gets the server lines of each leader. */
   readonly onMembers: (text: string) => void
   /** A transaction waits so long, at most, before it is sent to the store. */
   readonly intervalMs: number
+  /** Time between two checks of the store. */
+  readonly checkMs: number
   /** Limit for compressed segments that wait for the store. */
   readonly bufferBytes: number
   readonly log: Log
 }
 
-/** After a link that failed before it was up to date. The leader may have sent a whole tree. */
-const FAILED_PAUSE_MS = { first: 100, max: 60_000 } as const
+/** One instant by both clocks. */
+export interface Instant {
+  readonly wallMs: number
+  readonly monotonicMs: number
+}
+
+export interface RecorderReport {
+  /** When a leader with a quorum was last heard. */
+  readonly heard: Instant | undefined
+  /** The store has all that had arrived until then. */
+  readonly caughtUp: Instant | undefined
+  /** Why there is no link. */
+  readonly linkFailure: string | undefined
+  /** Why this ensemble may not write to the archive. */
+  readonly refusal: string | undefined
+}
 
 /** What was committed just before the end may still be on its way. */
 const LAST_READS_MS = 200
+/** A refused archiver asks again after so many checks, also if no owner record has changed. */
+const REFUSED_CHECKS = 60
 
 export class Recorder {
-  timeline: TimelineWriter | undefined = undefined
-  /** The link that is up to date; undefined: there is none. */
-  link: Link | undefined = undefined
-  /** When a leader with a quorum was last heard; 0: never. */
-  heardMs = 0
-  /** The store has all that had arrived until then; 0: unknown. */
-  caughtUpMs = 0
-  /** Why there is no link. */
-  trouble: string | undefined = undefined
+  readonly leaderClock: RemoteClock = new RemoteClock()
   readonly #options: RecorderOptions
   readonly #outbox: Outbox
-  /** The next link asks for a whole tree, and begins a timeline. */
-  #next: Pick<HeaderFields, 'cause' | 'parent'> | undefined = undefined
+  /** Apache's leader keeps metrics for each id that it has ever seen. */
+  readonly #serverIds = { transactions: newServerId(), copies: newServerId() }
+  /** Each attempt costs the leader a whole tree. */
+  readonly #refusalBackoff: Backoff = new Backoff(200, 600_000)
+  #writer: TimelineWriter | undefined = undefined
+  /** The last writer whose timeline a leader has continued, or that was admitted. */
+  #proven: TimelineWriter | undefined = undefined
+  /** The link that is up to date. */
+  #link: Link | undefined = undefined
+  #identity: Identity | undefined = undefined
+  /** The end of a timeline that the leader could not continue. */
+  #broken: { readonly writer: TimelineWriter; readonly error: HistoryBreak } | undefined = undefined
+  /** The timeline that the newest one was admitted to follow. */
+  #predecessor: string | undefined = undefined
+  #refusal: string | undefined = undefined
+  #linkFailure: string | undefined = undefined
+  #heard: Instant | undefined = undefined
+  #caughtUp: Instant | undefined = undefined
   #isFull = false
   #idleTicks = 0
 
@@ -60,180 +95,238 @@ export class Recorder {
     this.#outbox = outbox
   }
 
+  /** The timeline in the store that is known to be this ensemble's. */
+  get timeline(): TimelineWriter | undefined {
+    const writer = this.#writer
+    return writer === this.#proven && writer?.stored !== undefined ? writer : undefined
+  }
+
+  get canCopy(): boolean {
+    return this.#link !== undefined && this.#outbox.failure === undefined
+  }
+
+  /** The predecessor of a new timeline that the store does not take. */
+  get blockedAfter(): string | undefined {
+    return this.#outbox.failure === undefined ? undefined : this.#predecessor
+  }
+
+  report(): RecorderReport {
+    const [heard, caughtUp] = [this.#heard, this.#caughtUp]
+    return { heard, caughtUp, linkFailure: this.#linkFailure, refusal: this.#refusal }
+  }
+
   /** Resolves after `signal`, when all that has arrived is in the outbox. */
   async run(signal: AbortSignal): Promise<void> {
     const alarm = setInterval(() => this.#tick(), this.#options.intervalMs)
     const stopped = new Promise(resolve => signal.addEventListener('abort', resolve))
-    this.#outbox.add(0, () => this.#resume(undefined))
-    let pauseMs: number = FAILED_PAUSE_MS.first
+    const drained = (): Promise<unknown> => Promise.race([this.#outbox.drained(), stopped])
+    // After a link that failed before it was up to date. The leader may have sent a whole tree.
+    const backoff = new Backoff(100, 60_000)
     while (!signal.aborted) {
       // A tree that waits for the store stays in memory, so there is never a second one.
-      if (this.#isFull || this.timeline?.stored === undefined) {
-        await Promise.race([this.#outbox.drained(), stopped])
+      if (this.#isFull || this.#writer?.stored === undefined) await drained()
+      if (this.#writer === undefined) {
+        this.#outbox.add(0, () => this.#resume())
+        await drained()
       }
-      const wasUpToDate = await this.#follow(signal)
-      if (wasUpToDate) pauseMs = FAILED_PAUSE_MS.first
-      else {
-        await pause(pauseMs, undefined, { signal }).catch(() => undefined)
-        pauseMs = Math.min(2 * pauseMs, FAILED_PAUSE_MS.max)
-      }
+      if (await this.#follow(signal)) backoff.reset()
+      else await pause(backoff.nextMs(), signal)
     }
     clearInterval(alarm)
   }
 
-  /** Continues the newest timeline, or the newest one of this ensemble if there is one. */
-  async #resume(ensemble: string | undefined): Promise<void> {
-    const { store, log } = this.#options
-    const timelines = begunTimelines(await readCatalog(store)).toReversed()
-    for (const timeline of ensemble === undefined ? timelines.slice(0, 1) : timelines) {
-      const header = await readHeader(store, timeline.name).catch(unlessDamage)
-      if (ensemble !== undefined && header?.ensemble !== ensemble) continue
-      const place = { store, outbox: this.#outbox }
-      const found =
-        header && (await TimelineWriter.resume(place, timeline, header).catch(unlessDamage))
-      this.timeline = found
-      this.#next = found === undefined ? { cause: 'gap', parent: endOf(timeline) } : undefined
-      if (found === undefined)
-        log.warn('the end of a timeline is damaged', { timeline: timeline.name })
-      else log.info('continues a timeline', { timeline: found.name, zxid: hex(found.tip.zxid) })
-      return
-    }
-    this.#next ??= { cause: 'first' }
+  /** Writes nothing more to this timeline, and reads the archive again. */
+  leave(writer: TimelineWriter): void {
+    if (writer !== this.#writer) return
+    writer.abandon()
+    this.#writer = undefined
+    this.#proven = undefined
+    this.#link?.close(new Error(`another timeline has taken the place of ${writer.name}`))
   }
 
-  /** One link from its beginning to its end. Returns whether it came up to date. */
+  /** Finds the timeline to continue. Without one, the next link asks for a whole tree. */
+  async #resume(): Promise<void> {
+    const { store, intervalMs, log } = this.#options
+    const own = ownTimeline(await readCatalog(store), this.#options, this.#identity)
+    const broken = this.#broken?.writer
+    if (own === undefined || own.name === broken?.name) return
+    const place = { store, outbox: this.#outbox }
+    const header = adopted(own, this.#options, intervalMs)
+    this.#writer = await TimelineWriter.resume(place, own, header).catch(unlessDamage)
+    if (this.#writer === undefined)
+      log.warn('the end of a timeline is damaged', { timeline: own.name })
+    else this.leaderClock.see(this.#writer.stored?.transactionMs ?? 0)
+  }
+
+  /** One link from its beginning to its end. Returns false if the next one should wait. */
   async #follow(signal: AbortSignal): Promise<boolean> {
     const { ensemble, log } = this.#options
     this.#isFull = false
-    const tip = this.#next === undefined ? this.timeline?.tip : undefined
     const onFailure = (reasons: string): void => {
-      this.trouble = `no member answers as the leader: ${reasons}`
+      this.#linkFailure = `no member answers as the leader: ${reasons}`
     }
-    const link = await findLeader(ensemble, tip, this.#events, onFailure, signal)
+    const learner = { serverId: this.#serverIds.transactions, tip: this.#writer?.tip }
+    const link = await findLeader(ensemble, learner, this.#events, onFailure, signal)
     if (link === undefined) return true
     const stop = (): void =>
       void setTimeout(link.close, LAST_READS_MS, new Error('the archiver stops'))
     signal.addEventListener('abort', stop)
     const error = await link.ended
     signal.removeEventListener('abort', stop)
-    const { isUpToDate } = link.follower
-    this.link = undefined
-    this.timeline?.endLink()
-    if (isUpToDate && !this.#isFull) this.timeline?.mark(this.heardMs)
+    const [{ follower }, writer] = [link, this.#writer]
+    this.#link = undefined
+    writer?.endLink()
+    if (follower.isUpToDate && !this.#isFull && this.#heard) writer?.mark(this.#heard.wallMs)
     const leader = printHostPort(link.address)
-    this.trouble = `the link to the leader ${leader} has ended: ${messageOf(error)}`
+    this.#linkFailure = `the link to the leader ${leader} has ended: ${messageOf(error)}`
     log[signal.aborted ? 'info' : 'warn']('the link has ended', { leader, why: messageOf(error) })
-    if (!(error instanceof HistoryBreak)) return isUpToDate
-    this.#next = { cause: error.cause, parent: this.timeline?.end }
-    if (error.ensemble !== undefined && error.ensemble !== tip?.ensemble) {
-      // Another ensemble may have written to this archive in between.
-      this.#outbox.add(0, () => this.#resume(error.ensemble))
-      this.#isFull = true
-    }
+    if (!(error instanceof HistoryBreak)) return follower.isUpToDate
+    this.#identity = { ensemble: follower.ensemble, epoch: follower.epoch }
+    this.#broken = writer && { writer, error }
+    this.#writer = undefined
     return true
   }
 
   readonly #events: LinkEvents = {
     transaction: (zxid, entry) => {
-      const { timeline } = this
-      if (this.#isFull || timeline === undefined) return
-      if (timeline.add(zxid, entry)) this.#checkRoom(timeline)
+      const writer = this.#writer
+      if (this.#isFull || writer === undefined) return
+      this.leaderClock.see(timeOf(entry))
+      if (!writer.add(zxid, entry)) return
+      // What fits is kept. The next link asks for the rest.
+      this.#isFull = this.#outbox.bytes + writer.heldBytes > this.#options.bufferBytes
     },
     upToDate: (link, tree) => {
-      if (tree !== undefined) this.#begin(tree, link.follower.ensemble)
-      this.timeline?.commit()
-      this.link = link
-      this.trouble = undefined
+      const { ensemble, epoch, members } = link.follower
+      this.#identity = { ensemble, epoch }
+      this.#options.onMembers(members)
+      if (tree !== undefined) this.#begin(link, tree)
+      else if (this.#writer !== undefined) this.#accept(this.#writer)
+      else return link.close(new Error('the archiver has left its timeline'))
+      this.#writer?.commit()
+      this.#link = link
+      this.#linkFailure = undefined
+      this.#broken = undefined
       this.#idleTicks = 0
-      this.#options.onMembers(link.follower.members)
-      const facts = { leader: printHostPort(link.address), epoch: link.follower.epoch }
-      this.#options.log.info('follows', { ...facts, timeline: this.timeline?.name })
+      const leader = printHostPort(link.address)
+      this.#options.log.info('follows', { leader, epoch, timeline: this.timeline?.name })
     },
     heard: link => {
       if (this.#isFull) link.close(new Error('the store is behind, and the buffer is full'))
-      else this.heardMs = Date.now()
+      else this.#heard = { wallMs: Date.now(), monotonicMs: performance.now() }
     },
   }
 
-  /** What fits is kept. The next link asks for the rest. */
-  #checkRoom(timeline: TimelineWriter): void {
-    this.#isFull ||= this.#outbox.bytes + timeline.heldBytes > this.#options.bufferBytes
+  #accept(writer: TimelineWriter): void {
+    this.#proven = writer
+    this.#refusal = undefined
+    this.#refusalBackoff.reset()
   }
 
-  #begin(tree: Taken, ensemble: string | undefined): void {
-    const { store, log } = this.#options
-    const former = this.timeline
-    const { lastZxid } = tree.database
-    const cause: Cause = lastZxid < (former?.tip.zxid ?? 0n) ? 'other-history' : 'gap'
-    const timeMs = Math.max(Date.now(), tree.timeMs)
-    const origin = this.#next ?? { cause, parent: former?.end }
-    const header = { ...origin, began: timeText(timeMs), ensemble }
+  /** Transactions wait in the outbox until the timeline is admitted. */
+  #begin(link: Link, tree: Taken): void {
+    const { ensemble, epoch } = link.follower
+    const writtenMs = Math.max(tree.timeMs, tree.database.lastWrite().timeMs)
+    const timeMs = Math.max(Date.now(), writtenMs)
     const name = timelineName(timeMs, randomInt(2 ** 31))
-    const facts = { timeline: name, cause: header.cause, zxid: hex(lastZxid) }
-    if (header.cause === 'gap') log.warn('a gap ends', { ...facts, since: header.parent?.time })
+    const broken = this.#broken
+    const contradicts = broken?.error.cause === 'other-history' ? broken.writer.name : undefined
+    const first = { database: tree.database, timeMs }
+    const candidate = { name, ensemble, epoch, tree: first, contradicts, former: this.#proven }
+    const place = { store: this.#options.store, outbox: this.#outbox }
+    this.leaderClock.see(writtenMs)
+    this.#writer = TimelineWriter.begin(place, name, ensemble, first, async writer => {
+      const result = await this.#enter(candidate)
+      if ('began' in result) {
+        this.#accept(writer)
+        return result
+      }
+      // A record that stays is pending, and only delays the next attempt.
+      if (result === COLLISION) {
+        await place.store.remove(keyOf({ kind: 'owner', timeline: name })).catch(() => undefined)
+      }
+      this.#writer = undefined
+      this.#predecessor = undefined
+      this.#refusal = result.refusal
+      void this.#retryLater(link, result)
+      return undefined
+    })
+  }
+
+  async #enter(candidate: Candidate): Promise<HeaderFields | Refusal> {
+    const { store, owner, intervalMs, ensemble, log } = this.#options
+    const admitted = await admit(this.#options, candidate)
+    if ('refusal' in admitted) return admitted
+    const [{ placement, catalog }, { name, tree }] = [admitted, candidate]
+    const { cause, parent, follows } = placement
+    this.#predecessor = follows && parent?.timeline
+    const header = {
+      ...placement,
+      began: timeText(tree.timeMs),
+      firstZxid: hex(tree.database.lastZxid),
+      ensemble: candidate.ensemble,
+      members: ensemble.addresses().map(printHostPort).join(),
+      owner,
+      intervalMs,
+    }
+    if (!(await claim(store, catalog, name, header))) return COLLISION
+    const facts = { timeline: name, cause, zxid: header.firstZxid }
+    if (cause === 'gap') log.warn('a gap ends', { ...facts, since: parent?.time })
     else log.info('begins a timeline', facts)
-    this.timeline = TimelineWriter.begin(
-      { store, outbox: this.#outbox },
-      name,
-      header,
-      tree,
-      timeMs,
-    )
-    this.#next = undefined
+    return header
+  }
+
+  /** The link stays open meanwhile: its end shows that another ensemble may have come. */
+  async #retryLater(link: Link, { isLasting }: Refusal): Promise<void> {
+    const { store, checkMs } = this.#options
+    const ending = new AbortController()
+    const { signal } = ending
+    void link.ended.then(() => ending.abort())
+    const version = (): Promise<string> => store.list(OWNERS).then(ownersVersion, () => '')
+    const before = await version()
+    // Two archivers that have collided must not try again together.
+    if (!isLasting) await pause(this.#refusalBackoff.nextMs() + randomInt(500), signal)
+    for (let left = isLasting ? REFUSED_CHECKS : 0; left > 0; left--) {
+      await pause(checkMs, signal)
+      if (signal.aborted || (await version()) !== before) break
+    }
+    link.close(new Error('the archiver reads the archive again'))
   }
 
   #tick(): void {
-    const { timeline, heardMs } = this
+    const [writer, heard] = [this.#writer, this.#heard]
     // A slow store gets fewer and larger segments, so that it can catch up.
-    if (this.link === undefined || timeline === undefined || !this.#outbox.isEmpty) return
-    if (timeline.seal()) this.#idleTicks = 0
-    else if (this.#idleTicks++ % 2 === 0) timeline.mark(heardMs)
+    if (this.#link === undefined || !writer || !heard || !this.#outbox.isEmpty) return
+    if (writer.seal()) this.#idleTicks = 0
+    else if (this.#idleTicks++ % 2 === 0) writer.mark(heard.wallMs)
     this.#outbox.add(0, async () => {
-      this.caughtUpMs = heardMs
+      this.#caughtUp = heard
     })
   }
 
   /**
-   * The leader's tree over a second link, so that transactions keep arriving. When this resolves,
-   * the timeline in the store reaches the tree. Rejects if the leader changes meanwhile.
+   * The leader's tree over a second link, so that transactions keep arriving, and the time for its
+   * copy. When this resolves, the timeline in the store reaches the tree. Rejects if the leader
+   * changes or the store fails meanwhile.
    */
-  async takeTree(): Promise<{ readonly timeline: TimelineWriter; readonly tree: Taken }> {
-    const { link, timeline } = this
-    if (link === undefined || timeline === undefined) throw new Error(this.trouble)
-    const tree = await treeOf(link, this.#options.ensemble)
-    const { database } = tree
-    const wanted = counterOf(database.lastZxid) === 0 ? 0n : database.lastZxid
-    while (this.link === link && timeline.reached < wanted) await pause(10)
-    if (this.link !== link) throw new Error(this.trouble ?? 'the leader has changed')
+  async takeTree(writer: TimelineWriter): Promise<Taken> {
+    const link = this.#link
+    if (link === undefined) throw new Error(this.#linkFailure)
+    const until = async (isSo: () => boolean): Promise<void> => {
+      for (; this.#link === link && this.#writer === writer && this.canCopy; await pause(10)) {
+        if (isSo()) return
+      }
+      throw new Error(this.#outbox.failure ?? this.#linkFailure ?? 'the leader has changed')
+    }
+    const { database } = await treeOf(link, this.#options.ensemble, this.#serverIds.copies)
+    await until(() => counterOf(database.lastZxid) === 0 || writer.reached >= database.lastZxid)
     // Until its first transaction, Apache's leader names the same tree by its own epoch.
-    if (timeline.reached < database.lastZxid) database.lastZxid = timeline.reached
-    timeline.seal()
-    await this.#outbox.drained()
-    return { timeline, tree }
+    if (writer.reached < database.lastZxid) database.lastZxid = writer.reached
+    writer.seal()
+    const takenMs = Date.now()
+    await until(() => writer.storedZxid >= database.lastZxid)
+    // With a clock that is behind, the copy would stand for moments before its transactions.
+    const writtenMs = writer.stored?.transactionMs ?? database.lastWrite().timeMs
+    return { database, timeMs: Math.max(takenMs, writtenMs) }
   }
-}
-
-function endOf({ name, windows, untilMs }: Timeline): HeaderFields['parent'] {
-  const window = windows.at(-1)
-  return {
-    timeline: name,
-    zxid: hex(window?.last ?? 0n),
-    time: timeText(window?.untilMs ?? untilMs),
-  }
-}
-
-/** Over a new link to the leader of `link`. */
-async function treeOf({ address, follower }: Link, ensemble: Ensemble): Promise<Taken> {
-  let taken: Taken | undefined
-  const second: Link = new Link(address, ensemble, undefined, {
-    transaction: () => {},
-    heard: () => {},
-    upToDate: (_link, tree) => {
-      if (second.follower.epoch === follower.epoch) taken = tree
-      second.close(new Error('the leader has changed'))
-    },
-  })
-  const error = await second.ended
-  if (taken === undefined) throw new Error(`the leader sent no tree: ${error.message}`)
-  return taken
 }

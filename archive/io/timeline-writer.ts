@@ -1,16 +1,18 @@
 /** Appends to one timeline: it cuts transactions into segments, and marks idle times. */
-import { hex, type Zxid } from '../../lib/wire/ids.ts'
+import { invariant } from '../../lib/base/invariant.ts'
+import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import type { Timeline } from '../catalog.ts'
+import { unlessDamage } from '../errors.ts'
 import type { Taken, Tip } from '../follower.ts'
-import { type Copy, keyOf, type Mark, type Segment } from '../names.ts'
+import { keyOf, type Mark, type Segment } from '../names.ts'
 import { encodeRecord, type HeaderFields } from '../records.ts'
 import { txnAt } from '../replay.ts'
 import { SegmentLog, visitEntries } from '../segment-log.ts'
 import type { Store } from '../store.ts'
-import { timeText } from '../target.ts'
 import {
   fetchSegment,
   packSegment,
+  readHeader,
   unpackSegment,
   writeChecked,
   writeCopy,
@@ -23,12 +25,11 @@ const SEGMENT_BYTES: number = 4 << 20
 
 /** What the store holds of the timeline. */
 export interface Stored {
-  fromMs: number
-  untilMs: number
-  zxid: Zxid
+  readonly header: HeaderFields
+  readonly untilMs: number
+  readonly zxid: Zxid
   /** Of the last transaction; undefined: the timeline has none. */
-  transactionMs: number | undefined
-  copyMs: number
+  readonly transactionMs: number | undefined
 }
 
 interface Sealed {
@@ -44,47 +45,41 @@ interface Place {
 
 export class TimelineWriter {
   readonly name: string
-  readonly header: HeaderFields
-  /** Undefined until the first copy is in the store. */
-  stored: Stored | undefined
-  /** The end of what is committed and sealed. The outbox may still hold a part of it. */
-  tip: Tip
   readonly #place: Place
+  #stored: Stored | undefined
+  #tip: Tip
   #log: SegmentLog
   /** Segments from a leader that may still lose its election. */
   #held: Sealed[] = []
   #isCommitted = false
-  /** Time of the last transaction in the outbox or the store. */
-  #sealedMs = 0
+  #isAbandoned = false
   #mark: Mark | undefined = undefined
 
-  private constructor(place: Place, name: string, header: HeaderFields, tip: Tip, stored?: Stored) {
+  private constructor(place: Place, name: string, tip: Tip, stored?: Stored) {
     this.#place = place
     this.name = name
-    this.header = header
-    this.tip = tip
-    this.stored = stored
+    this.#tip = tip
+    this.#stored = stored
     this.#log = new SegmentLog(tip.zxid)
   }
 
-  /** A new timeline that begins with this tree, which was taken at `timeMs`. */
+  /** A new timeline that begins with this tree. Nothing is written unless `admit` gives a header. */
   static begin(
     place: Place,
     name: string,
-    header: HeaderFields,
-    { database }: Taken,
-    timeMs: number,
+    ensemble: string | undefined,
+    { database, timeMs }: Taken,
+    admit: (writer: TimelineWriter) => Promise<HeaderFields | undefined>,
   ): TimelineWriter {
-    const { store, outbox } = place
     const zxid = database.lastZxid
-    const tip = { zxid, last: undefined, ensemble: header.ensemble }
-    const writer = new TimelineWriter(place, name, header, tip)
-    const copy: Copy = { kind: 'copy', timeline: name, zxid, timeMs }
-    outbox.add(0, () => writeHeader(store, name, header))
-    outbox.add(0, async () => {
-      await writeCopy(store, copy, database)
-      const times = { fromMs: timeMs, untilMs: timeMs, copyMs: timeMs }
-      writer.stored = { ...times, zxid, transactionMs: undefined }
+    const writer = new TimelineWriter(place, name, { zxid, last: undefined, ensemble })
+    let header: HeaderFields | undefined
+    writer.#write(0, async () => {
+      header ??= await admit(writer)
+      if (header === undefined) return writer.abandon()
+      await writeCopy(place.store, { kind: 'copy', timeline: name, zxid, timeMs }, database)
+      await writeRecords(place.store, name, header)
+      writer.#stored = { header, zxid, untilMs: timeMs, transactionMs: undefined }
     })
     return writer
   }
@@ -97,21 +92,28 @@ export class TimelineWriter {
   ): Promise<TimelineWriter | undefined> {
     const window = windows.at(-1)
     if (window === undefined || isEndLost) return undefined
-    const { copies, last: zxid, untilMs } = window
+    const { last: zxid, untilMs } = window
     const segment = window.segments.findLast(({ last }) => last === zxid)
     const last = segment && (await lastOf(place.store, segment))
-    const [fromMs, copyMs] = [copies[0].timeMs, Math.max(...copies.map(copy => copy.timeMs))]
-    const stored = { fromMs, untilMs, copyMs, zxid, transactionMs: segment?.timeMs }
+    const stored = { header, untilMs, zxid, transactionMs: segment?.timeMs }
     const tip = { zxid, last, ensemble: header.ensemble }
-    const writer = new TimelineWriter(place, name, header, tip, stored)
+    const writer = new TimelineWriter(place, name, tip, stored)
     writer.#mark = objects.findLast(each => each.kind === 'mark')
     return writer
   }
 
-  /** The parent of a timeline that follows this one. */
-  get end(): HeaderFields['parent'] {
-    const untilMs = Math.max(this.stored?.untilMs ?? 0, this.#sealedMs)
-    return { timeline: this.name, zxid: hex(this.tip.zxid), time: timeText(untilMs) }
+  /** Undefined until the first copy is in the store. */
+  get stored(): Stored | undefined {
+    return this.#stored
+  }
+
+  get storedZxid(): Zxid {
+    return this.#stored?.zxid ?? NO_ZXID
+  }
+
+  /** The end of what is committed and sealed. The outbox may still hold a part of it. */
+  get tip(): Tip {
+    return this.#tip
   }
 
   /** The last transaction that has arrived. */
@@ -165,24 +167,38 @@ export class TimelineWriter {
     return true
   }
 
+  /** Drops what waits in the outbox. */
+  abandon(): void {
+    this.#isAbandoned = true
+  }
+
+  /** Writes the owner record again, and the header if it cannot be read. */
+  async writeRecords(): Promise<void> {
+    if (this.#stored) await writeRecords(this.#place.store, this.name, this.#stored.header)
+  }
+
+  #write(bytes: number, write: () => Promise<void>): void {
+    this.#place.outbox.add(bytes, async () => {
+      if (!this.#isAbandoned) await write()
+    })
+  }
+
   #send({ segment, bytes, tip }: Sealed): void {
-    const { store, outbox } = this.#place
-    this.tip = tip
-    this.#sealedMs = segment.timeMs
-    outbox.add(bytes.length, async () => {
-      await writeChecked(store, keyOf(segment), bytes)
-      this.#advance(segment.last, segment.timeMs)
-      if (this.stored !== undefined) this.stored.transactionMs = segment.timeMs
+    invariant(segment.after === this.#tip.zxid, 'a segment continues its timeline')
+    this.#tip = tip
+    this.#write(bytes.length, async () => {
+      await writeChecked(this.#place.store, keyOf(segment), bytes)
+      this.#advance(segment.last, segment.timeMs, segment.timeMs)
     })
   }
 
   /** Records that nothing has followed the tip until `timeMs`. */
   mark(timeMs: number): void {
-    const { store, outbox } = this.#place
+    const { store } = this.#place
     const mark: Mark = { kind: 'mark', timeline: this.name, zxid: this.tip.zxid, timeMs }
-    outbox.add(0, async () => {
+    this.#write(0, async () => {
       await writeChecked(store, keyOf(mark), encodeRecord(mark, {}))
-      this.#advance(mark.zxid, timeMs)
+      this.#advance(mark.zxid, timeMs, this.#stored?.transactionMs)
       const former = this.#mark
       this.#mark = mark
       // A store may refuse to delete. Retention reports that.
@@ -191,11 +207,19 @@ export class TimelineWriter {
     })
   }
 
-  #advance(zxid: Zxid, timeMs: number): void {
-    if (this.stored === undefined) return
-    this.stored.zxid = zxid
-    this.stored.untilMs = Math.max(this.stored.untilMs, timeMs)
+  /** The time may go back: an earlier one may be from a clock that was ahead. */
+  #advance(zxid: Zxid, timeMs: number, transactionMs: number | undefined): void {
+    invariant(this.#stored !== undefined, 'a timeline begins with its first copy')
+    const untilMs = Math.max(timeMs, transactionMs ?? 0)
+    this.#stored = { ...this.#stored, zxid, untilMs, transactionMs }
   }
+}
+
+async function writeRecords(store: Store, timeline: string, fields: HeaderFields): Promise<void> {
+  const header = { kind: 'header', timeline } as const
+  const found = await readHeader(store, header).catch(unlessDamage)
+  if (found === undefined) await writeHeader(store, header, fields)
+  await writeHeader(store, { kind: 'owner', timeline }, fields)
 }
 
 async function lastOf(store: Store, segment: Segment): Promise<Tip['last']> {

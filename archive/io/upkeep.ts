@@ -1,18 +1,19 @@
-/** The archiver's work beside recording: full copies, their verification, and retention. */
-import { setTimeout as pause } from 'node:timers/promises'
+/** The archiver's work beside recording: full copies, checks of the store, and retention. */
 import { Cron } from 'croner'
-import type { Log } from '../../lib/base/ports.ts'
 import type { ArchiverStatus, CopyStatus } from '../../lib/wire/archiver-status.ts'
 import { hex } from '../../lib/wire/ids.ts'
-import { type Catalog, expiredKeys } from '../catalog.ts'
-import { damaged, isDamage, messageOf } from '../errors.ts'
-import { type Copy, keyOf, ROOT } from '../names.ts'
-import { placeOf, type Store } from '../store.ts'
+import { type Catalog, CLOCK_SKEW_MS, timelineIn } from '../catalog.ts'
+import { isDamage, messageOf } from '../errors.ts'
+import { type Copy, keyOf } from '../names.ts'
+import { type Claimant, type Fork, forkOf, mustLeave } from '../ownership.ts'
 import { timeText } from '../target.ts'
-import { verifyChain } from './archive-history.ts'
-import { readCatalog, readHeader, writeCopy, writeHeader } from './objects.ts'
+import { type Findings, Health } from './health.ts'
+import { writeCopy } from './objects.ts'
+import { Backoff, pause } from './pauses.ts'
+import { Pruner, type PrunerOptions } from './pruner.ts'
+import { readCatalog } from './read-catalog.ts'
 import type { Recorder } from './recorder.ts'
-import type { Stored, TimelineWriter } from './timeline-writer.ts'
+import type { TimelineWriter } from './timeline-writer.ts'
 
 /** The time of the first full copy after a given one. */
 export type Schedule = (afterMs: number) => number
@@ -25,165 +26,203 @@ export function parseSchedule(text: string): Schedule {
   return afterMs => cron.nextRun(new Date(afterMs))?.getTime() ?? Number.MAX_SAFE_INTEGER
 }
 
-export interface UpkeepOptions {
-  readonly store: Store
+export interface UpkeepOptions extends PrunerOptions, Claimant {
   readonly schedule: Schedule
-  readonly retentionMs: number
-  readonly log: Log
+  /** Time between two checks of the store. */
+  readonly checkMs: number
 }
 
-type Trouble = Pick<ArchiverStatus, 'reason' | 'message'>
+type Failure = Pick<ArchiverStatus, 'reason' | 'message'>
 
-const LOOK_MS = 250
-/** Objects can be lost at any time, so a chain is verified again. */
-const VERIFIED_FOR_MS = 86_400_000
-/** Each attempt may cost the leader a whole tree. */
-const RETRY_MS = { first: 1000, max: 1_800_000 } as const
+export interface UpkeepReport {
+  readonly findings: Findings | undefined
+  readonly failure: Failure | undefined
+  readonly fork: Fork | undefined
+  readonly warning: string | undefined
+  readonly nextCopyMs: number | undefined
+  readonly requests: ArchiverStatus['requests']
+}
+
+/** What is known about the timeline of one writer. */
+interface Tended {
+  readonly writer: TimelineWriter
+  readonly health: Health
+  /** The schedule counts from this time. Undefined until the first check. */
+  copiedMs?: number | undefined
+  /** Undefined: the last check has passed. */
+  checkFailure?: Failure | undefined
+  copyFailure?: Failure | undefined
+  fork?: Fork | undefined
+  hasRecords?: boolean
+}
+
+const POLL_MS = 250
 const REQUESTS_MAX = 100
-const DELETED_AT_ONCE = 8
+/** Listings of the whole archive cost about so many requests for each check. */
+const LISTING_REQUESTS = 4
+const KEYS_PER_REQUEST = 1000
 
 export class Upkeep {
-  readonly requests: Map<string, CopyStatus | null> = new Map()
-  /** When the newest chain was last restored without a fault; 0: never. */
-  verifiedMs = 0
-  /** Why the last round has failed. */
-  trouble: Trouble | undefined = undefined
-  /** What is wrong with the chain before the newest one. It stays until the next copy. */
-  olderDamage: string | undefined = undefined
-  /** Why expired objects are still there. */
-  warning: string | undefined = undefined
   readonly #options: UpkeepOptions
   readonly #recorder: Recorder
-  #verified: TimelineWriter | undefined = undefined
-  #needsCopy = false
-  /** Earlier moments may need a damaged object. */
-  #soundFromMs = 0
-  #retryMs: number = RETRY_MS.first
-  #notBeforeMs = 0
+  readonly #pruner: Pruner
+  readonly #requests = new Map<string, CopyStatus | null>()
+  /** Each attempt may cost the leader a whole tree. */
+  readonly #copyBackoff: Backoff = new Backoff(1000, 1_800_000)
+  readonly #checkBackoff: Backoff
+  #tended: Tended | undefined = undefined
+  /** By the monotonic clock. */
+  readonly #notBeforeMs = { copy: 0, check: 0, listing: 0 }
 
   constructor(options: UpkeepOptions, recorder: Recorder) {
     this.#options = options
     this.#recorder = recorder
+    this.#pruner = new Pruner(options, recorder.leaderClock)
+    this.#checkBackoff = new Backoff(1000, options.checkMs)
   }
 
-  /** Whether the present timeline was ever verified by this process. */
-  get hasVerified(): boolean {
-    return this.#verified !== undefined && this.#verified === this.#recorder.timeline
+  report(): UpkeepReport {
+    const tended = this.#tended?.writer === this.#recorder.timeline ? this.#tended : undefined
+    return {
+      findings: tended?.health.findings,
+      failure: tended?.checkFailure ?? tended?.copyFailure,
+      fork: tended?.fork,
+      warning: this.#pruner.warning,
+      nextCopyMs: tended?.copiedMs && this.#options.schedule(tended.copiedMs),
+      requests: Object.fromEntries(this.#requests),
+    }
   }
 
   /** Asks for a copy with all that is committed now. Asking again with the name does nothing. */
   request(name: string): void {
-    const { requests } = this
+    const requests = this.#requests
     if (requests.has(name)) return
     const [oldest = ''] = requests.keys()
     if (requests.size >= REQUESTS_MAX) requests.delete(oldest)
     requests.set(name, null)
-    this.#notBeforeMs = 0
+    this.#notBeforeMs.copy = 0
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      const { timeline } = this.#recorder
-      if (timeline?.stored !== undefined && Date.now() >= this.#notBeforeMs) {
-        await this.#round(timeline, timeline.stored)
+    for (; !signal.aborted; await pause(POLL_MS, signal)) {
+      const writer = this.#recorder.timeline
+      if (writer !== this.#tended?.writer) {
+        this.#tended = writer && { writer, health: new Health(this.#options, writer.name) }
+        Object.assign(this.#notBeforeMs, { copy: 0, check: 0, listing: 0 })
       }
-      await pause(LOOK_MS, undefined, { signal }).catch(() => undefined)
+      const tended = this.#tended
+      if (performance.now() >= this.#notBeforeMs.check) {
+        await (tended === undefined ? this.#prunePredecessor() : this.#check(tended))
+      } else if (tended !== undefined && this.#isCopyDue(tended)) await this.#copy(tended)
     }
   }
 
-  async #round(timeline: TimelineWriter, stored: Stored): Promise<void> {
-    const { schedule, log } = this.#options
-    const asked = [...this.requests].flatMap(([name, copy]) => (copy === null ? [name] : []))
-    const wantsCopy = this.#needsCopy || asked.length > 0 || Date.now() >= schedule(stored.copyMs)
-    const copies = wantsCopy && this.#recorder.link !== undefined
-    const isVerified = this.hasVerified && Date.now() < this.verifiedMs + VERIFIED_FOR_MS
-    if (!copies && isVerified && this.trouble === undefined) return
-    let reason: Trouble['reason'] = 'CopyFailed'
+  #isCopyDue({ copiedMs, checkFailure }: Tended): boolean {
+    if (!this.#recorder.canCopy || performance.now() < this.#notBeforeMs.copy) return false
+    if (checkFailure?.reason === 'VerificationFailed') return true
+    if (copiedMs === undefined) return false
+    // The last copy has the time of a clock that was ahead.
+    const isInFuture = copiedMs > Date.now() + CLOCK_SKEW_MS
+    const isAsked = [...this.#requests.values()].includes(null)
+    return isAsked || isInFuture || Date.now() >= this.#options.schedule(copiedMs)
+  }
+
+  async #copy(tended: Tended): Promise<void> {
+    const asked = [...this.#requests].flatMap(([name, copy]) => (copy === null ? [name] : []))
     try {
-      const copy = copies ? await this.#copy() : undefined
-      reason = 'VerificationFailed'
-      const catalog = await this.#verify(timeline, stored)
-      if (copy !== undefined) for (const name of asked) this.requests.set(name, copy)
-      this.trouble = undefined
-      this.#retryMs = RETRY_MS.first
-      await this.#prune(catalog, timeline, stored)
+      const status = await this.#storeCopy(tended)
+      // A lifecycle rule must not take the records of a timeline that still grows.
+      Object.assign(tended, { copyFailure: undefined, hasRecords: false })
+      this.#pruner.retry()
+      this.#notBeforeMs.listing = 0
+      await this.#check(tended)
+      if (tended.checkFailure === undefined && tended.writer === this.#recorder.timeline) {
+        for (const name of asked) this.#requests.set(name, status)
+        return this.#copyBackoff.reset()
+      }
     } catch (error) {
-      this.trouble = { reason, message: messageOf(error) }
-      log.error(reason === 'CopyFailed' ? 'a full copy failed' : 'a verification failed', {
-        error: messageOf(error),
-      })
-      this.#needsCopy ||= isDamage(error)
-      this.#notBeforeMs = Date.now() + this.#retryMs
-      this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS.max)
+      tended.copyFailure = { reason: 'CopyFailed', message: messageOf(error) }
+      this.#options.log.error('a full copy failed', { error: messageOf(error) })
     }
+    this.#notBeforeMs.copy = performance.now() + this.#copyBackoff.nextMs()
   }
 
-  async #copy(): Promise<CopyStatus> {
+  async #storeCopy(tended: Tended): Promise<CopyStatus> {
     const { store, log } = this.#options
-    const { timeline, tree } = await this.#recorder.takeTree()
-    const [{ database }, { name, header, stored }] = [tree, timeline]
-    const timeMs = Math.max(Date.now(), tree.timeMs)
-    const copy: Copy = { kind: 'copy', timeline: name, zxid: database.lastZxid, timeMs }
-    await readHeader(store, name).catch(() => writeHeader(store, name, header))
+    const { name: timeline } = tended.writer
+    const { database, timeMs } = await this.#recorder.takeTree(tended.writer)
+    const copy: Copy = { kind: 'copy', timeline, zxid: database.lastZxid, timeMs }
+    const takenMs = Date.now()
     const { znodes, bytes } = await writeCopy(store, copy, database)
-    if (stored !== undefined) stored.copyMs = timeMs
-    this.#needsCopy = false
-    const status = { timeline: name, zxid: hex(copy.zxid), time: timeText(timeMs), znodes, bytes }
+    tended.copiedMs = takenMs
+    const status = { timeline, zxid: hex(copy.zxid), time: timeText(timeMs), znodes, bytes }
     log.info('a full copy is stored', status)
     return status
   }
 
-  /** Restores the newest chain, and the one before it. Rejects if the newest one is damaged. */
-  async #verify(timeline: TimelineWriter, stored: Stored): Promise<Catalog> {
-    const { store, log } = this.#options
-    const confirmed = stored.zxid
-    const catalog = await readCatalog(store)
-    const found = catalog.timelines.find(({ name }) => name === timeline.name)
-    const window = found?.windows.at(-1)
-    if (window === undefined || window.last < confirmed) {
-      const place = placeOf(store, ROOT + timeline.name)
-      const what = found?.holes.at(-1) ?? `objects up to ${hex(confirmed)} are missing`
-      throw damaged(place, `cannot be restored: ${what}`)
+  async #check(tended: Tended): Promise<void> {
+    const { checkMs, log } = this.#options
+    const notBeforeMs = this.#notBeforeMs
+    try {
+      const isBrief = tended.checkFailure === undefined && performance.now() < notBeforeMs.listing
+      if (!isBrief || !(await tended.health.isUnchanged(tended.writer.storedZxid))) {
+        await this.#examine(tended)
+      }
+      tended.checkFailure = undefined
+      this.#checkBackoff.reset()
+      notBeforeMs.check = performance.now() + checkMs
+    } catch (error) {
+      const [reason, message] = [
+        isDamage(error) ? 'VerificationFailed' : 'StoreFails',
+        messageOf(error),
+      ] as const
+      if (message !== tended.checkFailure?.message)
+        log.error('a verification failed', { error: message })
+      tended.checkFailure = { reason, message }
+      notBeforeMs.check = performance.now() + this.#checkBackoff.nextMs()
     }
-    await readHeader(store, timeline.name)
-    const [newest = window.copies[0], before] = window.copies.toReversed()
-    await verifyChain(store, window, newest)
-    const older = before && (await verifyChain(store, window, before).catch(damageOf))
-    this.olderDamage = older ?? (before === undefined ? found?.holes.at(-1) : undefined)
-    if (this.olderDamage !== undefined) {
-      log.error('a chain is damaged', { error: this.olderDamage })
-      this.#soundFromMs = newest.timeMs
-    }
-    stored.fromMs = Math.max(window.copies[0].timeMs, this.#soundFromMs)
-    this.verifiedMs = Date.now()
-    this.#verified = timeline
-    log.info('verified', { copy: keyOf(newest), zxid: hex(window.last) })
-    return catalog
   }
 
-  async #prune(catalog: Catalog, { name }: TimelineWriter, stored: Stored): Promise<void> {
-    const { store, retentionMs, log } = this.#options
-    const rounds = expiredKeys(catalog, name, Date.now() - retentionMs)
-    const gone = new Set(rounds.flat())
-    const copies = catalog.timelines.find(each => each.name === name)?.windows.at(-1)?.copies
-    const first = copies?.find(copy => !gone.has(keyOf(copy)))
+  /** Lists the whole archive. */
+  async #examine(tended: Tended): Promise<void> {
+    const { store, checkMs } = this.#options
+    const { writer, health } = tended
+    const confirmed = writer.storedZxid
+    const catalog = await readCatalog(store)
+    const requests = catalog.listed.size / KEYS_PER_REQUEST + catalog.timelines.length
+    this.#notBeforeMs.listing = performance.now() + (checkMs * requests) / LISTING_REQUESTS
+    const own = timelineIn(catalog, writer.name)
+    if (mustLeave(catalog, writer.name, this.#options)) return this.#recorder.leave(writer)
+    tended.fork = own && forkOf(catalog, own)
     try {
-      for (const group of rounds) {
-        for (let at = 0; at < group.length; at += DELETED_AT_ONCE) {
-          await Promise.all(group.slice(at, at + DELETED_AT_ONCE).map(key => store.remove(key)))
-        }
-      }
-      this.warning = undefined
-      stored.fromMs = Math.max(stored.fromMs, first?.timeMs ?? 0)
-      if (gone.size > 0) log.info('deleted expired objects', { count: gone.size })
-    } catch (error) {
-      this.warning = `expired objects stay: ${messageOf(error)}`
-      log.warn('the store refuses to delete', { error: messageOf(error) })
+      if (tended.hasRecords !== true || !hasRecords(catalog, writer.name))
+        await writer.writeRecords()
+      tended.hasRecords = true
+      await health.examine(catalog, confirmed)
+      tended.copiedMs ??= health.findings?.newest.timeMs
+    } finally {
+      // Also after a failure: a full store takes nothing until expired objects are gone.
+      if (own !== undefined) await this.#pruner.run(catalog, own)
     }
+  }
+
+  /** A full store cannot take the first copy of a new timeline. */
+  async #prunePredecessor(): Promise<void> {
+    const { store, checkMs } = this.#options
+    const name = this.#recorder.blockedAfter
+    if (name === undefined) return
+    // The outbox reports a store that fails.
+    const catalog = await readCatalog(store).catch(() => undefined)
+    const parent = catalog && timelineIn(catalog, name)
+    if (catalog && parent) await this.#pruner.run(catalog, parent)
+    this.#notBeforeMs.check = performance.now() + checkMs
   }
 }
 
-function damageOf(error: unknown): string {
-  if (isDamage(error)) return error.message
-  throw error
+function hasRecords(catalog: Catalog, timeline: string): boolean {
+  const isListed = (kind: 'owner' | 'header'): boolean =>
+    catalog.listed.get(keyOf({ kind, timeline }))?.isCold === false
+  return (
+    isListed('owner') && isListed('header') && timelineIn(catalog, timeline)?.header !== undefined
+  )
 }

@@ -4,7 +4,7 @@ import { type Members, membersAt, membersOf } from '../../archive/io/members.ts'
 import { openStore } from '../../archive/io/open-store.ts'
 import { serveStatus } from '../../archive/io/status-server.ts'
 import { parseSchedule, type Schedule } from '../../archive/io/upkeep.ts'
-import { parseDuration } from '../../archive/target.ts'
+import { keyOf, parseKey } from '../../archive/names.ts'
 import { LineLog } from '../../lib/base/line-log.ts'
 import type { Log } from '../../lib/base/ports.ts'
 import { shownName } from '../../lib/base/shown.ts'
@@ -13,9 +13,11 @@ import { lineWriter, standardOutput } from '../../node/io/log/log-output.ts'
 import type { Given, Result } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
+import { archiveOwner, durationOf } from './history-source.ts'
 import type { ToolWorld } from './tool.ts'
 
 const DEFAULTS = { schedule: '0 0 * * *', retention: '7d', interval: '5s', buffer: '64' } as const
+const CHECK_MS = 60_000
 const INTERVAL_MS = { min: 100, max: 3_600_000 } as const
 
 export async function archive({ words, values }: Given, world: ToolWorld): Promise<Result> {
@@ -26,7 +28,10 @@ export async function archive({ words, values }: Given, world: ToolWorld): Promi
   if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max) {
     throw new CommandError(`--interval is ${option('interval')}`, 'expected 0.1s to 1h')
   }
-  const limits = {
+  const settings = {
+    owner: archiveOwner(),
+    takeOver: timelineOf(values.get('take-over')),
+    checkMs: CHECK_MS,
     intervalMs,
     schedule: scheduleOf(option('schedule')),
     retentionMs: durationOf('--retention', option('retention')),
@@ -37,7 +42,7 @@ export async function archive({ words, values }: Given, world: ToolWorld): Promi
   const log = new LineLog({ level: 'info', isTerminal, write, wallMs: Date.now, facts: {} })
   const store = await openStore(location, process.env)
   const ensemble = await membersIn(where, log)
-  const archiver = new Archiver({ ...limits, store, ensemble, onMembers: ensemble.learn, log })
+  const archiver = new Archiver({ ...settings, store, ensemble, onMembers: ensemble.learn, log })
   const listen = values.get('listen')
   if (listen !== undefined) {
     await serveStatus(archiver, addressOf('--listen', listen), process.env['ZK_ARCHIVE_TOKEN'])
@@ -62,10 +67,12 @@ function addressOf(what: string, text: string): HostPort {
   throw new CommandError(`${what} is ${shownName(text)}`, 'expected host:port')
 }
 
-function durationOf(what: string, text: string): number {
-  const ms = parseDuration(text)
-  if (ms !== undefined && ms > 0) return ms
-  throw new CommandError(`${what} is ${shownName(text)}`, 'expected a time such as 5s, 12h or 7d')
+function timelineOf(text: string | undefined): string | undefined {
+  if (text === undefined || parseKey(keyOf({ kind: 'owner', timeline: text }))) return text
+  throw new CommandError(
+    `--take-over is ${shownName(text)}`,
+    'expected the timeline that the refusal names, such as 20261125T140500Z-1f3a9c07',
+  )
 }
 
 function scheduleOf(text: string): Schedule {

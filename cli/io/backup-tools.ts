@@ -22,7 +22,7 @@ const AT = '--at time|zxid | --before time|zxid'
 export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
   archive: {
     usage:
-      '[--schedule cron] [--retention 7d] [--interval 5s] [--buffer MiB] [--listen host:port] s3://bucket/path|folder zoo.cfg|host:port,host:port',
+      '[--schedule cron] [--retention 7d] [--interval 5s] [--buffer MiB] [--listen host:port] [--take-over timeline] s3://bucket/path|folder zoo.cfg|host:port,host:port',
     does: 'backs an ensemble up continuously, until it is stopped; takes quorum ports',
     options: {
       schedule: valued('cron', 'when full copies are taken, in UTC; default: daily'),
@@ -30,20 +30,22 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
       interval: valued('duration', 'how long a transaction waits for its upload; default: 5s'),
       buffer: valued('MiB', 'transactions that may wait in memory; default: 64'),
       listen: valued('host:port', 'serves status and metrics there'),
+      'take-over': valued('timeline', 'takes the archive from the ensemble of this timeline'),
     },
     words: [2, 2],
     run: async (given, world) => await (await import('./archive-command.ts')).archive(given, world),
   },
   backups: {
-    usage: '[--verify] [--timeline name] [archive]',
+    usage: '[--verify] [--max-age duration] [--timeline name] [archive]',
     does: 'shows which moments an archive can restore; --verify restores every chain',
     options: {
       verify: flag('restores every chain in memory'),
+      'max-age': valued('duration', 'fails if the newest state is older'),
       timeline: valued('name', 'uses this timeline of the archive'),
       from: valued('archive', 'instead of the argument; default: ZK_ARCHIVE'),
     },
     words: [0, 1],
-    run: async given => await (await import('./restore-command.ts')).backups(given),
+    run: async given => await (await import('./backups-command.ts')).backups(given),
   },
   restore: {
     usage: `[${AT} | --snapshot name] [--timeline name] [--logs dataLogDir] [--keep-sessions] [--myid id] [--or-empty] [--if-missing] [--report file] archive|dataDir|snapshot newDataDir`,

@@ -1,11 +1,12 @@
 /** The past that a command names: where it is kept, and which moment. */
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Choice } from '../../archive/choice.ts'
 import { DirectoryHistory } from '../../archive/directory-history.ts'
 import type { History } from '../../archive/history.ts'
 import { ArchiveHistory } from '../../archive/io/archive-history.ts'
 import { isUrl, openStore } from '../../archive/io/open-store.ts'
-import { parseTarget, type Target } from '../../archive/target.ts'
+import { parseDuration, parseTarget, type Target } from '../../archive/target.ts'
 import { shownName } from '../../lib/base/shown.ts'
 import { zlibCompression } from '../../node/io/disk/gzip.ts'
 import type { Given } from '../command.ts'
@@ -22,6 +23,21 @@ export function locationOf({ values }: Given): string {
   )
 }
 
+/** The name of this line of ensembles. The operator sets it. */
+export function archiveOwner(): string | undefined {
+  return process.env['ZK_ARCHIVE_OWNER'] || undefined
+}
+
+export function choiceOf({ values }: Pick<Given, 'values'>): Choice {
+  return { timeline: values.get('timeline'), owner: archiveOwner() }
+}
+
+export function durationOf(what: string, text: string): number {
+  const ms = parseDuration(text)
+  if (ms !== undefined && ms > 0) return ms
+  throw new CommandError(`${what} is ${shownName(text)}`, 'expected a time such as 5s, 12h or 7d')
+}
+
 /** An archive, or a data directory with or without `version-2` in its name. */
 export async function openHistory(
   location: string,
@@ -30,7 +46,7 @@ export async function openHistory(
 ): Promise<History> {
   const snapshots = isUrl(location) ? undefined : dataIn(location)
   if (snapshots === undefined) {
-    return new ArchiveHistory(await openStore(location, process.env), values.get('timeline'), warn)
+    return new ArchiveHistory(await openStore(location, process.env), choiceOf({ values }), warn)
   }
   const apart = values.get('logs')
   const logs = apart === undefined ? snapshots : (dataIn(apart) ?? apart)

@@ -19,6 +19,8 @@ export interface ArchiverStatus {
     | 'Behind'
     | 'CopyFailed'
     | 'VerificationFailed'
+    | 'NotOwner'
+    | 'Forked'
   readonly message: string
   readonly timeline?: string | undefined
   readonly restorableFrom?: string | undefined
@@ -59,7 +61,7 @@ function timeGauge(name: string, field: keyof Gauged, help: string): Gauge {
 export const BACKUP_GAUGES: readonly Gauge[] = [
   {
     name: 'zkcluster_backup_healthy',
-    help: '1 if transactions reach the store and the newest chain is verified.',
+    help: '1 if transactions reach the store and the newest state can be restored.',
     read: ({ reason }) => (reason === 'Archiving' ? 1 : 0),
   },
   timeGauge('restorable_from', 'restorableFrom', 'Beginning of the window without a gap.'),

@@ -94,3 +94,8 @@ export function unseenEpoch(known: number, wallMs: number): number {
   const seconds = Math.min(Math.floor((wallMs - CLOCK_START_MS) / 1000), CLOCK_EPOCH_MAX)
   return seconds > known ? seconds : known + EPOCHS_UNKNOWN
 }
+
+/** When the clock gave this epoch, if it did. Each election since then adds a second. */
+export function epochTimeMs(epoch: number): number {
+  return CLOCK_START_MS + epoch * 1000
+}

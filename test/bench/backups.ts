@@ -12,9 +12,10 @@ import { hostname, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
-import { chainsTo, windowOf } from '../../archive/catalog.ts'
+import { chainsTo } from '../../archive/catalog.ts'
+import { windowOf } from '../../archive/choice.ts'
 import { FolderStore } from '../../archive/io/folder-store.ts'
-import { readCatalog } from '../../archive/io/objects.ts'
+import { readCatalog } from '../../archive/io/read-catalog.ts'
 import { dataOf, keyOf, type Named } from '../../archive/names.ts'
 import { NEWEST } from '../../archive/target.ts'
 import { hexDigits } from '../../lib/wire/ids.ts'
@@ -214,10 +215,7 @@ async function restore(work: string): Promise<readonly Row[]> {
 
 /** The newest chain as the files of a member (archive.md "Objects"). */
 async function unpack(archive: string, folder: string): Promise<void> {
-  const [chain] = chainsTo(
-    windowOf(await readCatalog(new FolderStore(archive)), NEWEST, undefined),
-    NEWEST,
-  )
+  const [chain] = chainsTo(windowOf(await readCatalog(new FolderStore(archive)), NEWEST), NEWEST)
   if (chain === undefined || chain.segments.length === 0) throw new Error('the archive has a gap')
   const bytesOf = (named: Named): Buffer => gunzipSync(readFileSync(join(archive, keyOf(named))))
   mkdirSync(folder)

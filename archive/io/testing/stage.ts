@@ -53,7 +53,7 @@ export class Stage implements AsyncDisposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'zkcluster-archive-'))
   readonly store: FaultyStore = new FaultyStore(this.folder)
   readonly warnings: string[] = []
-  readonly history: ArchiveHistory = new ArchiveHistory(this.store, undefined, line => {
+  readonly history: ArchiveHistory = new ArchiveHistory(this.store, {}, line => {
     this.warnings.push(line)
   })
   readonly #ends: (() => Promise<unknown>)[] = []
@@ -84,6 +84,7 @@ export class Stage implements AsyncDisposable {
       ensemble: membersAt(ports),
       onMembers: () => {},
       intervalMs: 20,
+      checkMs: 500,
       bufferBytes: 1 << 20,
       schedule: afterMs => afterMs + 3_600_000,
       retentionMs: 3_600_000,

@@ -10,8 +10,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { ArchiveHistory } from '../../../archive/io/archive-history.ts'
 import type { Restored } from '../../../archive/io/data-directory.ts'
-import { readCatalog } from '../../../archive/io/objects.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
+import { readCatalog } from '../../../archive/io/read-catalog.ts'
 import { dataOf, keyOf } from '../../../archive/names.ts'
 import type { Store } from '../../../archive/store.ts'
 import { logEntries, txnOf } from '../../../cli/disk/log-entries.ts'
@@ -94,7 +94,7 @@ async function loggedDigests(members: readonly Member[]): Promise<Map<Zxid, bigi
 }
 
 async function checkRandomRestores(store: Store, digests: Map<Zxid, bigint>): Promise<void> {
-  const history = new ArchiveHistory(store, undefined, message => assert.fail(message))
+  const history = new ArchiveHistory(store, {}, message => assert.fail(message))
   const archived: Zxid[] = []
   await history.read({ begin: () => {}, take: ({ zxid }) => archived.push(zxid) })
   const known = archived.filter(zxid => digests.has(zxid))
@@ -229,7 +229,7 @@ async function play(kind: ServerKind, storeKind: S3Kind, restoredKind: ServerKin
     assert.equal(await get(hex(written + 1n)), 'just before the end')
     assert.equal(await get(idleSince), 'the last write')
     const denied = await zk({ ...s3.env, AWS_SECRET_ACCESS_KEY: 'wrong' }, 'backups', LOCATION)
-    assert.match(denied.stderr, /s3:\/\/backups\/apps\/zk\/timelines\/: SignatureDoesNotMatch/)
+    assert.match(denied.stderr, /s3:\/\/backups\/apps\/zk\/owners\/: SignatureDoesNotMatch/)
   } finally {
     await archiver.end('SIGKILL')
     await Promise.all([ensemble.stop(), next.stop(), s3.stop()])

@@ -1,0 +1,98 @@
+/** Which timeline a reader means (archive.md "Restoring"). Where that is open, it asks. */
+import { hex } from '../lib/wire/ids.ts'
+import { type Catalog, type Timeline, type Window, windowText } from './catalog.ts'
+import { headsOf, lineOf } from './descent.ts'
+import { ArchiveError } from './errors.ts'
+import { isBeyond, type Target, targetText, timeText } from './target.ts'
+
+/** What the user has said about the timeline. */
+export interface Choice {
+  /** Only this one counts. */
+  readonly timeline?: string | undefined
+  /** If the archive has timelines of this owner, only their lines count. */
+  readonly owner?: string | undefined
+}
+
+/** Messages list the newest windows only. */
+const LISTED_MAX = 5
+
+export function ownerText({ header }: Timeline): string {
+  const { owner, ensemble, members } = header ?? {}
+  if (owner !== undefined) return owner
+  if (ensemble === undefined && !members) return 'an unnamed ensemble'
+  return ['the ensemble', ensemble, members && `at ${members}`].filter(Boolean).join(' ')
+}
+
+/** The facts by which a person tells timelines apart. */
+export function timelineText(timeline: Timeline): string {
+  const { name, bytes, znodes, end, windows } = timeline
+  const lastMs = windows.at(-1)?.segments.at(-1)?.timeMs
+  const facts = [
+    ...(znodes === undefined ? [] : [`${znodes} znodes in its last copy`]),
+    `${bytes} bytes`,
+    lastMs === undefined ? 'no write' : `last write ${hex(end)} at ${timeText(lastMs)}`,
+  ]
+  return `${name} of ${ownerText(timeline)} (${facts.join(', ')})`
+}
+
+function question(what: string, timelines: readonly Timeline[]): ArchiveError {
+  const how = 'expected the name of one in --timeline or restore.timeline'
+  return new ArchiveError('target', `${what}; ${how}: ${timelines.map(timelineText).join(', or ')}`)
+}
+
+/** The timelines to search. Throws ArchiveError. */
+export function timelinesOf(
+  { location, timelines }: Catalog,
+  { timeline, owner }: Choice,
+): readonly Timeline[] {
+  if (timelines.length === 0) throw new ArchiveError('target', `${location} holds no backup`)
+  if (timeline === undefined) {
+    const owned = timelines.filter(({ header }) => owner !== undefined && header?.owner === owner)
+    const lines = new Set(owned.flatMap(each => lineOf(timelines, each)))
+    return lines.size === 0 ? timelines : timelines.filter(each => lines.has(each))
+  }
+  const found = timelines.filter(({ name }) => name === timeline)
+  if (found.length > 0) return found
+  throw question(`the archive has no timeline ${timeline}`, timelines)
+}
+
+/** The timeline with the newest state. Throws ArchiveError. */
+export function newestOf(catalog: Catalog, choice: Choice): Timeline {
+  const heads = headsOf(timelinesOf(catalog, choice))
+  const [head] = heads
+  if (head === undefined || heads.length > 1) {
+    throw question('the archive holds several lines of ensembles', heads)
+  }
+  const ofAll = headsOf(catalog.timelines)
+  if (choice.timeline !== undefined || ofAll.includes(head)) return head
+  throw question(`the archive was taken over from ${ownerText(head)}`, [head, ...ofAll])
+}
+
+function holds({ copies, last, untilMs }: Window, target: Target): boolean {
+  if (copies.every(({ zxid, timeMs }) => isBeyond(target, zxid, timeMs))) return false
+  if (target.kind === 'newest') return true
+  return target.kind === 'time' ? target.timeMs <= untilMs : target.zxid <= last
+}
+
+/** The window that holds the target. Throws ArchiveError, which lists the windows. */
+export function windowOf(catalog: Catalog, target: Target, choice: Choice = {}): Window {
+  const all = timelinesOf(catalog, choice)
+  const timelines = target.kind === 'newest' ? [newestOf(catalog, choice)] : all
+  const isHolding = (window: Window): boolean => holds(window, target)
+  const holders = timelines.filter(({ windows }) => windows.some(isHolding))
+  const what = targetText(target)
+  if (new Set(holders.map(({ history }) => history)).size > 1) {
+    throw question(`several timelines hold ${what}`, holders)
+  }
+  const found = holders.at(-1)?.windows.findLast(isHolding)
+  const isLost = target.kind === 'newest' && timelines.some(({ isEndLost }) => isEndLost)
+  if (found !== undefined && !isLost) return found
+  const holes = timelines.flatMap(each => each.holes).slice(-LISTED_MAX)
+  const restorable = all
+    .flatMap(({ windows }) => windows)
+    .slice(-LISTED_MAX)
+    .map(window => `${windowText(window)} in timeline ${window.timeline}`)
+    .join(', and ')
+  const message = `${what} is outside the window: the archive holds ${restorable || 'nothing'}`
+  throw new ArchiveError(isLost ? 'damaged' : 'target', [message, ...holes].join('; '))
+}

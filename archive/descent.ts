@@ -1,0 +1,121 @@
+/** Which timeline continues which (archive.md "Descent"). No clock orders them. */
+import { epochOf, type Zxid, zxid } from '../lib/wire/ids.ts'
+import type { HeaderFields } from './records.ts'
+
+/** What descent needs to know about a timeline. */
+export interface Described {
+  readonly name: string
+  /** Undefined: its records are lost or unreadable. */
+  readonly header: HeaderFields | undefined
+  /** The lowest and the highest zxid that its objects name. */
+  readonly start: Zxid
+  readonly end: Zxid
+  /** The time of its last mark; 0: it has none. */
+  readonly markedMs: number
+}
+
+export interface Descent extends Described {
+  /** Above that of every timeline which the archive had at its beginning. */
+  readonly generation: number
+  /** Equal for timelines that only gaps separate. There, equal zxids mean equal transactions. */
+  readonly history: string
+  /** Its predecessors, and where each ended when this one began. */
+  readonly follows: ReadonlyMap<string, Zxid>
+}
+
+/** Only a restore or a recovery gives such an epoch. */
+const RESTORED_EPOCH_MIN = 10_000
+/** A second archiver of the parent may write its last mark after the successor began. */
+const LATE_MARK_MS = 15_000
+
+/** Archivers before owner records wrote only a parent, whoever had written that. */
+export function hasOwnerRecord({ header }: Described): boolean {
+  return header?.generation !== undefined
+}
+
+/** The timelines with their descent. Successors come after their predecessors. */
+export function byDescent<T extends Described>(timelines: readonly T[]): readonly (T & Descent)[] {
+  const waiting = new Map(timelines.map(each => [each.name, each]))
+  const placed = new Map<string, T & Descent>()
+  const place = (name: string): Descent | undefined => {
+    const timeline = waiting.get(name)
+    if (waiting.delete(name) && timeline !== undefined) {
+      const parent = place(timeline.header?.parent?.timeline ?? '')
+      placed.set(name, { ...timeline, ...descentOf(timeline, parent) })
+    }
+    return placed.get(name)
+  }
+  for (const { name } of timelines) place(name)
+  return [...placed.values()].sort(compare)
+}
+
+/** Archivers of one ensemble must agree on the last timeline, also while both write. */
+function compare(a: Descent, b: Descent): number {
+  return (
+    a.generation - b.generation ||
+    Number(hasOwnerRecord(a)) - Number(hasOwnerRecord(b)) ||
+    (hasOwnerRecord(a) ? 0 : Number(a.end - b.end)) ||
+    (a.name < b.name ? -1 : 1)
+  )
+}
+
+function descentOf(
+  timeline: Described,
+  parent: Descent | undefined,
+): Omit<Descent, keyof Described> {
+  const { name, header } = timeline
+  const history = header?.history ?? `${header?.ensemble ?? name}/${header?.parent?.timeline ?? ''}`
+  if (header?.generation !== undefined) {
+    const ends = Object.entries(header.follows ?? {})
+    const follows = new Map(ends.map(([each, end]) => [each, zxid(BigInt(end))]))
+    return { generation: header.generation, history, follows }
+  }
+  if (header?.parent === undefined || parent === undefined) {
+    return { generation: 0, history, follows: new Map() }
+  }
+  const end = zxid(BigInt(header.parent.zxid))
+  const isGap = header.cause === 'gap' && timeline.start >= end
+  const isSame = header.ensemble !== undefined && header.ensemble === parent.header?.ensemble
+  const isRestored = epochOf(timeline.start) > Math.max(epochOf(end), RESTORED_EPOCH_MIN)
+  return {
+    generation: parent.generation + 1,
+    history: isGap && isSame ? parent.history : history,
+    follows: new Map(isGap || isSame || isRestored ? [...parent.follows, [parent.name, end]] : []),
+  }
+}
+
+/** Whether `later` has taken the place of `earlier` in one line, which has not grown since. */
+export function succeeds(later: Descent, earlier: Descent): boolean {
+  const owner = earlier.header?.owner
+  if (later === earlier || (owner !== undefined && owner !== (later.header?.owner ?? owner)))
+    return false
+  if (later.history !== earlier.history) {
+    return earlier.end <= (later.follows.get(earlier.name) ?? -1n) && !overlaps(later, earlier)
+  }
+  return later.end === earlier.end ? compare(later, earlier) > 0 : later.end > earlier.end
+}
+
+/** An idle parent that still serves adds no transaction, but marks. */
+function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
+  if (header?.parent?.timeline !== name) return false
+  return (
+    markedMs > Math.max(Date.parse(header.parent.time), Date.parse(header.began)) + LATE_MARK_MS
+  )
+}
+
+/** The timeline with which a person has taken the archive from this one. */
+export function replacementOf<T extends Descent>(all: readonly T[], name: string): T | undefined {
+  return all.findLast(({ header }) => header?.replaces?.includes(name))
+}
+
+/** The ends of all lines. More than one is a fork. */
+export function headsOf<T extends Descent>(all: readonly T[]): readonly T[] {
+  const replaced = new Set(all.flatMap(({ header }) => header?.replaces ?? []))
+  const open = all.filter(({ name }) => !replaced.has(name))
+  return open.filter(each => !open.some(other => succeeds(other, each)))
+}
+
+/** The timeline, its predecessors, and the others of its history. */
+export function lineOf<T extends Descent>(all: readonly T[], last: T): readonly T[] {
+  return all.filter(each => each.history === last.history || succeeds(last, each))
+}

@@ -1,0 +1,192 @@
+/** Collects the evidence that a new timeline may begin, and claims it (archive.md "Ownership"). */
+import { type Catalog, chainFrom, type Timeline, type Window } from '../catalog.ts'
+import { lineOf } from '../descent.ts'
+import { unlessDamage } from '../errors.ts'
+import type { Taken } from '../follower.ts'
+import { keyOf, OWNERS } from '../names.ts'
+import {
+  type Claimant,
+  entryOf,
+  hasIdentity,
+  hasOutlived,
+  type Identity,
+  type Placement,
+  placeAfter,
+  placeInstead,
+  refusalText,
+  seemsWrittenBy,
+} from '../ownership.ts'
+import type { HeaderFields } from '../records.ts'
+import type { Store } from '../store.ts'
+import { NEWEST } from '../target.ts'
+import { type Witness, witnessOf, witnessSearch } from '../witness.ts'
+import { replayChain, walk } from './archive-history.ts'
+import { readCopy, readManifest, writeHeader } from './objects.ts'
+import { pause } from './pauses.ts'
+import { readCatalog } from './read-catalog.ts'
+import type { TimelineWriter } from './timeline-writer.ts'
+
+/** An ensemble that needs a new timeline. */
+export interface Candidate extends Identity {
+  /** Of that timeline. */
+  readonly name: string
+  readonly tree: Taken
+  /** The timeline whose end the leader has contradicted. */
+  readonly contradicts: string | undefined
+  /** What this archiver wrote before, for an ensemble at the same addresses. */
+  readonly former: TimelineWriter | undefined
+}
+
+export interface Refusal {
+  /** Undefined: another archiver has begun at the same moment. */
+  readonly refusal: string | undefined
+  /** Only another ensemble or another owner record can change it. */
+  readonly isLasting: boolean
+}
+
+export interface Admitted {
+  readonly placement: Placement
+  /** What the decision rests on. */
+  readonly catalog: Catalog
+}
+
+interface Options extends Claimant {
+  readonly store: Store
+  readonly intervalMs: number
+}
+
+export const COLLISION: Refusal = { refusal: undefined, isLasting: false }
+
+/** For one upload. */
+const UPLOAD_MS = 2000
+/** With a longer interval, the clocks tell the rest of the silence. */
+const WATCHED_MAX_MS = 20_000
+/** A larger copy counts as data without being loaded beside the leader's tree. */
+const EMPTY_ZNODES_MAX = 10_000
+
+/** Writes nothing. Rejects with ArchiveError if the store fails. */
+export async function admit(options: Options, candidate: Candidate): Promise<Admitted | Refusal> {
+  const catalog = await readCatalog(options.store)
+  const entry = entryOf(catalog, options, candidate)
+  const starting = catalog.unfinished.filter(({ name }) => name !== candidate.name)
+  if (entry.kind === 'refused') {
+    const refusal = refusalText(catalog, entry.head, 'whose line this ensemble does not continue')
+    return { refusal, isLasting: true }
+  }
+  if (!(await areSilent(options, catalog, starting))) return COLLISION
+  if (entry.kind === 'successor') return await admitAfter(options, candidate, catalog, entry.parent)
+  if (entry.kind === 'first') return { catalog, placement: { cause: 'first', generation: 0 } }
+  return { catalog, placement: placeInstead(catalog, entry.head, candidate) }
+}
+
+async function admitAfter(
+  options: Options,
+  candidate: Candidate,
+  catalog: Catalog,
+  parent: Timeline,
+): Promise<Admitted | Refusal> {
+  const { store } = options
+  const { tree, former, contradicts } = candidate
+  const refused = (reason: string, isLasting: boolean): Refusal => ({
+    refusal: refusalText(catalog, parent, reason),
+    isLasting,
+  })
+  const line = lineOf(catalog.timelines, parent)
+  const isSame = hasIdentity(parent, candidate)
+  const descends = isSame || (await holdsWitness(store, line, witnessOf(tree.database)))
+  if (!descends && (await holdsData(store, line))) {
+    return refused('whose data this ensemble does not have', true)
+  }
+  const isGap =
+    descends &&
+    seemsWrittenBy(parent, candidate) &&
+    contradicts !== parent.name &&
+    tree.database.lastZxid >= parent.end
+  const hasSeenItEnd = former?.name === parent.name && parent.end <= former.tip.zxid
+  if (!hasSeenItEnd && !(isSame && isGap)) {
+    if (descends && hasOutlived(parent, candidate, Date.now())) {
+      return refused('which still served after this ensemble began', true)
+    }
+    if (!(await areSilent(options, catalog, [parent]))) {
+      return refused('whose archiver still writes', false)
+    }
+  }
+  return { catalog, placement: placeAfter(catalog, parent, isGap) }
+}
+
+/** An archiver with a leader writes at least at every second interval. */
+async function areSilent(
+  { store, intervalMs }: Options,
+  before: Catalog,
+  timelines: readonly Timeline[],
+): Promise<boolean> {
+  if (timelines.length === 0) return true
+  const waits = timelines.map(({ header, writtenMs }) => {
+    const silenceMs = 3 * (header?.intervalMs ?? intervalMs) + UPLOAD_MS
+    return Math.min(silenceMs, Math.max(WATCHED_MAX_MS, writtenMs + silenceMs - Date.now()))
+  })
+  await pause(Math.max(...waits))
+  return (await readCatalog(store)).timelines
+    .filter(({ name }) => timelines.some(each => each.name === name))
+    .every(({ objects }) => objects.every(each => before.listed.has(keyOf(each))))
+}
+
+async function holdsWitness(
+  store: Store,
+  line: readonly Timeline[],
+  witness: Witness | undefined,
+): Promise<boolean> {
+  for (const window of line.flatMap(({ windows }) => windows).toReversed()) {
+    if (witness !== undefined && (await isInWindow(store, window, witness))) return true
+  }
+  return false
+}
+
+/** Reads the segment with the transaction, or else the first readable copy after it. */
+async function isInWindow(store: Store, window: Window, witness: Witness): Promise<boolean> {
+  const at = witness.zxid
+  let isFound = false
+  const segment = window.segments.find(({ after, last }) => after < at && at <= last)
+  if (segment !== undefined) {
+    await walk(store, segment.after, [segment], ({ zxid, timeMs }) => {
+      isFound = zxid === at && timeMs === witness.timeMs
+      return !isFound
+    }).catch(unlessDamage)
+  }
+  const search = witnessSearch(witness, () => {
+    isFound = true
+  })
+  const scope = { isWhole: false, loader: () => search }
+  for (const copy of window.copies.filter(({ zxid }) => zxid >= at)) {
+    if (isFound || (await readCopy(store, copy, scope).catch(unlessDamage)) !== undefined) break
+  }
+  return isFound
+}
+
+/** An ensemble that was restored from a tree without persistent znodes has no witness. */
+async function holdsData(store: Store, line: readonly Timeline[]): Promise<boolean> {
+  const window = line.flatMap(({ windows }) => windows).at(-1)
+  const copy = window?.copies.at(-1)
+  if (line.some(({ isEndLost, untilMs }) => isEndLost && untilMs > 0)) return true
+  if (window === undefined || copy === undefined) return false
+  const manifest = await readManifest(store, copy).catch(unlessDamage)
+  if (manifest === undefined || manifest.znodes > EMPTY_ZNODES_MAX) return true
+  const replay = await replayChain(store, chainFrom(window, copy), NEWEST).catch(unlessDamage)
+  return replay === undefined || witnessOf(replay.database) !== undefined
+}
+
+/**
+ * Writes the owner record. Returns false if another one has appeared since `catalog`. Of two
+ * archivers at least one sees the other. That needs no conditional write, which some stores ignore.
+ */
+export async function claim(
+  store: Store,
+  catalog: Catalog,
+  timeline: string,
+  header: HeaderFields,
+): Promise<boolean> {
+  const named = { kind: 'owner', timeline } as const
+  await writeHeader(store, named, { ...header, pending: true })
+  const owners = await store.list(OWNERS)
+  return owners.every(({ key }) => key === keyOf(named) || catalog.listed.has(key))
+}

@@ -1,0 +1,69 @@
+/** The cheap test of "restorable now", for the archiver and for `zk backups` (archive.md "Health"). */
+import { type Catalog, type Chain, chainFrom, type Timeline, type Window } from '../catalog.ts'
+import { ArchiveError, damaged, inColdStorage } from '../errors.ts'
+import { dataOf, keyOf, type Named } from '../names.ts'
+import { placeOf, type Store } from '../store.ts'
+import { checkSnapshot, fetchSegment, readManifest, unpackSegment } from './objects.ts'
+
+/** Of those that no earlier test has seen. The default interval gives 12 in a minute. */
+const SEGMENTS_READ_MAX = 64
+/** A larger snapshot is read only if the store has changed it. */
+const SNAPSHOT_READ_MAX_BYTES: number = 16 << 20
+
+export function objectsOf({ copy, segments }: Chain): readonly Named[] {
+  return [copy, dataOf(copy), ...segments]
+}
+
+/** What the listing alone says against an object. */
+export function listedFault({ listed, location }: Catalog, named: Named): ArchiveError | undefined {
+  const key = keyOf(named)
+  const [found, place] = [listed.get(key), `${location}/${key}`]
+  if (found === undefined) return damaged(place, 'is missing')
+  if (found.isCold) return inColdStorage(place)
+  return found.bytes === 0 ? damaged(place, 'is empty') : undefined
+}
+
+export class ChainCheck {
+  readonly #store: Store
+  /** Size and time of each object at the last test that has passed. */
+  #passed: ReadonlyMap<string, string> = new Map()
+
+  constructor(store: Store) {
+    this.#store = store
+  }
+
+  /** Tests the newest chain of the timeline, and returns its window. Rejects with ArchiveError. */
+  async run(catalog: Catalog, { windows, isEndLost, holes }: Timeline): Promise<Window> {
+    const store = this.#store
+    const window = windows.at(-1)
+    const copy = window?.copies.at(-1)
+    if (window === undefined || copy === undefined || isEndLost) {
+      throw new ArchiveError('damaged', holes.at(-1) ?? `${store.location} holds no full copy`)
+    }
+    const chain = chainFrom(window, copy)
+    const versions = new Map<string, string>()
+    for (const named of objectsOf(chain)) {
+      const fault = listedFault(catalog, named)
+      if (fault !== undefined) throw fault
+      const found = catalog.listed.get(keyOf(named))
+      versions.set(keyOf(named), `${found?.bytes} ${found?.writtenMs}`)
+    }
+    const isDue = (key: string, isDueIfNew: boolean): boolean =>
+      this.#passed.has(key) ? this.#passed.get(key) !== versions.get(key) : isDueIfNew
+
+    const manifest = await readManifest(store, copy)
+    const data = keyOf(dataOf(copy))
+    const bytes = catalog.listed.get(data)?.bytes
+    if (bytes !== manifest.bytes) {
+      const what = `is damaged: it has ${bytes} bytes; expected ${manifest.bytes}`
+      throw damaged(placeOf(store, data), what)
+    }
+    if (isDue(data, bytes <= SNAPSHOT_READ_MAX_BYTES)) await checkSnapshot(store, copy, manifest)
+    for (const [i, segment] of chain.segments.toReversed().entries()) {
+      if (!isDue(keyOf(segment), i < SEGMENTS_READ_MAX)) continue
+      await unpackSegment(store, segment, await fetchSegment(store, segment))
+    }
+    this.#passed = versions
+    return window
+  }
+}

@@ -1,0 +1,98 @@
+/** Deletes what retention.ts has decided, after it has restored what stays. */
+import type { Log } from '../../lib/base/ports.ts'
+import { type Catalog, type Timeline } from '../catalog.ts'
+import { isDamage, messageOf } from '../errors.ts'
+import { keyOf } from '../names.ts'
+import { type Base, type Expiry, expiryOf } from '../retention.ts'
+import type { Store } from '../store.ts'
+import { verifyChain } from './archive-history.ts'
+import { Backoff } from './pauses.ts'
+import { inGroups } from './read-catalog.ts'
+import { RemoteClock } from './remote-clock.ts'
+
+export interface PrunerOptions {
+  readonly store: Store
+  readonly retentionMs: number
+  readonly log: Log
+}
+
+/** Each attempt restores a chain, so a store that refuses to delete is not asked often. */
+const REFUSED_PAUSE_MS = 3_600_000
+
+export class Pruner {
+  readonly #options: PrunerOptions
+  readonly #leaderClock: RemoteClock
+  readonly #storeClock: RemoteClock = new RemoteClock()
+  /** Faults of chains, by the key of their copy. */
+  readonly #damaged = new Map<string, string>()
+  #failure: string | undefined = undefined
+  readonly #backoff: Backoff = new Backoff(1000, REFUSED_PAUSE_MS)
+  #notBeforeMs = 0
+
+  constructor(options: PrunerOptions, leaderClock: RemoteClock) {
+    this.#options = options
+    this.#leaderClock = leaderClock
+  }
+
+  /** Why expired objects are still there. */
+  get warning(): string | undefined {
+    const [reason] = this.#failure === undefined ? this.#damaged.values() : [this.#failure]
+    return reason && `expired objects stay: ${reason}`
+  }
+
+  /** Forgets earlier failures: their cause may be repaired. */
+  retry(): void {
+    this.#damaged.clear()
+    this.#notBeforeMs = 0
+  }
+
+  /** Never rejects: a failure becomes the warning. */
+  async run(catalog: Catalog, own: Timeline): Promise<void> {
+    const { store, log } = this.#options
+    this.#storeClock.see(own.writtenMs)
+    if (performance.now() < this.#notBeforeMs) return
+    try {
+      const { rounds } = await this.#verifiedExpiry(catalog, own)
+      const gone = new Set(rounds.flat())
+      for (const keys of rounds) await inGroups(keys, key => store.remove(key))
+      for (const key of gone) this.#damaged.delete(key)
+      if (gone.size > 0) log.info('deleted expired objects', { count: gone.size })
+      this.#failure = undefined
+      this.#backoff.reset()
+    } catch (error) {
+      this.#failure = messageOf(error)
+      this.#notBeforeMs = performance.now() + this.#backoff.nextMs()
+      log.warn('expired objects stay', { error: this.#failure })
+    }
+  }
+
+  /** The beginning of the window, by the earliest of three clocks. */
+  #sinceMs(): number {
+    const { retentionMs } = this.#options
+    const leader = this.#leaderClock
+    // After a whole window without a transaction, each of its moments has the newest state.
+    const byLeaderMs = leader.ageMs > retentionMs ? Number.POSITIVE_INFINITY : leader.nowMs
+    return Math.min(Date.now(), this.#storeClock.nowMs, byLeaderMs) - retentionMs
+  }
+
+  async #verifiedExpiry(catalog: Catalog, own: Timeline): Promise<Expiry> {
+    const sinceMs = this.#sinceMs()
+    for (;;) {
+      const expiry = expiryOf(catalog, own, sinceMs, copy => !this.#damaged.has(keyOf(copy)))
+      if (await this.#areSound(expiry.bases)) return expiry
+    }
+  }
+
+  async #areSound(bases: readonly Base[]): Promise<boolean> {
+    for (const { window, copy } of bases) {
+      try {
+        await verifyChain(this.#options.store, window, copy)
+      } catch (error) {
+        if (!isDamage(error)) throw error
+        this.#damaged.set(keyOf(copy), error.message)
+        return false
+      }
+    }
+    return true
+  }
+}

@@ -1,0 +1,61 @@
+/** Lists an archive, and reads the records that say whose its timelines are. */
+import { type Catalog, catalogOf, type Timeline } from '../catalog.ts'
+import { unlessDamage } from '../errors.ts'
+import { OWNERS, parseKey, ROOT } from '../names.ts'
+import type { HeaderFields } from '../records.ts'
+import type { Listed, Store } from '../store.ts'
+import { readHeader, readManifest } from './objects.ts'
+
+const REQUESTS_AT_ONCE = 8
+
+/** Sends a few requests at a time. The results are in the order of the items. */
+export async function inGroups<T, R>(
+  items: readonly T[],
+  request: (item: T) => Promise<R>,
+): Promise<readonly R[]> {
+  const results: R[] = []
+  for (let at = 0; at < items.length; at += REQUESTS_AT_ONCE) {
+    results.push(...(await Promise.all(items.slice(at, at + REQUESTS_AT_ONCE).map(request))))
+  }
+  return results
+}
+
+/** Rejects with ArchiveError. */
+export async function readCatalog(store: Store): Promise<Catalog> {
+  const headers = new Map<string, HeaderFields>()
+  const read = async (prefix: string): Promise<readonly Listed[]> => {
+    const listed = await store.list(prefix)
+    const records = listed
+      .flatMap(({ key }) => (key.endsWith('.json') ? (parseKey(key) ?? []) : []))
+      .filter(each => each.kind === 'owner' || each.kind === 'header')
+      .filter(({ timeline }) => !headers.has(timeline))
+    await inGroups(records, async named => {
+      const header = await readHeader(store, named).catch(unlessDamage)
+      if (header !== undefined) headers.set(named.timeline, header)
+    })
+    return listed
+  }
+  // In this order, the listing has the first copy of each record that is no longer pending.
+  const catalog = catalogOf(
+    store.location,
+    [...(await read(OWNERS)), ...(await read(ROOT))],
+    headers,
+  )
+  if (new Set(catalog.timelines.map(({ history }) => history)).size < 2) return catalog
+  return { ...catalog, timelines: await inGroups(catalog.timelines, each => sized(store, each)) }
+}
+
+async function sized(store: Store, timeline: Timeline): Promise<Timeline> {
+  const copy = timeline.windows.at(-1)?.copies.at(-1)
+  const manifest = copy && (await readManifest(store, copy).catch(unlessDamage))
+  return { ...timeline, znodes: manifest?.znodes }
+}
+
+/** Changes when an owner record is written or lost. */
+export function ownersVersion(listed: Iterable<Listed>): string {
+  return [...listed]
+    .filter(({ key }) => key.startsWith(OWNERS))
+    .map(({ key, bytes, writtenMs }) => `${key} ${bytes} ${writtenMs}`)
+    .sort()
+    .join()
+}

@@ -1,0 +1,172 @@
+/** Whether an ensemble may write to an archive (archive.md "Ownership"). */
+import { epochOf, epochTimeMs, hex, type Zxid } from '../lib/wire/ids.ts'
+import { type Catalog, CLOCK_SKEW_MS, type Timeline } from './catalog.ts'
+import { ownerText, timelineText } from './choice.ts'
+import { hasOwnerRecord, headsOf, lineOf, replacementOf } from './descent.ts'
+import type { HeaderFields } from './records.ts'
+import { timeText } from './target.ts'
+
+/** What the user has told the archiver. */
+export interface Claimant {
+  /** A name for the line of ensembles. On Kubernetes: `namespace/name`. */
+  readonly owner?: string | undefined
+  /** The last timeline of the line to replace. It acts once, because that ends the line. */
+  readonly takeOver?: string | undefined
+}
+
+/** What a leader says about its ensemble. */
+export interface Identity {
+  /** Apache's ensembles have none. */
+  readonly ensemble: string | undefined
+  readonly epoch: number
+}
+
+/** How a new timeline would enter the archive. */
+export type Entry =
+  | { readonly kind: 'first' }
+  | { readonly kind: 'take-over' | 'refused'; readonly head: Timeline }
+  /** Its tree must still show that it descends from the line of `parent`. */
+  | { readonly kind: 'successor'; readonly parent: Timeline }
+
+/** More than the elections during a gap. A restore raises the epoch by one for each second. */
+const ELECTIONS_MAX = 100
+/** Between clocks that are synchronised, and for the whole seconds of an epoch. */
+const OVERLAP_TOLERATED_MS = 5000
+
+export function hasIdentity({ header }: Timeline, { ensemble }: Identity): boolean {
+  return ensemble !== undefined && header?.ensemble === ensemble
+}
+
+/** Without identities this is only likely. Transactions or the tree must confirm it. */
+export function seemsWrittenBy(timeline: Timeline, identity: Identity): boolean {
+  if (identity.ensemble !== undefined && timeline.header?.ensemble !== undefined) {
+    return hasIdentity(timeline, identity)
+  }
+  const elections = identity.epoch - epochOf(timeline.end)
+  return elections >= 0 && elections < ELECTIONS_MAX
+}
+
+function isOpenTo({ header }: Timeline, { owner }: Claimant): boolean {
+  return header?.owner === undefined || header.owner === owner
+}
+
+function headToReplace({ timelines }: Catalog, { takeOver }: Claimant): Timeline | undefined {
+  return headsOf(timelines).find(({ name }) => name === takeOver)
+}
+
+/** The timeline that the archiver tries to continue. Undefined `identity`: no leader has answered. */
+export function ownTimeline(
+  catalog: Catalog,
+  claimant: Claimant,
+  identity: Identity | undefined,
+): Timeline | undefined {
+  const { timelines } = catalog
+  if (headToReplace(catalog, claimant) !== undefined) return undefined
+  return timelines.findLast(
+    each =>
+      isOpenTo(each, claimant) &&
+      (identity === undefined || seemsWrittenBy(each, identity)) &&
+      replacementOf(timelines, each.name) === undefined,
+  )
+}
+
+export function entryOf(catalog: Catalog, claimant: Claimant, identity: Identity): Entry {
+  const heads = headsOf(catalog.timelines)
+  const [named, head] = [headToReplace(catalog, claimant), heads.at(-1)]
+  if (head === undefined) return { kind: 'first' }
+  if (named !== undefined) return { kind: 'take-over', head: named }
+  const own = ownTimeline(catalog, claimant, identity)
+  if (own !== undefined) return { kind: 'successor', parent: own }
+  const owned = heads.some(hasOwnerRecord) ? heads.filter(hasOwnerRecord) : heads
+  const [parent, other] = owned.filter(each => isOpenTo(each, claimant))
+  const wasReplaced = catalog.timelines.some(each => hasIdentity(each, identity))
+  if (parent === undefined || other !== undefined || wasReplaced) return { kind: 'refused', head }
+  return { kind: 'successor', parent }
+}
+
+/**
+ * Whether the ensemble of `parent` served on after this one was restored. Then this one is a copy,
+ * also while the archiver of the original is away.
+ */
+export function hasOutlived(parent: Timeline, identity: Identity, nowMs: number): boolean {
+  const uploadedMs = Math.min(parent.untilMs, parent.writtenMs)
+  const transactionMs = parent.windows.at(-1)?.segments.at(-1)?.timeMs ?? 0
+  // A folder has the clock of its archiver, which may have been ahead.
+  const aliveMs = uploadedMs > nowMs + CLOCK_SKEW_MS ? transactionMs : uploadedMs
+  const restoredMs = epochTimeMs(identity.epoch)
+  return !seemsWrittenBy(parent, identity) && aliveMs > restoredMs + OVERLAP_TOLERATED_MS
+}
+
+function takeOverText({ name }: Timeline): string {
+  return `--take-over ${name} (in a ZkCluster: backup.takeOver)`
+}
+
+export function refusalText({ location }: Catalog, head: Timeline, reason: string): string {
+  return (
+    `${location} belongs to ${ownerText(head)}, ${reason}. This ensemble has no backups. Give it ` +
+    `another archive, restore it from this one, or take this one over with ${takeOverText(head)}`
+  )
+}
+
+function endsOf(ends: Iterable<readonly [string, Zxid]>): Record<string, string> {
+  return Object.fromEntries(Array.from(ends, ([name, end]) => [name, hex(end)]))
+}
+
+/** The part of a header that places its timeline among the others. */
+export type Placement = Omit<HeaderFields, 'began'>
+
+/** Of a timeline that follows `parent`. `isGap`: it holds the same history. */
+export function placeAfter({ timelines }: Catalog, parent: Timeline, isGap: boolean): Placement {
+  const window = parent.windows.at(-1)
+  const time = timeText(window?.untilMs ?? parent.untilMs)
+  return {
+    cause: isGap ? 'gap' : 'other-history',
+    parent: { timeline: parent.name, zxid: hex(window?.last ?? parent.end), time },
+    generation: (timelines.at(-1)?.generation ?? 0) + 1,
+    history: isGap ? parent.history : undefined,
+    follows: endsOf(lineOf(timelines, parent).map(({ name, end }) => [name, end])),
+    // The record of the take-over expires before the timelines that it has replaced.
+    replaces: timelines.map(({ name }) => name).filter(name => replacementOf(timelines, name)),
+  }
+}
+
+/** Of a timeline that ends all lines. Only that of its own ensemble still expires. */
+export function placeInstead(catalog: Catalog, head: Timeline, identity: Identity): Placement {
+  const { timelines } = catalog
+  const own = timelines.findLast(each => hasIdentity(each, identity))
+  const placement = placeAfter(catalog, own ?? head, false)
+  const replaces = timelines.map(({ name }) => name)
+  return { ...placement, follows: own && placement.follows, replaces }
+}
+
+/** The owner record for a timeline that continues. It may have had none. */
+export function adopted(timeline: Timeline, { owner }: Claimant, intervalMs: number): HeaderFields {
+  const { generation, history, follows, start, windows } = timeline
+  const began = timeText(windows[0]?.fromMs ?? 0)
+  const header = timeline.header ?? { cause: 'first', began }
+  const descent = { generation, history, follows: endsOf(follows), firstZxid: hex(start) }
+  return { ...header, ...descent, owner, intervalMs, pending: undefined }
+}
+
+/** A person has taken the archive over, or another archiver has begun a later timeline. */
+export function mustLeave({ timelines }: Catalog, name: string, claimant: Claimant): boolean {
+  if (replacementOf(timelines, name) !== undefined) return true
+  const own = timelines.find(each => each.name === name)
+  const last = timelines.findLast(each => each.history === own?.history && isOpenTo(each, claimant))
+  return last !== own
+}
+
+export interface Fork {
+  readonly message: string
+  /** Otherwise the other lines are from before owner records, and may have ended long ago. */
+  readonly isContested: boolean
+}
+
+export function forkOf({ timelines }: Catalog, own: Timeline): Fork | undefined {
+  const others = headsOf(timelines).filter(({ history }) => history !== own.history)
+  if (others[0] === undefined) return undefined
+  const message =
+    `the archive also holds ${others.map(timelineText).join(', and ')}. A restore may need the ` +
+    `name of a timeline. If this ensemble is the right one, say so with ${takeOverText(others[0])}`
+  return { message, isContested: others.some(hasOwnerRecord) }
+}

@@ -1,0 +1,116 @@
+/** Which objects have expired (archive.md "Retention"). This is the only place that decides it. */
+import { invariant } from '../lib/base/invariant.ts'
+import { type Catalog, catalogWithout, type Timeline, type Window } from './catalog.ts'
+import { headsOf, lineOf, succeeds } from './descent.ts'
+import { type Copy, dataOf, keyOf, type Named } from './names.ts'
+
+/** The copy with which a timeline begins after the deletion. */
+export interface Base {
+  readonly timeline: Timeline
+  readonly window: Window
+  readonly copy: Copy
+}
+
+export interface Expiry {
+  /** Nothing may be deleted before the chains of these copies were restored. */
+  readonly bases: readonly Base[]
+  /** Keys, in rounds that follow each other. */
+  readonly rounds: readonly (readonly string[])[]
+}
+
+/** An interruption leaves no copy that lacks its segments, and no object without its owner. */
+const ROUNDS: readonly (readonly Named['kind'][])[] = [
+  ['copy'],
+  ['data', 'segment', 'mark'],
+  ['header'],
+  ['owner'],
+]
+
+/**
+ * What the archiver of `own` may delete, so that every moment from `sinceMs` on stays restorable.
+ * `isSound` is false for a copy whose chain is known to be damaged. Throws InvariantError.
+ */
+export function expiryOf(
+  catalog: Catalog,
+  own: Timeline,
+  sinceMs: number,
+  isSound: (copy: Copy) => boolean,
+): Expiry {
+  const line = ownLine(catalog, own)
+  const candidates = line.flatMap(timeline => baseOf(timeline, sinceMs, isSound) ?? [])
+  const bases = new Set<Base>()
+  const expired = line.flatMap(timeline => {
+    const isOver = timeline !== own && timeline.untilMs < sinceMs
+    const successor = candidates.findLast(
+      ({ timeline: later, copy }) =>
+        isOver && succeeds(later, timeline) && writtenMs(catalog, copy) <= sinceMs,
+    )
+    const base = successor ?? candidates.find(each => each.timeline === timeline)
+    if (base === undefined) return []
+    const objects = successor === undefined ? objectsBefore(base, sinceMs) : timeline.objects
+    if (objects.length > 0) bases.add(base)
+    return objects
+  })
+  // An archiver that was killed during its first copy leaves records without data.
+  const abandoned = catalog.unfinished
+    .filter(each => each.writtenMs < sinceMs && each.header?.owner === own.header?.owner)
+    .flatMap(({ objects }) => objects)
+  const rounds = ROUNDS.map(kinds =>
+    [...expired, ...abandoned].filter(({ kind }) => kinds.includes(kind)).map(keyOf),
+  )
+  const expiry = { bases: [...bases], rounds }
+  if (expired.length > 0) assertHarmless(catalog, own, sinceMs, expiry)
+  return expiry
+}
+
+function writtenMs({ listed }: Catalog, copy: Copy): number {
+  return listed.get(keyOf(copy))?.writtenMs ?? Number.POSITIVE_INFINITY
+}
+
+/** Without the predecessors that it shares with another line. */
+function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
+  const others = headsOf(timelines).filter(({ history }) => history !== own.history)
+  const shared = new Set(others.flatMap(head => lineOf(timelines, head)))
+  return lineOf(timelines, own).filter(each => each === own || !shared.has(each))
+}
+
+/** The last sound copy that is older than the window. */
+function baseOf(
+  timeline: Timeline,
+  sinceMs: number,
+  isSound: (copy: Copy) => boolean,
+): Base | undefined {
+  return timeline.windows
+    .flatMap(window => window.copies.map(copy => ({ timeline, window, copy })))
+    .findLast(({ copy }) => copy.timeMs <= sinceMs && isSound(copy))
+}
+
+function objectsBefore({ timeline: { objects }, copy }: Base, sinceMs: number): readonly Named[] {
+  const newestMark = objects.findLast(({ kind }) => kind === 'mark')
+  return objects.filter(each => {
+    if (each.kind === 'header' || each.kind === 'owner') return false
+    if (each.kind === 'mark') return each !== newestMark && each.timeMs < copy.timeMs
+    if (each.kind === 'segment') return each.last <= copy.zxid && each.timeMs < sinceMs
+    return each.zxid < copy.zxid || (each.zxid === copy.zxid && each.timeMs < copy.timeMs)
+  })
+}
+
+/** Compares the archive with what would remain of it. */
+function assertHarmless(catalog: Catalog, own: Timeline, sinceMs: number, expiry: Expiry): void {
+  const gone = new Set(expiry.rounds.flat())
+  const { timelines: remaining } = catalogWithout(catalog, gone)
+  const line = lineOf(catalog.timelines, own)
+  for (const timeline of catalog.timelines) {
+    const facts = (): object => ({ timeline: timeline.name })
+    const rest = remaining.find(({ name }) => name === timeline.name)
+    if (rest?.objects.length === timeline.objects.length) continue
+    invariant(line.includes(timeline), 'retention deletes only in its own line', facts)
+    const [before, after] = [timeline.windows.at(-1), rest?.windows.at(-1)]
+    if (before === undefined || (timeline !== own && before.untilMs < sinceMs)) continue
+    const isKept = after?.last === before.last && after.fromMs <= Math.max(before.fromMs, sinceMs)
+    invariant(isKept, 'retention keeps every moment of the window', facts)
+  }
+  const isKept = ({ copy }: Base): boolean =>
+    !gone.has(keyOf(copy)) && !gone.has(keyOf(dataOf(copy)))
+  invariant(expiry.bases.some(isKept), 'retention keeps a chain that it has verified')
+}

@@ -1,0 +1,49 @@
+/**
+ * A znode keeps the zxid and the millisecond of its creation through every restore and recovery,
+ * also with Apache. So the oldest znode of a tree shows from which history the tree descends.
+ */
+import { type Zxid, zxid } from '../lib/wire/ids.ts'
+import { CONFIG_PATH } from '../lib/wire/paths.ts'
+import type { TreeTarget } from '../node/storage/tree-stream.ts'
+import { Field } from '../node/tree/columns.ts'
+import type { Database } from '../node/tree/database.ts'
+
+/** The transaction that wrote a znode. */
+export interface Witness {
+  readonly zxid: Zxid
+  readonly timeMs: number
+}
+
+/** Undefined: no client has left a persistent znode or value in the tree. */
+export function witnessOf({ tree }: Database): Witness | undefined {
+  const config = tree.find(CONFIG_PATH)
+  let oldest: Witness | undefined
+  for (let id = tree.beginScan(); id !== -1; id = tree.nextInScan(id)) {
+    if (id === config || tree.owner(id) !== 0n) continue
+    // No transaction has created the root, but one may have set its value.
+    const created = tree.long(id, Field.czxid)
+    const at = zxid(created > 0n ? created : tree.long(id, Field.mzxid))
+    if (at <= 0n || (oldest !== undefined && oldest.zxid <= at)) continue
+    oldest = { zxid: at, timeMs: tree.number(id, created > 0n ? Field.ctime : Field.mtime) }
+  }
+  tree.endScan()
+  return oldest
+}
+
+/** Searches a snapshot (disk.md "Snapshot layout") without building its tree. */
+export function witnessSearch({ zxid: at, timeMs }: Witness, onFound: () => void): TreeTarget {
+  return {
+    session: () => {},
+    acls: () => {},
+    end: () => {},
+    node: reader => {
+      // Path, value and ACL.
+      reader.range()
+      reader.range()
+      reader.long()
+      const [czxid, mzxid] = [reader.long(), reader.long()]
+      const [ctime, mtime] = [reader.longAsNumber(), reader.longAsNumber()]
+      if ((czxid === at && ctime === timeMs) || (mzxid === at && mtime === timeMs)) onFound()
+    },
+  }
+}
