@@ -521,6 +521,15 @@ spec:
                     - message: 'expected five fields of cron: minute, hour, day, month
                         and weekday'
                       rule: self.matches('^([-0-9A-Za-z*/,?#]+( [-0-9A-Za-z*/,?#]+){4}|@(hourly|daily|weekly|monthly))$')
+                  takeOver:
+                    description: Takes the archive from the ensemble that wrote this
+                      timeline, which the condition BackupHealthy names. It acts once,
+                      and deletes no backup of that ensemble.
+                    maxLength: 32
+                    type: string
+                    x-kubernetes-validations:
+                    - message: expected a timeline such as 20261125T140500Z-1f3a9c07
+                      rule: self.matches('^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}$')
                 required:
                 - destination
                 type: object
@@ -1773,9 +1782,9 @@ spec:
                     - message: expected a relative path such as nightly/zk.snapshot
                       rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                   source:
-                    description: 'The archive. Absent: `backup.destination`; if that
-                      holds no backup yet and no moment is named, the ensemble starts
-                      empty.'
+                    description: 'The archive, which must hold a backup. Absent: `backup.destination`;
+                      if that holds none yet and no moment is named, the ensemble
+                      starts empty, with a warning.'
                     properties:
                       caSecretName:
                         description: 'Secret with the endpoint''s authority in `ca.crt`.
@@ -1886,8 +1895,8 @@ spec:
                       rule: '!has(self.kmsKeyId) || !has(self.encryption) || self.encryption
                         != ''AES256'''
                   timeline:
-                    description: Needed only if several timelines of the archive hold
-                      that moment.
+                    description: Needed only if the restore lists several timelines,
+                      and asks for one.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:

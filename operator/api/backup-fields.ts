@@ -110,6 +110,11 @@ function location(name: string, description: string): ObjectSchema {
   }
 }
 
+function timelineField(description: string): Field {
+  const expected = 'a timeline such as 20261125T140500Z-1f3a9c07'
+  return text(32, '^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}$', expected, description)
+}
+
 const CRON_FIELD = '[-0-9A-Za-z*/,?#]+'
 
 export const BACKUP: Field = {
@@ -149,6 +154,10 @@ export const BACKUP: Field = {
       default: 5,
       description: 'How long a transaction waits before its upload.',
     },
+    takeOver: timelineField(
+      'Takes the archive from the ensemble that wrote this timeline, which the condition ' +
+        'BackupHealthy names. It acts once, and deletes no backup of that ensemble.',
+    ),
     resources: {
       ...RESOURCES,
       description:
@@ -167,8 +176,8 @@ export const RESTORE: Field = {
   fields: {
     source: location(
       'RestoreSource',
-      'The archive. Absent: `backup.destination`; if that holds no backup yet and no moment is ' +
-        'named, the ensemble starts empty.',
+      'The archive, which must hold a backup. Absent: `backup.destination`; if that holds none ' +
+        'yet and no moment is named, the ensemble starts empty, with a warning.',
     ),
     at: text(
       40,
@@ -182,11 +191,8 @@ export const RESTORE: Field = {
       'a zxid in quotation marks such as "0x100000a2f"',
       'The state just before the transaction with this zxid.',
     ),
-    timeline: text(
-      32,
-      '^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}$',
-      'a timeline such as 20261125T140500Z-1f3a9c07',
-      'Needed only if several timelines of the archive hold that moment.',
+    timeline: timelineField(
+      'Needed only if the restore lists several timelines, and asks for one.',
     ),
     snapshot: text(
       256,

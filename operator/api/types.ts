@@ -188,13 +188,18 @@ export interface Backup {
   /** How long a transaction waits before its upload. */
   readonly intervalSeconds: number
   /**
+   * Takes the archive from the ensemble that wrote this timeline, which the condition
+   * BackupHealthy names.
+   */
+  readonly takeOver?: string
+  /**
    * Requests and limits of the archiver, which holds the tree while it takes or verifies a
    * copy.
    */
   readonly resources?: JsonObject
 }
 
-/** The archive. */
+/** The archive, which must hold a backup. */
 export interface RestoreSource {
   /** A path in a bucket that exists: `s3://bucket/path`. */
   readonly url?: string
@@ -232,13 +237,13 @@ export interface RestoreSource {
 
 /** A new ensemble starts from a backup, by default from its newest state. */
 export interface Restore {
-  /** The archive. */
+  /** The archive, which must hold a backup. */
   readonly source?: RestoreSource
   /** The state at this time, or after the transaction with this zxid. */
   readonly at?: string
   /** The state just before the transaction with this zxid. */
   readonly before?: string
-  /** Needed only if several timelines of the archive hold that moment. */
+  /** Needed only if the restore lists several timelines, and asks for one. */
   readonly timeline?: string
   /** Instead of an archive, this snapshot file in the source, ours or from Apache. */
   readonly snapshot?: string

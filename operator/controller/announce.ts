@@ -1,5 +1,5 @@
 /** Events for changed conditions, for users who watch events only. */
-import type { Condition } from '../api/types.ts'
+import type { Condition, ZkClusterStatus } from '../api/types.ts'
 import type { EventRecord } from '../ports/kube-api.ts'
 
 /** Conditions that are reported as events, and the status that means trouble. */
@@ -41,6 +41,18 @@ export function announcements(
     }
     return wasBad ? [{ type: 'Normal', reason, message }] : []
   })
+}
+
+/** A mistyped destination looks like the archive of a first start, so each empty start is told. */
+export function restoreAnnouncements(
+  now: ZkClusterStatus,
+  before: ZkClusterStatus,
+): readonly Announcement[] {
+  if (now.restore?.zxid !== '0x0' || before.restore?.zxid === '0x0') return []
+  const message =
+    'the archive holds no data, so the ensemble starts empty. If you expected data, correct ' +
+    'backup.destination, delete the ZkCluster and the claims of its members, and apply it again'
+  return [{ type: 'Warning', reason: 'StartedEmpty', message }]
 }
 
 /** Events for a pool that the operator cannot manage. */

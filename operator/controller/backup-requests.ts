@@ -10,11 +10,10 @@ import { TOKEN_KEY } from '../desired/backup.ts'
 import { names } from '../desired/names.ts'
 import { lookAtRequests } from '../observe/backups.ts'
 import { backupHealth } from '../plan/backups.ts'
-import { conditions, type Finding } from '../plan/conditions.ts'
+import { conditions } from '../plan/conditions.ts'
+import { type Finding, no, yes } from '../plan/finding.ts'
 import { type KubeApi, unless } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
-
-const no = (reason: string, message: string): Finding => ({ status: 'False', reason, message })
 
 function isOpen({ meta, status }: ZkBackup): boolean {
   return !meta.isDeleting && status.zxid === undefined
@@ -33,10 +32,7 @@ export async function serveRequests(ports: ActPorts, observed: Observed): Promis
     if (copy !== undefined && copy !== null) {
       const { timeline, zxid, time, znodes, bytes } = copy
       const message = `the copy of ${zxid} is stored and verified`
-      await write(
-        { status: 'True', reason: 'Verified', message },
-        { timeline, zxid, time, znodes, bytes },
-      )
+      await write(yes('Verified', message), { timeline, zxid, time, znodes, bytes })
     } else if (health === undefined) {
       await write(no('NoDestination', 'the ZkCluster has no spec.backup'))
     } else if (answer === undefined || address === undefined || health.reason === 'Stopped') {

@@ -167,6 +167,24 @@ test('no member and no Service exists until the restore has succeeded', async ()
   equal(textAt(world.kube.find('ConfigMap', 'zk-ensemble'), 'data', 'first-start-until'), '')
 })
 
+test('a named source never starts empty, and an empty start is a warning', async () => {
+  const named = new TestWorld(1, { backup, restore: { source: backup.destination } })
+  await run(named)
+  match(argsOf(named), /^restore --if-missing/)
+
+  const world = new TestWorld(1, { backup, restore: {} })
+  await run(world)
+  const terminated = { exitCode: 0, message: '{"zxid":"0x0"}' }
+  const containerStatuses = [{ name: 'restore', state: { terminated } }]
+  runPod(world, 'Job', 'zk-restore', { phase: 'Succeeded', containerStatuses })
+  await run(world, 3)
+  const events = world.kube.events.filter(({ reason }) => reason === 'StartedEmpty')
+  deepEqual(
+    events.map(({ type }) => type),
+    ['Warning'],
+  )
+})
+
 test('kept claims win over the newest backup, and are in the way of an earlier moment', async () => {
   const world = await settled()
   world.edit({ backup, restore: { before: '0x100000005' } })

@@ -13,7 +13,12 @@ import type { Plan } from '../plan/plan.ts'
 import { orphanStatus, poolStatus } from '../plan/status.ts'
 import { type KubeApi, KubeError } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
-import { type Announcement, announcements, poolAnnouncements } from './announce.ts'
+import {
+  type Announcement,
+  announcements,
+  poolAnnouncements,
+  restoreAnnouncements,
+} from './announce.ts'
 
 export interface StatusWriter {
   readonly ports: { readonly kube: KubeApi }
@@ -59,7 +64,10 @@ export async function writeStatuses(
   // Last, so that it does not report success when another status is refused.
   if (isNews(status, cluster.status)) {
     await kube.applyStatus(clusterStatusOf(cluster.meta, status))
-    const news = announcements(status.conditions ?? [], cluster.status.conditions ?? [])
+    const news = [
+      ...announcements(status.conditions ?? [], cluster.status.conditions ?? []),
+      ...restoreAnnouncements(status, cluster.status),
+    ]
     await announce(kube, KINDS.cluster, cluster.meta, news)
   }
   if (isDue) figures.set(key, nowMs)

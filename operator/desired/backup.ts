@@ -99,6 +99,14 @@ function accessTo(place: BackupDestination): Access {
   }
 }
 
+/**
+ * Without the uid, so that the same manifest owns its archive after the loss of its Kubernetes. It
+ * is no option, because an older image would refuse that.
+ */
+function ownerVariable({ cluster: { meta } }: DesiredInput): Part {
+  return { name: 'ZK_ARCHIVE_OWNER', value: `${meta.namespace}/${meta.name}` }
+}
+
 /** A pod that runs `zk` with the image, the user and the nodes of the members. */
 function podSpec(input: DesiredInput, mounts: readonly Mount[], container: Part, more: Part): Part {
   const { meta, spec } = input.cluster
@@ -216,6 +224,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
       `--retention=${backup.retention}`,
       `--interval=${backup.intervalSeconds}s`,
       `--listen=0.0.0.0:${PORTS.admin}`,
+      ...(backup.takeOver === undefined ? [] : [`--take-over=${backup.takeOver}`]),
       location,
       `${Path.config}/zoo.cfg`,
     ],
@@ -226,6 +235,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
       ...(kerberos ? [{ name: 'SERVER_JVMFLAGS', value: kerberosFlags(kerberos).trim() }] : []),
       ...(auth === 'clients' ? [] : [{ name: 'SERVER_JVMFLAGS', value: LOGINS_FLAG }]),
       { name: 'ZK_ARCHIVE', value: location },
+      ownerVariable(input),
       { name: 'ZK_ARCHIVE_TOKEN', valueFrom: token },
       { name: 'ZK_SERVER', value: `${names.client(meta.name)}:${PORTS.client}` },
     ],
@@ -288,10 +298,8 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
   if (restore === undefined || source === undefined) return undefined
   const { location, env, mounts } = accessTo(source)
   const { at, before, timeline, snapshot } = restore
-  const placeOf = (place?: BackupDestination): string =>
-    [place?.url, place?.endpoint, place?.claimName, place?.path].join(' ')
   // The first ensemble of a manifest that restores from its own archive finds nothing there.
-  const mayBeEmpty = !isFixed(restore) && placeOf(source) === placeOf(backup?.destination)
+  const mayBeEmpty = !isFixed(restore) && restore.source === undefined
   const args = [
     'restore',
     ...Object.entries(defined({ at, before, timeline, snapshot })).map(
@@ -315,7 +323,7 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
     spec: podSpec(
       input,
       [data, ...mounts],
-      { name: 'restore', args, env },
+      { name: 'restore', args, env: [...env, ownerVariable(input)] },
       { restartPolicy: 'OnFailure' },
     ),
   }

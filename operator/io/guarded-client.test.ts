@@ -23,9 +23,12 @@ test('pods with access to the node or to foreign Secrets are not applied', async
   const applied: string[] = []
   const server = http.createServer((request, response) => {
     if (request.method === 'PATCH') applied.push(String(request.url).replace(/\?.*/, ''))
-    const cluster = { own: 'zk', other: 'postgres' }[request.url?.split('/').at(-1) ?? '']
+    const label = request.url?.endsWith('/archive') === true ? 'backup-of' : 'cluster'
+    const cluster = { own: 'zk', archive: 'zk', other: 'postgres' }[
+      request.url?.split('/').at(-1) ?? ''
+    ]
     if (request.method === 'GET' && cluster === undefined) response.writeHead(404)
-    response.end(JSON.stringify({ metadata: { labels: { 'zkcluster.dev/cluster': cluster } } }))
+    response.end(JSON.stringify({ metadata: { labels: { [`zkcluster.dev/${label}`]: cluster } } }))
   })
   const { promise, resolve } = Promise.withResolvers<void>()
   server.listen(0, '127.0.0.1', resolve)
@@ -52,11 +55,13 @@ test('pods with access to the node or to foreign Secrets are not applied', async
     ...setWith({ persistentVolumeClaim: { claimName } }),
     ...KINDS.job,
   })
-  await rejects(client.apply(jobWith('other')), /PersistentVolumeClaim other does not say/)
+  await rejects(client.apply(jobWith('other')), /PersistentVolumeClaim other .*backup-of: zk$/)
+  await refused({ secret: { secretName: 'archive' } }, /Secret archive does not say/)
   await rejects(client.apply(setWith({ emptyDir: {} }, 'other')), /ServiceAccount other does not/)
   deepEqual(applied, [])
   await client.apply(setWith({ secret: { secretName: 'own' } }))
   deepEqual(applied, ['/apis/apps/v1/namespaces/apps/statefulsets/zk'])
   await client.apply(jobWith('own'))
+  await client.apply(jobWith('archive'))
   deepEqual(applied.at(-1), '/apis/batch/v1/namespaces/apps/jobs/zk')
 })

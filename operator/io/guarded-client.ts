@@ -46,9 +46,14 @@ export class GuardedClient extends KubeClient {
       ...claims.map(name => ({ ...KINDS.claim, namespace, name })),
     ]
     for (const key of used) {
-      const missing = missingGuardLabels({ namespace, ...(await this.get(key))?.metadata }, cluster)
+      const found = (await this.get(key))?.metadata
+      const missing = missingGuardLabels({ namespace, ...found }, cluster)
       if (missing === undefined) continue
-      return `${key.kind} ${key.name} does not say that it is for this cluster; expected ${missing}`
+      // People delete the claims of members by the label of the cluster. An archive must stay.
+      const isArchive = key.kind === KINDS.claim.kind
+      if (isArchive && found?.labels?.[Label.backupOf] === cluster.name) continue
+      const expected = isArchive ? `the label ${Label.backupOf}: ${cluster.name}` : missing
+      return `${key.kind} ${key.name} does not say that it is for this cluster; expected ${expected}`
     }
     return undefined
   }

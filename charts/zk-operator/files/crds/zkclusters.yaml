@@ -722,6 +722,14 @@ spec:
                       maximum: 3600
                       description: How long a transaction waits before its upload.
                       default: 5
+                    takeOver:
+                      type: string
+                      maxLength: 32
+                      description: Takes the archive from the ensemble that wrote this timeline, which the condition
+                        BackupHealthy names. It acts once, and deletes no backup of that ensemble.
+                      x-kubernetes-validations:
+                        - rule: self.matches('^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}$')
+                          message: expected a timeline such as 20261125T140500Z-1f3a9c07
                     resources:
                       type: object
                       properties:
@@ -845,8 +853,8 @@ spec:
                           x-kubernetes-validations:
                             - rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                               message: expected a relative path such as backups/zk
-                      description: "The archive. Absent: `backup.destination`; if that holds no backup yet and no moment
-                        is named, the ensemble starts empty."
+                      description: "The archive, which must hold a backup. Absent: `backup.destination`; if that holds
+                        none yet and no moment is named, the ensemble starts empty, with a warning."
                       x-kubernetes-validations:
                         - rule: has(self.url) != has(self.claimName)
                           message: expected either url or claimName
@@ -874,7 +882,7 @@ spec:
                     timeline:
                       type: string
                       maxLength: 32
-                      description: Needed only if several timelines of the archive hold that moment.
+                      description: Needed only if the restore lists several timelines, and asks for one.
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}$')
                           message: expected a timeline such as 20261125T140500Z-1f3a9c07
