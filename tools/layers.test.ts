@@ -189,6 +189,18 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   ],
   'test/sim/main.ts': ['*', 'lib/base', 'lib/base/io', 'test/sim'],
   'test/sim/io': ['*', 'lib/base', 'lib/base/io', 'test/sim'],
+  'test/sim/io/archive': [
+    '*',
+    'lib/base',
+    'lib/base/io',
+    'lib/wire',
+    'archive',
+    'archive/io',
+    'node/io',
+    'node/storage',
+    'node/tree',
+    'test/sim',
+  ],
   'test/sim': [
     'lib/base',
     'lib/wire',

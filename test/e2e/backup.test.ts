@@ -7,64 +7,21 @@
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { after, before, describe, test } from 'node:test'
-import type { ZkBackupStatus, ZkClusterStatus } from '../../operator/api/types.ts'
 import { Authority } from '../../tools/certificates.ts'
-import { BUCKET, KEYS, S3Server } from '../interop/backups/s3-server.ts'
-import { poll } from '../interop/harness/wait.ts'
-import { apply, kubectl, read } from './kube.ts'
+import { BUCKET, KEYS, type S3Server } from '../interop/backups/s3-server.ts'
+import { API, clustersIn, has, isArchiving, startStore } from './backups.ts'
+import { apply, kubectl } from './kube.ts'
 import { zkIn } from './members.ts'
 import { assertUnnoticed, installOperator, startLoad, stopLoad } from './scene.ts'
 
 const NAMESPACE = 'backed-up'
 const HERE = ['-n', NAMESPACE]
-const API = 'zkcluster.dev/v1alpha1'
-const WAIT_MS = 300_000
+const { awaitStatus, create, takeCopy } = clustersIn(NAMESPACE)
 
 const inMember = (pod: string, ...words: readonly string[]): Promise<string> =>
   zkIn(NAMESPACE, pod, ...words)
 const inArchiver = (...words: readonly string[]): Promise<string> =>
   kubectl(...HERE, 'exec', 'deploy/zk-archiver', '--', 'node', '/app/bin/zk', ...words)
-
-async function awaitStatus(
-  name: string,
-  isSo: (status: ZkClusterStatus) => boolean,
-): Promise<ZkClusterStatus> {
-  let last: ZkClusterStatus = {}
-  const look = async (): Promise<ZkClusterStatus | undefined> => {
-    last = (await read<{ status?: ZkClusterStatus }>(...HERE, 'zk', name)).status ?? {}
-    return isSo(last) ? last : undefined
-  }
-  return await poll(String(isSo), look, WAIT_MS, 1000).catch((cause: unknown) => {
-    throw new Error(`${String(isSo)}: ${JSON.stringify(last, null, 1)}`, { cause })
-  })
-}
-
-function has({ conditions = [] }: ZkClusterStatus, type: string, reason: string): boolean {
-  return conditions.some(each => each.type === type && each.reason === reason)
-}
-
-const isArchiving = (status: ZkClusterStatus): boolean =>
-  has(status, 'Ready', 'Settled') && has(status, 'BackupHealthy', 'Archiving')
-
-function create(name: string, spec: object): Promise<void> {
-  return apply({
-    apiVersion: API,
-    kind: 'ZkCluster',
-    metadata: { name, namespace: NAMESPACE },
-    spec,
-  })
-}
-
-async function takeCopy(name: string, cluster: string = 'zk'): Promise<ZkBackupStatus> {
-  await apply({
-    apiVersion: API,
-    kind: 'ZkBackup',
-    metadata: { name, namespace: NAMESPACE },
-    spec: { cluster },
-  })
-  await kubectl(...HERE, 'wait', '--for=condition=Complete', `zkbackup/${name}`, '--timeout=120s')
-  return (await read<{ status: ZkBackupStatus }>(...HERE, 'zkbackup', name)).status
-}
 
 /** The digests that a member has recorded, at every 128th zxid. */
 async function digestsOf(pod: string): Promise<readonly { zxid: string; digest: string }[]> {
@@ -114,10 +71,7 @@ void describe('continuous backups', () => {
   }
 
   before(async () => {
-    const [, plane] =
-      /"serverAddress": ?"([^":]+)/.exec(await kubectl('get', '--raw', '/api')) ?? []
-    assert.ok(plane !== undefined, 'the control plane has an address')
-    s3 = await S3Server.start('seaweedfs', plane)
+    s3 = await startStore()
     destination = { url: `s3://${BUCKET}/zk`, endpoint: s3.endpoint, secretName: 'keys' }
     await installOperator()
   })

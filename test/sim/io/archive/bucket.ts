@@ -1,0 +1,78 @@
+/** A store in memory that fails, fills, and loses objects. */
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { ArchiveError, damaged } from '../../../../archive/errors.ts'
+import type { Listed, Store } from '../../../../archive/store.ts'
+import type { World } from '../../world.ts'
+import { sleep, trueMs } from './runtime.ts'
+
+export interface Kept extends Listed {
+  readonly content: Buffer
+}
+
+export type Access = 'write' | 'remove'
+
+export class Bucket {
+  readonly objects: Map<string, Kept> = new Map()
+  /** Of the requests. A request that fails may have had its effect. */
+  failingPercent = 0
+  capacityBytes: number = Number.POSITIVE_INFINITY
+  clockErrorMs = 0
+  readonly #world: World
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  get usedBytes(): number {
+    return [...this.objects.values()].reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
+  keys(pattern: RegExp): readonly string[] {
+    return [...this.objects.keys()].filter(key => pattern.test(key)).sort()
+  }
+
+  put(key: string, content: Buffer): void {
+    const writtenMs = trueMs() + this.clockErrorMs
+    this.objects.set(key, { key, content, bytes: content.length, writtenMs, isCold: false })
+  }
+
+  /** Without `onChange`, requests take no time and never fail: that is the view of the checkers. */
+  open(onChange?: (access: Access, key: string) => void): Store {
+    const { objects } = this
+    const travel = async (): Promise<void> => {
+      if (onChange === undefined) return
+      const { random } = this.#world
+      await sleep(random.between(1, 30))
+      if (random.chance(this.failingPercent)) throw new ArchiveError('store', 'the store is down')
+    }
+    return {
+      location: 's3://sim',
+      list: async (prefix: string, after: string = '') => {
+        await travel()
+        return [...objects.values()].filter(({ key }) => key.startsWith(prefix) && key > after)
+      },
+      async *read(key) {
+        await travel()
+        const found = objects.get(key)
+        if (found?.isCold !== false) throw damaged(key, found ? 'is cold' : 'is missing')
+        yield found.content
+      },
+      write: async (key, chunks) => {
+        const content = await buffer(Readable.from(chunks))
+        await travel()
+        const { capacityBytes } = this
+        if (Number.isFinite(capacityBytes) && this.usedBytes + content.length > capacityBytes) {
+          throw new ArchiveError('store', 'the store is full')
+        }
+        onChange?.('write', key)
+        this.put(key, content)
+        await travel()
+      },
+      remove: async key => {
+        await travel()
+        if (objects.delete(key)) onChange?.('remove', key)
+      },
+    }
+  }
+}
