@@ -1,5 +1,5 @@
 /** Errors of commands: the message of zkCli.sh, and advice on what to do next. */
-import { ZkError, type ZkErrorCode } from '../client/errors.ts'
+import { isWatchRefusal, ZkError, type ZkErrorCode } from '../client/errors.ts'
 import { SubtreeError, UnfinishedError } from '../client/subtree/job.ts'
 import { shownJson, shownName } from '../lib/base/shown.ts'
 
@@ -93,6 +93,10 @@ export function commandError(error: unknown): CommandError {
     return new CommandError(error instanceof Error ? messageOf(error) : String(error))
   }
   const { code, path } = error
+  if (isWatchRefusal(error)) {
+    const advice = 'read without a watch; `zk status` says whether a member is short of memory'
+    return new CommandError(shownName(error.message), advice, EXIT_FAILED, error)
+  }
   const sentence = SENTENCES[code]
   if (sentence === undefined || path === undefined) {
     return new CommandError(shownName(error.message), ADVICE[code], EXIT_FAILED, error)

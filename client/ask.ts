@@ -11,14 +11,9 @@ import type { Writer } from '../lib/wire/writer.ts'
 import type { PendingCall } from './calls.ts'
 import type { Driver } from './driver.ts'
 import { type Asked, replyError, ZkError } from './errors.ts'
+import type { Signal } from './persist.ts'
 
-/** The part of an AbortSignal that the client uses. */
-export interface Signal {
-  readonly aborted: boolean
-  readonly reason: unknown
-  addEventListener(type: 'abort', listener: () => void): void
-  removeEventListener(type: 'abort', listener: () => void): void
-}
+export type { Signal }
 
 export interface Request<T> extends Asked {
   readonly type: number

@@ -5,6 +5,7 @@ import { readStat, type Stat } from '../lib/wire/records/data.ts'
 import type { FieldsOf, OperationName, ResultOf } from '../lib/wire/records/operations.ts'
 import {
   ABORTABLE,
+  COUNT,
   checkArgument,
   checkNoMore,
   checkOptions,
@@ -123,6 +124,17 @@ export class ZkClient {
   /** Removes a listener of `on` or `once`. */
   off(event: ClientEvent, listener: StateListener): void {
     this.#driver.events.remove(event, listener)
+  }
+
+  /**
+   * Waits before a refused request is repeated: up to 0.1 s after the first failure, twice as long
+   * after each further one, and at most 2 s. Ends early when the state changes.
+   */
+  async backOff(failures: number, options: Abortable = NO_OPTIONS): Promise<void> {
+    const asked = { operation: 'backOff', path: undefined }
+    checkArgument('failures', failures, COUNT, asked)
+    checkOptions(options, ABORTABLE, asked, arguments[2])
+    await this.#driver.backOff(failures, options.signal)
   }
 
   /** A random UUID, for unique names. */
@@ -309,11 +321,11 @@ export class ZkClient {
     return await askRead(this.#driver, this.#chroot, GET_DATA, path, options)
   }
 
-  /** The data of a znode parsed as JSON; undefined if it is empty. */
-  async getJson(path: string, options: Watched = NO_OPTIONS): Promise<unknown> {
+  /** The data of a znode parsed as JSON; undefined if it is empty. `T` is not checked. */
+  async getJson<T = unknown>(path: string, options: Watched = NO_OPTIONS): Promise<T | undefined> {
     const asked = { operation: 'getJson', path }
     checkNoMore(arguments[2], asked)
-    return znodes.parsed(await this.getData(path, options), asked)
+    return znodes.parsed(await this.getData(path, options), asked) as T | undefined
   }
 
   async getChildren(path: string, options: Watched = NO_OPTIONS): Promise<Children> {

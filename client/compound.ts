@@ -7,10 +7,11 @@ import { childOf } from './chroot.ts'
 import {
   hasCode,
   isPassing,
+  isRefusal,
   type Lasting,
-  nextChance,
   orAbort,
   persist,
+  Retry,
   unless,
 } from './persist.ts'
 import type { AclEntry, Created, CreateOptions, Data, ZnodeData } from './znodes.ts'
@@ -72,7 +73,9 @@ export async function createProtected(
   zk: Znodes,
   path: string,
   create: (path: string) => Promise<Created>,
+  signal: Signal | undefined,
 ): Promise<Created> {
+  const retry = new Retry(zk, signal)
   const parent = parentOf(path) || '/'
   const prefix = `_c_${zk.uuid()}-${nameOf(path)}`
   for (;;) {
@@ -80,9 +83,10 @@ export async function createProtected(
       return await create(childOf(parent, prefix))
     } catch (error) {
       if (!isPassing(zk, error)) throw error
-      await nextChance(zk)
-      const found = await persist(zk, () => find(zk, parent, prefix))
+      // Also after an abort, because the caller must then delete the znode.
+      const found = isRefusal(error) ? undefined : await persist(zk, () => find(zk, parent, prefix))
       if (found !== undefined) return found
+      await retry.after(error)
     }
   }
 }
@@ -116,7 +120,7 @@ export async function createWith(
   }
   if (!isProtected) return await create(path, { signal })
   if (signal?.aborted === true) throw signal.reason
-  const created = createProtected(zk, path, at => create(at, {}))
+  const created = createProtected(zk, path, at => create(at, {}), signal)
   // The caller never learns the name, so it could not delete the znode.
   return await orAbort(created, signal, own => persist(zk, () => zk.delete(own.path)))
 }

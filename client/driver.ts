@@ -4,6 +4,7 @@ import type { Call, PendingCall } from './calls.ts'
 import type { ZkError } from './errors.ts'
 import { Events } from './events.ts'
 import type { AuthInfo, LoginPorts } from './login.ts'
+import { orAbort, type Signal } from './persist.ts'
 import { Session, type SessionOptions, type SessionOutputs, type SessionState } from './session.ts'
 import type { Watch } from './watch.ts'
 import { Watches } from './watches.ts'
@@ -58,6 +59,9 @@ export interface ClientPorts extends LoginPorts {
   readonly diagnostics?: Diagnostics
 }
 
+const BACK_OFF_FIRST_MS = 100
+const BACK_OFF_MAX_MS = 2000
+
 export class Driver implements SessionOutputs {
   readonly session: Session
   readonly watches: Watches = new Watches()
@@ -91,6 +95,25 @@ export class Driver implements SessionOutputs {
     const word = (): string => this.#ports.random.int(0x10000).toString(16).padStart(4, '0')
     const [a, b, c, d, e, f] = Array.from({ length: 6 }, word)
     return `${a}${b}-${c}-4${word().slice(1)}-a${word().slice(1)}-${d}${e}${f}`
+  }
+
+  /** Ends early with the next state, because another server may accept the request. */
+  async backOff(failures: number, signal: Signal | undefined): Promise<void> {
+    if (this.session.isOver) return
+    const { timers, random } = this.#ports
+    const halfMs = Math.min(BACK_OFF_MAX_MS, BACK_OFF_FIRST_MS * 2 ** (failures - 1)) / 2
+    let wake = (): void => {}
+    const due = new Promise<void>(resolve => {
+      wake = () => resolve()
+    })
+    const alarm = timers.after(halfMs + random.int(halfMs), wake)
+    const off = this.events.add('state', wake)
+    try {
+      await orAbort(due, signal)
+    } finally {
+      alarm.cancel()
+      off()
+    }
   }
 
   start(): void {

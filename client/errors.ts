@@ -25,6 +25,7 @@ const REASONS: Readonly<Partial<Record<ZkErrorCode, string>>> = {
   authFailed: 'the server does not accept the credentials',
   noWatcher: 'there is no such watch',
   quotaExceeded: 'the quota of the subtree is used up',
+  throttledOp: 'the server is overloaded, or this session is above its request rate',
   reconfigDisabled: 'reconfigEnabled is not set on the servers',
   newConfigNoQuorum: 'no quorum of the new voters is connected and up to date',
   sessionClosedRequireSaslAuth: 'the servers want clients to authenticate',
@@ -85,8 +86,21 @@ export function replyError(err: number, asked: Asked): ZkError {
   return new ZkError('apiError', asked, { reason: `the server says ${errorName(err)}` })
 }
 
-/** A create fails with `noNode` if the parent is missing. Undefined: the code says enough. */
+const WATCHING: ReadonlySet<string> = new Set(['exists', 'getData', 'getChildren', 'addWatch'])
+
+/** Quotas limit only writes. For a read, `quotaExceeded` means that its watch was refused. */
+export function isWatchRefusal(error: unknown): boolean {
+  return error instanceof ZkError && error.code === 'quotaExceeded' && WATCHING.has(error.operation)
+}
+
+/** What a code means for this operation. Undefined: the code says enough. */
 function causeOf(code: ZkErrorCode, { operation, path }: Asked): string | undefined {
+  if (code === 'quotaExceeded' && WATCHING.has(operation)) {
+    return 'the server refuses another watch: it is short of memory, or this session has reached session.maxWatches'
+  }
+  if (code === 'quotaExceeded' && operation === 'create') {
+    return `${reasonOf(code)}, or this session has reached session.maxEphemerals`
+  }
   if (code !== 'noNode' || operation !== 'create' || path === undefined) return undefined
   const parent = parentOf(path)
   // The root of an ensemble always exists, but the root of a client may be a chroot.

@@ -12,6 +12,7 @@ const STAT = {} as ZnodeData['stat']
 function clientThatFails(codes: ZkErrorCode[], text: string) {
   const watchers: (Watcher | undefined)[] = []
   const client = {
+    backOff: async (): Promise<void> => {},
     exists: async (_: string, { watch }: { watch: Watcher | undefined }): Promise<unknown> => {
       watchers.push(watch)
       return STAT

@@ -1,11 +1,12 @@
 /** Follows a znode's content with one-shot watches, which every server supports. */
 import type { Signal } from './ask.ts'
-import { hasCode, PASSING } from './persist.ts'
+import { isWatchRefusal } from './errors.ts'
+import { hasCode, isPassing, type Lasting, Retry, unless } from './persist.ts'
 import type { Watch } from './watch.ts'
 import type { Watcher } from './watches.ts'
 import type { ZnodeData } from './znodes.ts'
 
-interface Readable {
+interface Readable extends Pick<Lasting, 'backOff'> {
   getData(path: string, options: Options): Promise<ZnodeData>
   exists(path: string, options: Options): Promise<unknown>
 }
@@ -31,13 +32,25 @@ export async function* follow(
   }
   signal?.addEventListener('abort', onAbort)
   let isBegun = false
+  let last: ZnodeData | undefined
   try {
-    for (;;) {
-      const value = await read(client, path, options, changes)
-      if (value === 'again') continue
+    for (let retry = new Retry(client, signal), isPolled = false; ; ) {
+      let found: Found
+      try {
+        found = await read(client, path, options)
+      } catch (error) {
+        if (!isPassing(changes, error)) throw error
+        await retry.after(error)
+        continue
+      }
+      const { value, refusal } = found
       isBegun = true
-      yield value
-      if ((await changes.next()).done === true) return
+      if (!isPolled || value?.stat.mzxid !== last?.stat.mzxid) yield value
+      last = value
+      isPolled = refusal !== undefined
+      if (isPolled) await retry.after(refusal)
+      else if ((await changes.next()).done === true) return
+      else retry = new Retry(client, signal)
     }
   } catch (error) {
     // A loop ends with its client, also if the client closes while the loop reads.
@@ -48,23 +61,23 @@ export async function* follow(
   }
 }
 
-/**
- * Reads the content and sets a watch for the next change. Returns undefined if the znode does not
- * exist.
- */
-async function read(
-  client: Readable,
-  path: string,
-  options: Options,
-  changes: Watch,
-): Promise<ZnodeData | undefined | 'again'> {
+interface Found {
+  /** Undefined if the znode does not exist. */
+  readonly value: ZnodeData | undefined
+  /** The server has refused the watch, so the loop must poll. */
+  readonly refusal?: unknown
+}
+
+/** Reads the content and sets a watch for the next change. */
+async function read(client: Readable, path: string, options: Options): Promise<Found> {
+  let refusal: unknown
   try {
-    if ((await client.exists(path, options)) === undefined) return undefined
-    // The znode may have been deleted in between. The watch reports that.
-    return await client.getData(path, { ...options, watch: undefined })
+    if ((await client.exists(path, options)) === undefined) return { value: undefined }
   } catch (error) {
-    if (hasCode(error, ...PASSING) && !changes.isOver) return 'again'
-    if (!hasCode(error, 'noNode')) throw error
-    return undefined
+    if (!isWatchRefusal(error)) throw error
+    refusal = error
   }
+  // The znode may have been deleted in between. The watch reports that.
+  const value = await unless('noNode', client.getData(path, { ...options, watch: undefined }))
+  return { value, refusal }
 }

@@ -1,13 +1,18 @@
 /** Repeats requests that fail only because of the present connection, server or session. */
-import type { Signal } from './ask.ts'
-import { ZkError, type ZkErrorCode } from './errors.ts'
-import type { SessionState } from './session.ts'
+import { isWatchRefusal, ZkError, type ZkErrorCode } from './errors.ts'
+
+/** The part of an AbortSignal that the client uses. */
+export interface Signal {
+  readonly aborted: boolean
+  readonly reason: unknown
+  addEventListener(type: 'abort', listener: () => void): void
+  removeEventListener(type: 'abort', listener: () => void): void
+}
 
 /** The part of a ZkClient that matters here. */
 export interface Lasting {
   readonly isOver: boolean
-  readonly state: SessionState
-  on(event: 'state', listener: () => void): () => void
+  backOff(failures: number, options: { readonly signal?: Signal | undefined }): Promise<void>
 }
 
 /** Errors that end with the present connection, server or session. */
@@ -33,34 +38,79 @@ export async function unless<T>(code: ZkErrorCode, request: Promise<T>): Promise
   }
 }
 
-/** Whether the request can succeed later, with the same client. */
-export function isPassing(zk: Lasting, error: unknown): boolean {
-  return hasCode(error, ...PASSING) && !zk.isOver
+/** The server has not executed the request, and would refuse it again at once. */
+export function isRefusal(error: unknown): boolean {
+  return hasCode(error, 'notReadOnly', 'throttledOp', 'quotaExceeded')
 }
 
-/** After `isPassing`: waits where a repeated write would fail again at once. */
-export async function nextChance(zk: Lasting): Promise<void> {
-  if (zk.state === 'read-only') await stateChange(zk)
+/** Whether the request can succeed later, with the same client. Callers learn of a full quota. */
+export function isPassing(zk: Pick<Lasting, 'isOver'>, error: unknown): boolean {
+  return (hasCode(error, ...PASSING, 'throttledOp') || isWatchRefusal(error)) && !zk.isOver
 }
 
-/** Repeats a request that may be executed twice, until it has an answer. */
-export async function persist<T>(zk: Lasting, request: () => Promise<T>): Promise<T> {
+export function throwIfAborted(signal: Signal | undefined): void {
+  if (signal?.aborted === true) throw signal.reason
+}
+
+/** The pauses between the attempts of one request. */
+export class Retry {
+  readonly #zk: Pick<Lasting, 'backOff'>
+  readonly #signal: Signal | undefined
+  #refusals = 0
+
+  constructor(zk: Pick<Lasting, 'backOff'>, signal: Signal | undefined) {
+    this.#zk = zk
+    this.#signal = signal
+  }
+
+  /** Resolves when the next attempt is due. Rejects with the reason of the signal. */
+  async after(error: unknown): Promise<void> {
+    // After other errors, the request waits for the next connection, which has its own back-off.
+    if (isRefusal(error) || hasCode(error, 'sessionMoved')) {
+      await this.#zk.backOff(++this.#refusals, { signal: this.#signal })
+    }
+    throwIfAborted(this.#signal)
+  }
+}
+
+/**
+ * Repeats a request that may be executed twice, until it has an answer. The signal prevents further
+ * attempts, and does not interrupt the present one.
+ */
+export async function persist<T>(
+  zk: Lasting,
+  request: () => Promise<T>,
+  signal?: Signal,
+): Promise<T> {
+  return await repeat(new Retry(zk, signal), request, error => isPassing(zk, error))
+}
+
+/** Like `persist`, but also while a quota is full. For a recipe that restores its state. */
+export async function restore<T>(
+  zk: Lasting,
+  request: () => Promise<T>,
+  signal?: Signal,
+): Promise<T> {
+  return await repeat(
+    new Retry(zk, signal),
+    request,
+    error => isPassing(zk, error) || isRefusal(error),
+  )
+}
+
+async function repeat<T>(
+  retry: Retry,
+  request: () => Promise<T>,
+  isRepeated: (error: unknown) => boolean,
+): Promise<T> {
   for (;;) {
     try {
       return await request()
     } catch (error) {
-      if (!isPassing(zk, error)) throw error
-      await nextChance(zk)
+      if (!isRepeated(error)) throw error
+      await retry.after(error)
     }
   }
-}
-
-async function stateChange(zk: Lasting): Promise<void> {
-  let off = (): void => {}
-  await new Promise<void>(resolve => {
-    off = zk.on('state', () => resolve())
-  })
-  off()
 }
 
 /**

@@ -87,6 +87,7 @@ const MOVE_MAX_MS = 2000
 const CLOSE = { operation: 'close', path: undefined }
 /** The client ends a session after this many timeouts without a server, as in ZOOKEEPER-4508. */
 const EXPIRY_TIMEOUTS = 4 / 3
+const WATCHES_REFUSED: readonly number[] = [ErrorCode.quotaExceeded, ErrorCode.throttledOp]
 const NEVER = Number.POSITIVE_INFINITY
 
 /** Asks the leader for an answer. `isWrite`, because the next connection sends its own probe. */
@@ -489,6 +490,9 @@ export class Session {
       this.#watches.fire(type, reader.text(), zxid)
     } else if (xid === Xid.auth) {
       this.#login.authAnswered(err)
+    } else if (xid === Xid.setWatches && WATCHES_REFUSED.includes(err)) {
+      // Watchers would wait for ever. The next connection asks again, from the same zxid.
+      this.#drop('the server refuses to restore the watches')
     }
     this.#tellIfCertain()
   }

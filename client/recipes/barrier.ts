@@ -1,8 +1,8 @@
-import { COUNT, checkArgument, checkNoMore } from '../arguments.ts'
+import { COUNT, checkArgument } from '../arguments.ts'
 import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
+import type { Watched } from '../options.ts'
 import { orAbort, persist } from '../persist.ts'
-import type { Watcher } from '../watches.ts'
 import {
   checkRecipe,
   childrenOf,
@@ -31,20 +31,24 @@ export class Barrier {
   }
 
   /** Closes the barrier. It stays closed when this client ends. */
-  async set(): Promise<void> {
-    checkNoMore(arguments[0], { operation: 'set', path: this.#path })
-    await createIfMissing(this.#zk, this.#path, null, 'persistent', this.#options)
+  async set(options: Waiting = {}): Promise<void> {
+    const signal = signalOf(options, 'set', this.#path)
+    await orAbort(
+      createIfMissing(this.#zk, this.#path, null, 'persistent', this.#options, signal),
+      signal,
+    )
   }
 
-  async lift(): Promise<void> {
-    checkNoMore(arguments[0], { operation: 'lift', path: this.#path })
-    await remove(this.#zk, this.#path)
+  async lift(options: Waiting = {}): Promise<void> {
+    const signal = signalOf(options, 'lift', this.#path)
+    await orAbort(remove(this.#zk, this.#path, signal), signal)
   }
 
   /** Waits until the barrier is lifted. Returns at once if it is not set. */
   async wait(options: Waiting = {}): Promise<void> {
     const signal = signalOf(options, 'wait', this.#path)
-    const isSet = async (): Promise<boolean> => orAbort(exists(this.#zk, this.#path), signal)
+    const isSet = async (): Promise<boolean> =>
+      orAbort(exists(this.#zk, this.#path, signal), signal)
     while (await isSet()) await untilChange(this.#zk, this.#path, signal)
   }
 }
@@ -80,10 +84,11 @@ export class DoubleBarrier {
     const signal = signalOf(options, 'enter', this.#path)
     const zk = this.#zk
     const own = childOf(this.#path, this.#own)
-    const arrival = async (watch: Watcher): Promise<boolean> => {
-      const children = await childrenOf(zk, this.#path, watch)
+    const arrival = async (watched: Watched): Promise<boolean> => {
+      const children = await childrenOf(zk, this.#path, watched)
       const isComplete = children.filter(isParticipant).length >= this.#count
-      if (isComplete) await createIfMissing(zk, this.#ready, null, 'persistent', this.#options)
+      if (isComplete)
+        await createIfMissing(zk, this.#ready, null, 'persistent', this.#options, signal)
       // Others that have entered may have left already, and then wait for this one.
       const isReady = isComplete || children.includes(READY)
       // The own znode is missing if the session has expired, and is then created again.
@@ -91,9 +96,9 @@ export class DoubleBarrier {
     }
     try {
       for (;;) {
-        const entered = createIfMissing(zk, own, null, 'ephemeral', this.#options)
+        const entered = createIfMissing(zk, own, null, 'ephemeral', this.#options, signal)
         await orAbort(entered, signal, () => removeOwn(zk, own))
-        if (await orAbort(exists(zk, this.#ready), signal)) return
+        if (await orAbort(exists(zk, this.#ready, signal), signal)) return
         await untilEvent(zk, this.#path, arrival, signal)
       }
     } catch (error) {
@@ -106,7 +111,7 @@ export class DoubleBarrier {
   async leave(options: Waiting = {}): Promise<void> {
     const signal = signalOf(options, 'leave', this.#path)
     const own = childOf(this.#path, this.#own)
-    const present = async (): Promise<readonly string[]> => orAbort(this.#names(), signal)
+    const present = async (): Promise<readonly string[]> => orAbort(this.#names(signal), signal)
     try {
       for (let names = await present(); names.length > 0; names = await present()) {
         const [first = ''] = names
@@ -121,11 +126,11 @@ export class DoubleBarrier {
       void removeOwn(this.#zk, own).catch(() => {})
       throw error
     }
-    await remove(this.#zk, this.#ready)
+    await remove(this.#zk, this.#ready, signal)
   }
 
-  async #names(): Promise<readonly string[]> {
-    return (await childrenOf(this.#zk, this.#path)).filter(isParticipant).sort()
+  async #names(signal: Waiting['signal']): Promise<readonly string[]> {
+    return (await childrenOf(this.#zk, this.#path, { signal })).filter(isParticipant).sort()
   }
 }
 
@@ -135,10 +140,10 @@ function isParticipant(name: string): boolean {
   return name !== READY
 }
 
-async function exists(zk: ZkClient, path: string): Promise<boolean> {
-  return (await persist(zk, () => zk.exists(path))) !== undefined
+async function exists(zk: ZkClient, path: string, signal: Waiting['signal']): Promise<boolean> {
+  return (await persist(zk, () => zk.exists(path), signal)) !== undefined
 }
 
 async function untilChange(zk: ZkClient, path: string, signal: Waiting['signal']): Promise<void> {
-  await untilEvent(zk, path, watch => zk.getData(path, { watch }), signal)
+  await untilEvent(zk, path, ({ watch }) => zk.getData(path, { watch }), signal)
 }

@@ -11,7 +11,7 @@ import type { Watch } from '../watch.ts'
 import type { WatchEvent } from '../watches.ts'
 import type { ZnodeData } from '../znodes.ts'
 import { CacheChanges, isSame } from './cache-changes.ts'
-import { signalOf, type Waiting } from './steps.ts'
+import { AbortController, signalOf, type Waiting } from './steps.ts'
 
 /** All at once, the requests for a large subtree would take longer than the session timeout. */
 const READS_MAX = 256
@@ -47,7 +47,7 @@ export class Cache {
   /** There was no connection, and the watch has not reported the next one yet. */
   #isCutOff = false
   #off = (): void => {}
-  #isOver = false
+  readonly #over = new AbortController()
   #error: unknown = undefined
 
   /**
@@ -101,7 +101,7 @@ export class Cache {
 
   /** Afterwards the cache contains every write that was acknowledged before, to any client. */
   async sync(): Promise<void> {
-    await persist(this.#zk, () => this.#zk.sync(this.#root))
+    await this.#persist(() => this.#zk.sync(this.#root))
     await this.#round()
   }
 
@@ -127,13 +127,21 @@ export class Cache {
     await this.#watch?.close()
   }
 
+  get #isOver(): boolean {
+    return this.#over.signal.aborted
+  }
+
+  #persist<T>(request: () => Promise<T>): Promise<T> {
+    return persist(this.#zk, request, this.#over.signal)
+  }
+
   async #load(): Promise<void> {
     this.#off = this.#zk.on('state', (state, error) => {
       if (state === 'connecting') this.#isCutOff = true
       if (this.#zk.isOver) this.#end(error)
     })
     const watch = (event: WatchEvent): void => this.#changed(event)
-    this.#watch = await persist(this.#zk, () => {
+    this.#watch = await this.#persist(() => {
       return this.#zk.addWatch(this.#root, { recursive: true, watch })
     })
     if (this.#isOver) void this.#watch.close()
@@ -170,7 +178,7 @@ export class Cache {
 
   async #read(path: string, isDeep: boolean, read: number): Promise<void> {
     try {
-      const { value, names } = await persist(this.#zk, () => this.#fetch(path, isDeep))
+      const { value, names } = await this.#persist(() => this.#fetch(path, isDeep))
       if (this.#isOver) return
       this.#reading.delete(path)
       if (value === undefined) this.#drop(path)
@@ -268,8 +276,8 @@ export class Cache {
 
   #end(error: unknown): void {
     if (this.#isOver) return
-    this.#isOver = true
     this.#error = error ?? new Error('the cache is closed')
+    this.#over.abort(this.#error)
     this.#off()
     for (const { reject } of this.#rounds) reject(this.#error)
     this.#rounds.clear()

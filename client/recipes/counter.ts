@@ -3,8 +3,16 @@ import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
-import { hasCode, persist } from '../persist.ts'
-import { checkRecipe, contentOf, createIfMissing, KEEP_NAME, type RecipeOptions } from './steps.ts'
+import { hasCode, persist, type Signal } from '../persist.ts'
+import {
+  checkRecipe,
+  contentOf,
+  createIfMissing,
+  KEEP_NAME,
+  type RecipeOptions,
+  signalOf,
+  type Waiting,
+} from './steps.ts'
 import { Witness } from './witness.ts'
 
 const BYTES = 8
@@ -42,14 +50,17 @@ export class Counter {
     return this.#valueOf((await contentOf(this.#zk, this.#path))?.data ?? null)
   }
 
-  /** Adds a whole number, which may be negative. Returns the new value. */
-  async add(amount: number = 1): Promise<number> {
-    checkNoMore(arguments[1], { operation: 'add', path: this.#path })
+  /**
+   * Adds a whole number, which may be negative. Returns the new value. If the signal ends the call,
+   * nothing was added.
+   */
+  async add(amount: number = 1, options: Waiting = {}): Promise<number> {
+    const signal = signalOf(options, 'add', this.#path)
     if (!Number.isSafeInteger(amount)) throw this.#invalid(`the amount is ${String(amount)}`)
     return await this.#witness.inTurn(async write => {
       for (;;) {
         const known = this.#known?.session === this.#zk.session?.id ? this.#known : undefined
-        const { value, version, session } = known ?? (await this.#read())
+        const { value, version, session } = known ?? (await this.#read(signal))
         this.#known = undefined
         const next = value + amount
         if (!Number.isSafeInteger(next)) throw this.#invalid(`${value} + ${amount}`)
@@ -60,23 +71,23 @@ export class Counter {
         } catch (error) {
           if (!hasCode(error, 'badVersion', 'noNode')) throw error
           // Another client was faster. The server of this one may be behind.
-          await persist(this.#zk, () => this.#zk.sync(this.#path))
+          await persist(this.#zk, () => this.#zk.sync(this.#path), signal)
         }
       }
-    })
+    }, signal)
   }
 
   /** Creates the znode if it is missing. */
-  async #read(): Promise<State> {
+  async #read(signal: Signal | undefined): Promise<State> {
     const zk = this.#zk
     for (;;) {
-      const found = await contentOf(zk, this.#path)
+      const found = await contentOf(zk, this.#path, signal)
       if (found === undefined) {
-        await createIfMissing(zk, this.#path, bytesOf(0), 'persistent', this.#options)
+        await createIfMissing(zk, this.#path, bytesOf(0), 'persistent', this.#options, signal)
         continue
       }
       const { data, stat } = found
-      if (stat.dataLength === 0 && stat.ephemeralOwner === 0n) await this.#keep()
+      if (stat.dataLength === 0 && stat.ephemeralOwner === 0n) await this.#keep(signal)
       return { value: this.#valueOf(data), version: stat.version, session: zk.session?.id }
     }
   }
@@ -85,9 +96,9 @@ export class Counter {
    * An empty znode may be a container, which a recipe below it has created. No stat shows that, and
    * servers would delete it with its value when the last child has gone.
    */
-  async #keep(): Promise<void> {
+  async #keep(signal: Signal | undefined): Promise<void> {
     const path = childOf(this.#path, KEEP_NAME)
-    await createIfMissing(this.#zk, path, null, 'persistent', this.#options)
+    await createIfMissing(this.#zk, path, null, 'persistent', this.#options, signal)
   }
 
   /** Empty data is 0, as for Curator. */

@@ -1,7 +1,7 @@
 import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
-import { hasCode, orAbort } from '../persist.ts'
-import type { Watcher } from '../watches.ts'
+import type { Watched } from '../options.ts'
+import { hasCode, orAbort, restore, type Signal } from '../persist.ts'
 import type { Hold } from './hold.ts'
 import { Line, type LineRules } from './line.ts'
 import {
@@ -42,9 +42,10 @@ export class Election {
    */
   async *stand(id: string, options: Waiting = {}): AsyncGenerator<Hold, void, undefined> {
     const signal = signalOf(options, 'stand', this.#path)
+    const enter = (): Promise<Hold> => this.#line.enter(id, signal)
     try {
       for (;;) {
-        const hold = await this.#line.enter(id, signal)
+        const hold = await restore(this.#zk, enter, signal)
         try {
           yield hold
           await orAbort(hold.ended, signal)
@@ -76,13 +77,14 @@ export class Election {
     try {
       // Null: nothing was yielded yet.
       for (let known: string | undefined | null = null; ; ) {
-        const first = await orAbort(this.#first(), signal)
+        const first = await orAbort(this.#first(signal), signal)
         if (first?.path !== known) yield first?.id
         known = first?.path
-        const arm = async (watch: Watcher): Promise<unknown> => {
+        const arm = async (watched: Watched): Promise<unknown> => {
+          const { watch } = watched
           if (first !== undefined) return await zk.getData(first.path, { watch })
           if ((await zk.exists(this.#path, { watch })) === undefined) return false
-          return (await this.#paths(watch)).length > 0
+          return (await this.#paths(watched)).length > 0
         }
         await untilEvent(zk, first?.path ?? this.#path, arm, signal)
       }
@@ -91,17 +93,19 @@ export class Election {
     }
   }
 
-  async #first(): Promise<{ readonly path: string; readonly id: string } | undefined> {
+  async #first(
+    signal?: Signal,
+  ): Promise<{ readonly path: string; readonly id: string } | undefined> {
     for (;;) {
-      const [path] = await this.#paths()
+      const [path] = await this.#paths({ signal })
       if (path === undefined) return undefined
-      const content = await contentOf(this.#zk, path)
+      const content = await contentOf(this.#zk, path, signal)
       if (content !== undefined) return { path, id: content.text }
     }
   }
 
-  async #paths(watch?: Watcher): Promise<readonly string[]> {
-    const names = this.#line.inOrder(await childrenOf(this.#zk, this.#path, watch))
+  async #paths(watched?: Watched): Promise<readonly string[]> {
+    const names = this.#line.inOrder(await childrenOf(this.#zk, this.#path, watched))
     return names.map(name => childOf(this.#path, name))
   }
 }

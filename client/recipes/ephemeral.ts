@@ -2,8 +2,8 @@ import { parentOf } from '../../lib/wire/paths.ts'
 import { ABORTABLE, checkOptions, LIST } from '../arguments.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
-import { hasCode, orAbort, persist, unless } from '../persist.ts'
-import type { Watcher } from '../watches.ts'
+import type { Watched } from '../options.ts'
+import { hasCode, orAbort, persist, restore, unless } from '../persist.ts'
 import { bytesOf, type Data } from '../znodes.ts'
 import {
   AbortController,
@@ -28,7 +28,7 @@ export class Ephemeral {
   readonly #zk: ZkClient
   readonly #options: RecipeOptions
   readonly #closing = new AbortController()
-  /** The session that has created the znode last. */
+  /** The session that has, or may have, created the znode last. */
   #owner: bigint | undefined = undefined
   #data: Data
 
@@ -70,9 +70,10 @@ export class Ephemeral {
   /** Changes the data, also for the times when the znode is created again. */
   async set(data: Data): Promise<void> {
     this.#data = bytesOf(data, { operation: 'set', path: this.path })
-    await persist(this.#zk, async () => {
+    const write = async (): Promise<void> => {
       if (await this.#isOwn()) await unless('noNode', this.#zk.setData(this.path, this.#data))
-    })
+    }
+    await this.#untilClosed(persist(this.#zk, write, this.#closing.signal))
   }
 
   /** Deletes the znode for good. */
@@ -90,19 +91,31 @@ export class Ephemeral {
 
   async #stay(onCreated: () => void): Promise<void> {
     const zk = this.#zk
-    const { signal } = this.#closing
-    while (!signal.aborted) {
-      if (await persist(zk, () => this.#create())) onCreated()
-      // Until the own znode is gone, or that of another session.
-      const watched = (watch: Watcher): Promise<unknown> => zk.getData(this.path, { watch })
-      await untilEvent(zk, this.path, watched, signal).catch((error: unknown) => {
-        if (!signal.aborted) throw error
-      })
-    }
+    await this.#untilClosed(this.#keep(onCreated))
     await persist(zk, async () => {
       // By now another client may have the path.
       if (await this.#isOwn()) await unless('noNode', zk.delete(this.path))
     })
+  }
+
+  async #keep(onCreated: () => void): Promise<void> {
+    const zk = this.#zk
+    const { signal } = this.#closing
+    const read = ({ watch }: Watched): Promise<unknown> => zk.getData(this.path, { watch })
+    while (!signal.aborted) {
+      const repeat = this.#owner === undefined ? persist : restore
+      if (await repeat(zk, () => this.#create(), signal)) onCreated()
+      // Until the own znode is gone, or that of another session.
+      await untilEvent(zk, this.path, read, signal)
+    }
+  }
+
+  async #untilClosed(work: Promise<void>): Promise<void> {
+    try {
+      await work
+    } catch (error) {
+      if (error !== this.#closing.signal.reason) throw error
+    }
   }
 
   /** Returns false if another session has the path. */
@@ -111,12 +124,18 @@ export class Ephemeral {
     const data = this.#data
     const kind = { mode: 'ephemeral', acl: this.#options.acl } as const
     const create = (): ReturnType<ZkClient['create']> => zk.create(this.path, data, kind)
-    const request = inContainer(zk, parentOf(this.path), this.#options, create)
+    const request = inContainer(zk, parentOf(this.path), this.#options, create).catch(
+      (error: unknown) => {
+        // `close` may prevent the next attempt, and must still delete the znode.
+        if (error instanceof ZkError && error.mayHaveHappened) this.#owner = zk.session?.id
+        throw error
+      },
+    )
     // An attempt whose answer was lost may have created it.
     const stat = (await unless('nodeExists', request))?.stat ?? (await zk.exists(this.path))
     if (stat === undefined || stat.ephemeralOwner !== zk.session?.id) return false
     this.#owner = stat.ephemeralOwner
-    if (this.#data !== data) await unless('noNode', zk.setData(this.path, this.#data))
+    if (this.#data !== data) await restore(zk, () => this.set(this.#data), this.#closing.signal)
     return true
   }
 

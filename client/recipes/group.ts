@@ -1,8 +1,8 @@
 import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
+import type { Watched } from '../options.ts'
 import { hasCode, orAbort } from '../persist.ts'
-import type { Watcher } from '../watches.ts'
 import type { Data, ZnodeData } from '../znodes.ts'
 import { Ephemeral, whenCreated } from './ephemeral.ts'
 import {
@@ -60,10 +60,10 @@ export class Group {
     const signal = signalOf(options, 'follow', this.#path)
     try {
       for (;;) {
-        const ids = await orAbort(this.#ids(), signal)
+        const ids = await orAbort(this.#ids({ signal }), signal)
         yield ids
-        const isOther = async (watch: Watcher): Promise<boolean> => {
-          return (await this.#ids(watch)).join('/') !== ids.join('/')
+        const isOther = async (watched: Watched): Promise<boolean> => {
+          return (await this.#ids(watched)).join('/') !== ids.join('/')
         }
         await untilEvent(this.#zk, this.#path, isOther, signal)
       }
@@ -73,8 +73,8 @@ export class Group {
     }
   }
 
-  async #ids(watch?: Watcher): Promise<readonly string[]> {
-    return await sortedChildren(this.#zk, this.#path, this.#options, watch)
+  async #ids(watched: Watched): Promise<readonly string[]> {
+    return await sortedChildren(this.#zk, this.#path, this.#options, watched)
   }
 }
 

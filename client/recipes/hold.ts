@@ -1,7 +1,7 @@
 /** What a lock or a won election gives: a znode that exists as long as its owner has it. */
 import type { Signal } from '../ask.ts'
 import type { ZkClient } from '../client.ts'
-import { hasCode, persist } from '../persist.ts'
+import { hasCode, orAbort, persist } from '../persist.ts'
 import type { WatchEvent } from '../watches.ts'
 import type { Created } from '../znodes.ts'
 import { AbortController, removeOwn, untilClient } from './steps.ts'
@@ -36,6 +36,8 @@ export class Hold {
   readonly ended: Promise<void>
   readonly #zk: ZkClient
   readonly #aborter = new AbortController()
+  /** Also aborts with a release. */
+  readonly #over = new AbortController()
   /** What is done when the hold ends. */
   readonly #endings: (() => void)[]
   #removal: Promise<void> | undefined = undefined
@@ -46,7 +48,12 @@ export class Hold {
     await untilClient(zk, () => !zk.isInDoubt || !isOwn(), signal)
     if (!isOwn() || zk.isInDoubt) return undefined
     const hold = new Hold(zk, own)
-    await hold.#watch()
+    try {
+      await orAbort(hold.#watch(), signal)
+    } catch (error) {
+      hold.#end().catch(() => {})
+      throw error
+    }
     return hold.signal.aborted ? undefined : hold
   }
 
@@ -55,6 +62,7 @@ export class Hold {
     this.path = path
     this.token = stat.czxid
     this.#endings = [
+      () => this.#over.abort(),
       zk.guardSession(),
       zk.on('doubt', () => this.#lose(IN_DOUBT)),
       zk.on('state', state => {
@@ -113,8 +121,9 @@ export class Hold {
       else if (this.#removal === undefined) this.#watch().catch(() => {})
     }
     try {
-      await persist(this.#zk, () => this.#zk.getData(this.path, { watch }))
+      await persist(this.#zk, () => this.#zk.getData(this.path, { watch }), this.#over.signal)
     } catch (error) {
+      if (error === this.#over.signal.reason) return
       const isGone = hasCode(error, 'noNode')
       this.#lose(isGone ? DELETED : String(error))
       if (!isGone) throw error

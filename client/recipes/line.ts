@@ -2,8 +2,8 @@
 import type { Signal } from '../ask.ts'
 import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
+import type { Watched } from '../options.ts'
 import { orAbort } from '../persist.ts'
-import type { Watcher } from '../watches.ts'
 import type { Created, Data } from '../znodes.ts'
 import { Hold } from './hold.ts'
 import { childrenOf, createOwn, type RecipeOptions, removeOwn, untilEvent } from './steps.ts'
@@ -59,7 +59,7 @@ export class Line {
     try {
       for (;;) {
         if (signal?.aborted === true) throw signal.reason
-        const created = createOwn(zk, this.path, this.#rules.name, data, this.#options)
+        const created = createOwn(zk, this.path, this.#rules.name, data, this.#options, signal)
         const own = await orAbort(created, signal, ({ path }) => removeOwn(zk, path))
         try {
           const turn = await orAbort(this.#turn(own, waits, signal), signal)
@@ -84,26 +84,26 @@ export class Line {
     const { places = 1 } = this.#rules
     const name = own.path.slice(own.path.lastIndexOf('/') + 1)
     /** Undefined if the own znode is gone, or about to go with its session. */
-    const rivalsBefore = async (watch?: Watcher): Promise<readonly string[] | undefined> => {
-      const children = await childrenOf(zk, this.path, watch)
+    const rivalsBefore = async (watched: Watched): Promise<readonly string[] | undefined> => {
+      const children = await childrenOf(zk, this.path, watched)
       if (!children.includes(name) || own.stat.ephemeralOwner !== zk.session?.id) return undefined
       return this.inOrder(children).filter(rival => numberOf(rival) < numberOf(name))
     }
     for (;;) {
-      const before = await rivalsBefore()
+      const before = await rivalsBefore({ signal })
       if (before === undefined || signal?.aborted === true) return 'gone'
       if (before.length < places) return 'first'
       if (!waits) return 'behind'
       if (places > 1) {
         // Any of the clients before it may leave first.
-        const isDue = async (watch: Watcher): Promise<boolean> => {
-          return ((await rivalsBefore(watch))?.length ?? 0) < places
+        const isDue = async (watched: Watched): Promise<boolean> => {
+          return ((await rivalsBefore(watched))?.length ?? 0) < places
         }
         await untilEvent(zk, this.path, isDue, signal)
       } else {
         // Each client watches only the one before it, so that a release wakes few clients.
         const last = childOf(this.path, before.at(-1)!)
-        await untilEvent(zk, last, watch => zk.getData(last, { watch }), signal)
+        await untilEvent(zk, last, ({ watch }) => zk.getData(last, { watch }), signal)
       }
     }
   }

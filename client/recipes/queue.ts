@@ -1,10 +1,9 @@
-import { checkNoMore } from '../arguments.ts'
 import type { Signal } from '../ask.ts'
 import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { op } from '../multi.ts'
-import { hasCode, orAbort, persist, unless } from '../persist.ts'
-import type { Watcher } from '../watches.ts'
+import type { Watched } from '../options.ts'
+import { hasCode, orAbort, persist, throwIfAborted, unless } from '../persist.ts'
 import type { Data, ZnodeData } from '../znodes.ts'
 import {
   checkRecipe,
@@ -28,7 +27,9 @@ export class Queue {
   readonly #zk: ZkClient
   readonly #path: string
   readonly #options: RecipeOptions
-  readonly #witness: Witness
+  readonly #offers: Witness
+  /** Separate, because an offer to a full tree waits for these removals. */
+  readonly #removals: Witness
   /**
    * Items of the last listing that were not tried yet. Later items are always behind them, so the
    * queue is not listed for each item.
@@ -40,22 +41,23 @@ export class Queue {
     this.#zk = zk
     this.#path = path
     this.#options = options
-    this.#witness = new Witness(zk, path, options)
+    this.#offers = new Witness(zk, path, options)
+    this.#removals = new Witness(zk, path, options, true)
   }
 
-  /** Adds an item at the end. */
-  async offer(data: Data): Promise<void> {
-    checkNoMore(arguments[1], { operation: 'offer', path: this.#path })
+  /** Adds an item at the end. If the signal ends the call, the item was not added. */
+  async offer(data: Data, waiting: Waiting = {}): Promise<void> {
+    const signal = signalOf(waiting, 'offer', this.#path)
     const [zk, options] = [this.#zk, this.#options]
     const item = op.create(childOf(this.#path, NAME), data, { sequential: true, acl: options.acl })
-    await this.#witness.inTurn(async write => {
+    await this.#offers.inTurn(async write => {
       for (;;) {
         const isWritten = await unless('noNode', write(item))
         if (isWritten === true) return
         if (isWritten === undefined)
-          await createIfMissing(zk, this.#path, null, 'container', options)
+          await createIfMissing(zk, this.#path, null, 'container', options, signal)
       }
-    })
+    }, signal)
   }
 
   /** Removes and returns the first item, or undefined if there is none. */
@@ -67,11 +69,10 @@ export class Queue {
   async take(options: Waiting = {}): Promise<ZnodeData> {
     const signal = signalOf(options, 'take', this.#path)
     for (;;) {
-      if (signal?.aborted === true) throw signal.reason
       const item = await this.#poll(signal)
       if (item !== undefined) return item
-      const isFilled = async (watch: Watcher): Promise<boolean> => {
-        return (await sortedChildren(this.#zk, this.#path, this.#options, watch)).some(isItem)
+      const isFilled = async (watched: Watched): Promise<boolean> => {
+        return (await sortedChildren(this.#zk, this.#path, this.#options, watched)).some(isItem)
       }
       await untilEvent(this.#zk, this.#path, isFilled, signal)
     }
@@ -80,15 +81,13 @@ export class Queue {
   /** The signal does not interrupt the removal of an item, because the item could be lost. */
   async #poll(signal: Signal | undefined): Promise<ZnodeData | undefined> {
     for (;;) {
-      if (this.#known.length === 0) this.#known = await orAbort(this.#names(), signal)
-      const name = this.#known.shift()
+      throwIfAborted(signal)
+      if (this.#known.length === 0) this.#known = await orAbort(this.#names(signal), signal)
+      const name = this.#known.pop()
       if (name === undefined) return undefined
-      const path = childOf(this.#path, name)
       try {
-        const read = persist(this.#zk, () => this.#zk.getData(path))
-        const item = await orAbort(read, signal)
-        if (await this.#witness.inTurn(write => write(op.delete(path)))) return item
-        // After an outage the name may be that of another item, in a container that is new.
+        const item = await this.#remove(childOf(this.#path, name), signal)
+        if (item !== undefined) return item
         this.#known = []
       } catch (error) {
         // Another client has taken it.
@@ -100,9 +99,24 @@ export class Queue {
     }
   }
 
-  /** The names of all items, in their order. */
-  async #names(): Promise<string[]> {
-    return (await childrenOf(this.#zk, this.#path)).filter(isItem).sort()
+  /** Undefined if the listing is outdated: after an outage, the container may be a new one. */
+  async #remove(path: string, signal: Signal | undefined): Promise<ZnodeData | undefined> {
+    const read = async (): Promise<ZnodeData> => {
+      const request = persist(this.#zk, () => this.#zk.getData(path), signal)
+      return await orAbort(request, signal)
+    }
+    const item = await read()
+    return await this.#removals.inTurn(async write => {
+      while (!(await write(op.delete(path)))) {
+        if ((await unless('noNode', read()))?.stat.czxid !== item.stat.czxid) return undefined
+      }
+      return item
+    }, signal)
+  }
+
+  /** The names of all items, the first one last. */
+  async #names(signal: Signal | undefined): Promise<string[]> {
+    return (await childrenOf(this.#zk, this.#path, { signal })).filter(isItem).sort().reverse()
   }
 }
 

@@ -1,11 +1,12 @@
-/** The steps that recipes have in common. All of them survive lost connections. */
+/** The steps that recipes have in common. They survive lost connections and refusals. */
 import { parentOf, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import { ABORTABLE, checkOptions, LIST } from '../arguments.ts'
 import type { Signal } from '../ask.ts'
 import { Chroot, childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { below, createProtected } from '../compound.ts'
-import { hasCode, orAbort, persist, unless } from '../persist.ts'
+import type { Watched } from '../options.ts'
+import { hasCode, orAbort, persist, restore, unless } from '../persist.ts'
 import type { Children } from '../reads.ts'
 import type { Watcher } from '../watches.ts'
 import type { AclEntry, Created, Data, ZnodeData } from '../znodes.ts'
@@ -77,7 +78,7 @@ export async function untilClient(
 export async function untilEvent(
   zk: ZkClient,
   path: string,
-  arm: (watch: Watcher) => Promise<unknown>,
+  arm: (watched: Watched) => Promise<unknown>,
   signal: Signal | undefined,
 ): Promise<void> {
   let wake = (): void => {}
@@ -86,10 +87,13 @@ export async function untilEvent(
   })
   const watch: Watcher = () => wake()
   const offs = [zk.on('expired', () => wake()), zk.on('closed', () => wake())]
-  const armed = persist(zk, () => arm(watch)).catch((error: unknown) => {
-    if (hasCode(error, 'noNode')) return true
-    throw error
-  })
+  const over = new AbortController()
+  const armed = persist(zk, () => arm({ watch, signal: over.signal }), over.signal).catch(
+    (error: unknown) => {
+      if (hasCode(error, 'noNode')) return true
+      throw error
+    },
+  )
   try {
     await orAbort(
       Promise.race([event, armed.then(result => (result === true ? undefined : event))]),
@@ -97,7 +101,8 @@ export async function untilEvent(
     )
   } finally {
     for (const off of offs) off()
-    void armed.then(() => zk.removeWatches(path, 'any', { watch })).catch(() => {})
+    over.abort()
+    void armed.finally(() => zk.removeWatches(path, 'any', { watch })).catch(() => {})
   }
 }
 
@@ -118,15 +123,20 @@ export async function createIfMissing(
   data: Data,
   mode: 'persistent' | 'ephemeral' | 'container',
   options: RecipeOptions,
+  signal?: Signal,
 ): Promise<Created | undefined> {
   const create = (): Promise<Created> => zk.create(path, data, { mode, acl: options.acl })
-  const request = persist(zk, () => inContainer(zk, parentOf(path), options, create))
+  const request = persist(zk, () => inContainer(zk, parentOf(path), options, create), signal)
   return await unless('nodeExists', request)
 }
 
 /** The content of a znode; undefined if it does not exist. */
-export async function contentOf(zk: ZkClient, path: string): Promise<ZnodeData | undefined> {
-  const request = persist(zk, () => zk.getData(path))
+export async function contentOf(
+  zk: ZkClient,
+  path: string,
+  signal?: Signal,
+): Promise<ZnodeData | undefined> {
+  const request = persist(zk, () => zk.getData(path), signal)
   return await unless('noNode', request)
 }
 
@@ -134,9 +144,9 @@ export async function contentOf(zk: ZkClient, path: string): Promise<ZnodeData |
 export async function childrenOf(
   zk: ZkClient,
   path: string,
-  watch?: Watcher,
+  { watch, signal }: Watched = {},
 ): Promise<readonly string[]> {
-  const request = persist(zk, () => zk.getChildren(path, { watch }))
+  const request = persist(zk, () => zk.getChildren(path, { watch }), signal)
   return participantsOf(zk, path, (await unless('noNode', request))?.children ?? [])
 }
 
@@ -145,10 +155,10 @@ export async function sortedChildren(
   zk: ZkClient,
   path: string,
   options: RecipeOptions,
-  watch: Watcher | undefined,
+  { watch, signal }: Watched,
 ): Promise<readonly string[]> {
   const list = (): Promise<Children> => zk.getChildren(path, { watch })
-  const { children } = await persist(zk, () => inContainer(zk, path, options, list))
+  const { children } = await restore(zk, () => inContainer(zk, path, options, list), signal)
   return participantsOf(zk, path, children).sort()
 }
 
@@ -167,16 +177,18 @@ export async function createOwn(
   name: string,
   data: Data,
   options: RecipeOptions,
+  signal: Signal | undefined,
 ): Promise<Created> {
   const kind = { mode: 'ephemeral', sequential: true, acl: options.acl } as const
-  return await createProtected(zk, childOf(parent, name), path => {
+  const create = (path: string): Promise<Created> => {
     return inContainer(zk, parent, options, () => zk.create(path, data, kind))
-  })
+  }
+  return await createProtected(zk, childOf(parent, name), create, signal)
 }
 
 /** Deletes a znode if it is there. */
-export async function remove(zk: ZkClient, path: string): Promise<void> {
-  const request = persist(zk, () => zk.delete(path))
+export async function remove(zk: ZkClient, path: string, signal?: Signal): Promise<void> {
+  const request = persist(zk, () => zk.delete(path), signal)
   await unless('noNode', request)
 }
 

@@ -6,8 +6,22 @@ import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { MultiError, op, type WriteOp } from '../multi.ts'
-import { hasCode, isPassing, nextChance, persist, unless } from '../persist.ts'
-import { contentOf, createIfMissing, type RecipeOptions, WITNESSES_PATH } from './steps.ts'
+import {
+  hasCode,
+  isPassing,
+  isRefusal,
+  orAbort,
+  persist,
+  Retry,
+  type Signal,
+  throwIfAborted,
+  unless,
+} from '../persist.ts'
+import { contentOf, inContainer, type RecipeOptions, WITNESSES_PATH } from './steps.ts'
+
+/** The values of a witness. They have one length, because a full tree refuses a longer value. */
+const DONE = 'done'
+const VOID = 'void'
 
 /** A znode of this client. */
 interface Own {
@@ -17,11 +31,11 @@ interface Own {
 }
 
 /**
- * Executes the operations together. Returns false if that has not happened and may be tried again.
- * Rejects with the error of an operation, and with `mayHaveHappened` only if the session ended
- * before the result was known.
+ * Executes the operation. Returns false if that has not happened and may be tried again.
+ * Rejects with the error of the operation, and with `mayHaveHappened` only if the result cannot
+ * be known: the session has ended, or a removal had no witness.
  */
-export type Write = (...operations: readonly WriteOp<unknown>[]) => Promise<boolean>
+export type Write = (operation: WriteOp<unknown>) => Promise<boolean>
 
 /**
  * The own znodes that no write uses at the moment, by their ACL. Programs create a counter or a
@@ -34,10 +48,14 @@ export class Witness {
   readonly #home: string
   readonly #options: RecipeOptions
   readonly #idle: Own[]
+  readonly #isRemoving: boolean
+  /** Stays until a create succeeds, so that an attempt whose answer was lost leaves no znode. */
+  #nextName: string | undefined = undefined
   #last: Promise<unknown> = Promise.resolve()
 
-  /** `home` is the znode of the recipe. */
-  constructor(zk: ZkClient, home: string, options: RecipeOptions) {
+  /** `home` is the znode of the recipe. `isRemoving`: all writes are deletes. */
+  constructor(zk: ZkClient, home: string, options: RecipeOptions, isRemoving: boolean = false) {
+    this.#isRemoving = isRemoving
     this.#zk = zk
     this.#home = home
     this.#options = options
@@ -47,31 +65,67 @@ export class Witness {
     IDLE.set(zk, all.set(kind, this.#idle))
   }
 
-  /** Runs `work` when earlier work has ended, so that writes keep the order of the calls. */
-  async inTurn<T>(work: (write: Write) => Promise<T>): Promise<T> {
-    const result = this.#last.then(() => work((...operations) => this.#write(operations)))
-    this.#last = result.catch(() => {})
+  /**
+   * Runs `work` when earlier work has ended, so that writes keep the order of the calls. The signal
+   * ends the waiting only where no write can have happened.
+   */
+  async inTurn<T>(work: (write: Write) => Promise<T>, signal: Signal | undefined): Promise<T> {
+    const [earlier, retry] = [this.#last, new Retry(this.#zk, signal)]
+    const write: Write = async operation => {
+      throwIfAborted(signal)
+      let own: Own
+      try {
+        own = this.#idle.pop() ?? (await this.#create())
+      } catch (error) {
+        // A removal frees the memory or quota that the witness lacks.
+        if (isRefusal(error) && !hasCode(error, 'throttledOp') && this.#isRemoving) {
+          return await this.#removeUnwitnessed(operation.path, retry)
+        }
+        if (!isPassing(this.#zk, error)) throw error
+        await retry.after(error)
+        return false
+      }
+      return await this.#write(own, operation, retry)
+    }
+    const result = orAbort(earlier, signal).then(() => work(write))
+    this.#last = Promise.allSettled([earlier, result]).then(() => {})
     return await result
   }
 
-  async #write(operations: readonly WriteOp<unknown>[]): Promise<boolean> {
-    const own = this.#idle.pop() ?? (await this.#create())
+  /** After a lost answer, nothing shows which client has deleted a znode that is gone. */
+  async #removeUnwitnessed(path: string, retry: Retry): Promise<boolean> {
+    const zk = this.#zk
+    try {
+      await zk.delete(path)
+      return true
+    } catch (error) {
+      if (!isPassing(zk, error)) throw error
+      if (error instanceof ZkError && error.mayHaveHappened) {
+        const stat = persist(zk, () => zk.sync(path).then(() => zk.exists(path)))
+        if ((await stat.catch(() => undefined)) === undefined) throw error
+      }
+      await retry.after(error)
+      return false
+    }
+  }
+
+  async #write(own: Own, operation: WriteOp<unknown>, retry: Retry): Promise<boolean> {
     // The znode of an earlier session may go at any moment, and with it the proof.
     if (own.session !== this.#zk.session?.id) return false
     let isUsable = true
     try {
-      await this.#zk.multi([op.setData(own.path, null, own.version), ...operations])
+      await this.#zk.multi([op.setData(own.path, DONE, own.version), operation])
       own.version++
       return true
     } catch (error) {
-      if (error instanceof MultiError && error.index === 0) {
+      if (error instanceof MultiError && error.index === 0 && !isRefusal(error)) {
         // The session has expired, or the znode was deleted.
         isUsable = false
         if (hasCode(error, 'noNode', 'badVersion')) return false
       }
       if (!isPassing(this.#zk, error)) throw error
       if (error instanceof ZkError && error.mayHaveHappened) return await this.#settle(own, error)
-      await nextChance(this.#zk)
+      await retry.after(error)
       return false
     } finally {
       if (isUsable) this.#idle.push(own)
@@ -81,15 +135,14 @@ export class Witness {
   /** Returns whether the write has happened, and makes sure that it cannot happen later. */
   async #settle(own: Own, doubt: ZkError): Promise<boolean> {
     const zk = this.#zk
-    const mark = `void ${own.version}`
     try {
       await unless(
         'badVersion',
-        persist(zk, () => zk.setData(own.path, mark, { version: own.version })),
+        persist(zk, () => zk.setData(own.path, VOID, { version: own.version })),
       )
       own.version++
       const content = await contentOf(zk, own.path)
-      if (content !== undefined) return content.text !== mark
+      if (content !== undefined) return content.text !== VOID
     } catch (error) {
       // The caller must learn that the write may have happened.
       if (!(error instanceof ZkError)) throw error
@@ -99,9 +152,12 @@ export class Witness {
 
   async #create(): Promise<Own> {
     const createIn = async (parent: string): Promise<Own> => {
-      const path = childOf(parent, `_c_${this.#zk.uuid()}`)
+      const path = childOf(parent, (this.#nextName ??= `_c_${this.#zk.uuid()}`))
+      const kind = { mode: 'ephemeral', acl: this.#options.acl } as const
+      const create = (): Promise<unknown> => this.#zk.create(path, DONE, kind)
       // If it exists, an earlier attempt has created it.
-      await createIfMissing(this.#zk, path, null, 'ephemeral', this.#options)
+      await unless('nodeExists', inContainer(this.#zk, parent, this.#options, create))
+      this.#nextName = undefined
       return { path, session: this.#zk.session?.id, version: 0 }
     }
     // Not below the recipe's znode, where Curator takes it for a foreign item, if it can be avoided.

@@ -22,7 +22,7 @@ export async function* followZnode(
       continue
     }
     // The znode may have been deleted in between.
-    const answer = await unlessGone(persist(zk, () => zk.getAcl(path, { signal })))
+    const answer = await unlessGone(persist(zk, () => zk.getAcl(path, { signal }), signal))
     yield answer && { znode, acl: answer.acl }
   }
 }

@@ -1,6 +1,8 @@
 /** The open part of the tree, kept up to date by watches. */
 import type { ZkClient } from '../../client/client.ts'
+import { isWatchRefusal } from '../../client/errors.ts'
 import { hasCode, persist } from '../../client/persist.ts'
+import type { Children } from '../../client/reads.ts'
 import type { WatchEvent } from '../../client/watches.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
 import { messageOf } from '../state/fault.ts'
@@ -48,14 +50,22 @@ export class ZnodeTree {
 
   async open(path: string): Promise<void> {
     try {
-      const { children } = await persist(this.#zk, () => {
-        return this.#zk.getChildren(path, { watch: this.#changed })
-      })
+      const { children } = await persist(this.#zk, () => this.#list(path))
       this.#set(folders => folders.set(path, sortedNames(children)))
     } catch (error) {
       this.#set(folders => folders.delete(path))
       if (hasCode(error, 'noNode')) return
       this.tree.set({ ...this.tree.value, fault: messageOf(error) })
+    }
+  }
+
+  /** Polls the folder while the member refuses its watch. */
+  async #list(path: string): Promise<Children> {
+    try {
+      return await this.#zk.getChildren(path, { watch: this.#changed })
+    } catch (error) {
+      if (!isWatchRefusal(error)) throw error
+      return await this.#zk.getChildren(path).finally(() => this.#plan(path))
     }
   }
 
