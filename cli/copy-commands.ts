@@ -1,6 +1,6 @@
 /** Commands that copy subtrees: to and from files, and within and between ensembles. */
 import type { ZkClient } from '../client/client.ts'
-import { deletablePaths, deleteUnchanged } from '../client/subtree/delete.ts'
+import { countDeletable, deleteUnchanged } from '../client/subtree/delete.ts'
 import { atTop, belowTop, printExport, type Znode } from '../client/subtree/export-file.ts'
 import type { Job } from '../client/subtree/job.ts'
 import { type ReadZnode, readZnodes } from '../client/subtree/read.ts'
@@ -127,7 +127,7 @@ async function move(given: Given, world: World): Promise<Result> {
   if (!given.flags.has('overwrite') && (await isThere(zk, to))) {
     refuse(`${to} exists`, 'name the new path of the znode itself; --overwrite merges the subtrees')
   }
-  await deletablePaths(world, from)
+  await countDeletable(world, from)
   const skip = (path: string): never => refuse(`You may not read all of ${path}`, 'log in first')
   const onEphemeral = (path: string): never => {
     return refuse(`${path} is ephemeral, and belongs to a live session`, 'stop its client first')

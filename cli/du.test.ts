@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parentOf } from '../lib/wire/paths.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
-import { type DuOptions, type Usage, UsageVisitor, usageText } from './du.ts'
-import { surveyTree } from './survey.ts'
+import { type DuOptions, measure, type Usage, usageText } from './du.ts'
+import { treeSurvey } from './survey.ts'
 
 /** The lengths of the values, by path. */
 const TREE = new Map<string, number>([
@@ -17,26 +17,29 @@ const TREE = new Map<string, number>([
   ['/blobs/b', 30_000],
 ])
 
-function usageOf(options: Partial<DuOptions>): Usage {
-  const visitor = new UsageVisitor({ rows: 2, by: 'bytes', depth: undefined, ...options })
+function usageOf(options: Partial<DuOptions>): Promise<Usage> {
   const paths = [...TREE.keys()].slice(1)
   const list = (path: string) => {
     const children = paths
       .filter(each => (parentOf(each) || '/') === path)
       .map(each => each.slice(each.lastIndexOf('/') + 1))
-    return { children, stat: { dataLength: TREE.get(path), numChildren: children.length } as Stat }
+    return {
+      children,
+      acl: [],
+      stat: { dataLength: TREE.get(path), numChildren: children.length } as Stat,
+    }
   }
-  return visitor.usage('/', surveyTree(list, '/', visitor))
+  return measure(treeSurvey(list), '/', { rows: 2, by: 'memory', depth: undefined, ...options })
 }
 
-test('du names the subtree that has the data, not the znodes that lead to it', () => {
+test('du names the subtree that has the data, not the znodes that lead to it', async () => {
   assert.equal(
-    usageText(usageOf({}), 'bytes'),
-    `/ has 1,007 znodes with 98 KiB of paths and values.
+    usageText(await usageOf({}), 'memory'),
+    `/ has 1,007 znodes with 98 KiB of paths and values. A member needs 231 KiB for them.
 
-BYTES   ZNODES  PART  SUBTREE
-78 KiB  3       80 %  /blobs
-20 KiB  1,001   20 %  /app/v1/queue
+MEMORY   BYTES   ZNODES  PART  SUBTREE
+149 KiB  20 KiB  1,001   64 %  /app/v1/queue
+82 KiB   78 KiB  3       36 %  /blobs
 
 BYTES   VALUE OF
 49 KiB  /blobs/é\\x1b
@@ -48,9 +51,9 @@ BYTES    CHILDREN  CHILD LIST OF
   )
 })
 
-test('--depth lists the first levels, and --by znodes changes the order', () => {
-  assert.deepEqual(usageOf({ depth: 1, by: 'znodes' }).subtrees, [
-    { path: '/app', znodes: 1003, bytes: 20_024 },
-    { path: '/blobs', znodes: 3, bytes: 80_024 },
+test('--depth lists the first levels, and --by znodes changes the order', async () => {
+  assert.deepEqual((await usageOf({ depth: 1, by: 'znodes' })).subtrees, [
+    { path: '/app', znodes: 1003, bytes: 20_024, memory: 152_412 },
+    { path: '/blobs', znodes: 3, bytes: 80_024, memory: 84_380 },
   ])
 })

@@ -1,10 +1,24 @@
 /** The result of `zk du`: the largest subtrees, values and child lists. */
 
+import { walkSubtree } from '../client/walk.ts'
 import { shownBytes, shownCount } from '../lib/base/amounts.ts'
 import { Largest } from '../lib/base/largest.ts'
 import { shownName } from '../lib/base/shown.ts'
-import type { SeenSubtree, SeenZnode, Size, Visitor } from './survey.ts'
+import { Footprints } from './footprint.ts'
+import { type Survey, utf8Length } from './survey.ts'
 import { tableOf } from './table.ts'
+
+export interface Size {
+  readonly znodes: number
+  /** Paths and values, as the metric `approximate_data_size` counts. */
+  readonly bytes: number
+  /** Bytes that a member needs for the znodes, their paths, values and ACLs. */
+  readonly memory: number
+}
+
+interface Row extends Size {
+  readonly path: string
+}
 
 export interface DuOptions {
   /** Rows of each list. */
@@ -14,9 +28,8 @@ export interface DuOptions {
   readonly depth: number | undefined
 }
 
-export interface Usage extends Size {
-  readonly path: string
-  readonly subtrees: readonly ({ readonly path: string } & Size)[]
+export interface Usage extends Row {
+  readonly subtrees: readonly Row[]
   readonly values: readonly { readonly path: string; readonly bytes: number }[]
   readonly childLists: readonly {
     readonly path: string
@@ -27,72 +40,122 @@ export interface Usage extends Size {
 
 /** A subtree with this part in one child only leads to that child, which has the row instead. */
 const MOSTLY = 0.9
+/** A table shows both ends of a longer path. */
+const PATH_MAX_LENGTH = 300
 
-export class UsageVisitor implements Visitor {
-  readonly #options: DuOptions
-  readonly #subtrees: Largest<Usage['subtrees'][number]>
-  readonly #values: Largest<Usage['values'][number]>
-  readonly #lists: Largest<Usage['childLists'][number]>
+/** The row that stands for a subtree so far. An ancestor may still replace it. */
+interface Candidate {
+  readonly row: Row
+  /** Of the subtree for which it stands. */
+  readonly size: number
+  /** The size is spread over a chain of levels, of which only the top gets a row. */
+  readonly isChain: boolean
+}
 
-  constructor(options: DuOptions) {
-    const { rows, by } = options
-    this.#options = options
-    this.#subtrees = new Largest(rows, each => each[by])
-    this.#values = new Largest(rows, ({ bytes }) => bytes)
-    this.#lists = new Largest(rows, ({ bytes, children }) => (by === 'bytes' ? bytes : children))
-  }
+interface Sum extends Record<'znodes' | 'bytes' | 'memory', number> {
+  readonly level: number
+  readonly children: number
+  /** That of the largest child with children. */
+  largest?: Candidate
+}
 
-  znode({ path, stat: { dataLength, numChildren }, listBytes }: SeenZnode): void {
-    this.#values.add({ path, bytes: dataLength })
-    if (numChildren > 0) this.#lists.add({ path, children: numChildren, bytes: listBytes })
-  }
+export async function measure(
+  survey: Survey,
+  top: string,
+  { rows, by, depth }: DuOptions,
+): Promise<Usage> {
+  const subtrees = new Largest<Row>(rows, each => each[by])
+  const values = new Largest<Usage['values'][number]>(rows, ({ bytes }) => bytes)
+  const lists = new Largest<Usage['childLists'][number]>(rows, each =>
+    by === 'znodes' ? each.children : each.bytes,
+  )
+  const footprints = new Footprints()
+  let total: Row = { path: top, znodes: 0, bytes: 0, memory: 0 }
+  await walkSubtree<Sum>(top, {
+    enter: async (path, parent) => {
+      const found = await survey.read(path)
+      if (found === undefined) return undefined
+      const { dataLength, numChildren: children } = found.stat
+      values.add({ path, bytes: dataLength })
+      if (children > 0) lists.add({ path, children, bytes: found.listBytes })
+      const pathBytes = utf8Length(path)
+      const memory = footprints.of(pathBytes, dataLength, found.acl)
+      const level = parent === undefined ? 0 : parent.level + 1
+      const state = { level, children, znodes: 1, bytes: pathBytes + dataLength, memory }
+      return { state, children: found.children }
+    },
+    leave: (path, sum, parent) => {
+      const { znodes, bytes, memory, level, largest } = sum
+      const row = { path, znodes, bytes, memory }
+      if (parent === undefined) {
+        total = row
+        if (largest !== undefined) subtrees.add(largest.row)
+        return
+      }
+      parent.znodes += znodes
+      parent.bytes += bytes
+      parent.memory += memory
+      if (depth !== undefined && level <= depth) subtrees.add(row)
+      if (depth !== undefined || znodes === 1) return
+      const [own, rival] = [candidateFor(row, sum, by, subtrees), parent.largest]
+      const isLargest = rival === undefined || own.size > rival.size
+      if (isLargest) parent.largest = own
+      if (rival !== undefined) subtrees.add(isLargest ? rival.row : own.row)
+    },
+    progress: survey.progress,
+  })
+  return { ...total, subtrees: subtrees.items, values: values.items, childLists: lists.items }
+}
 
-  subtree(subtree: SeenSubtree): void {
-    const { by, depth } = this.#options
-    const { path, znodes, bytes, largestPart } = subtree
-    const isListed =
-      depth === undefined
-        ? znodes > 1 && largestPart[by] < subtree[by] * MOSTLY
-        : subtree.depth <= depth
-    if (isListed && subtree.depth > 0) this.#subtrees.add({ path, znodes, bytes })
-  }
-
-  usage(path: string, { znodes, bytes }: Size): Usage {
-    const [subtrees, values, childLists] = [
-      this.#subtrees.items,
-      this.#values.items,
-      this.#lists.items,
-    ]
-    return { path, znodes, bytes, subtrees, values, childLists }
-  }
+/** Adds the candidate of the largest child to `subtrees` if that keeps a row of its own. */
+function candidateFor(
+  row: Row,
+  { largest, children }: Sum,
+  by: keyof Size,
+  subtrees: Largest<Row>,
+): Candidate {
+  const size = row[by]
+  if (largest === undefined) return { row, size, isChain: false }
+  if (!largest.isChain && largest.row[by] >= size * MOSTLY) return { ...largest, size }
+  const isChain = children === 1 || largest.size >= size * MOSTLY
+  if (!(isChain && largest.isChain)) subtrees.add(largest.row)
+  return { row, size, isChain }
 }
 
 export function usageText(usage: Usage, by: keyof Size): string {
-  const { path, znodes, bytes, subtrees, values, childLists } = usage
+  const { path, znodes, bytes, memory, subtrees, values, childLists } = usage
   const part = (size: Size): string => `${Math.round((100 * size[by]) / usage[by])} %`
   const tables = [
     [
-      ['BYTES', 'ZNODES', 'PART', 'SUBTREE'],
+      ['MEMORY', 'BYTES', 'ZNODES', 'PART', 'SUBTREE'],
       ...subtrees.map(each => [
+        shownBytes(each.memory),
         shownBytes(each.bytes),
         shownCount(each.znodes),
         part(each),
-        shownName(each.path),
+        shortPath(each.path),
       ]),
     ],
-    [['BYTES', 'VALUE OF'], ...values.map(each => [shownBytes(each.bytes), shownName(each.path)])],
+    [['BYTES', 'VALUE OF'], ...values.map(each => [shownBytes(each.bytes), shortPath(each.path)])],
     [
       ['BYTES', 'CHILDREN', 'CHILD LIST OF'],
       ...childLists.map(each => [
         shownBytes(each.bytes),
         shownCount(each.children),
-        shownName(each.path),
+        shortPath(each.path),
       ]),
     ],
   ]
   const count = `${shownCount(znodes)} ${znodes === 1 ? 'znode' : 'znodes'}`
   return [
-    `${shownName(path)} has ${count} with ${shownBytes(bytes)} of paths and values.`,
+    `${shownName(path)} has ${count} with ${shownBytes(bytes)} of paths and values. A member needs ${shownBytes(memory)} for them.`,
     ...tables.filter(rows => rows.length > 1).map(rows => tableOf(rows).join('\n')),
   ].join('\n\n')
+}
+
+function shortPath(path: string): string {
+  const half = PATH_MAX_LENGTH / 2
+  return shownName(
+    path.length > PATH_MAX_LENGTH ? `${path.slice(0, half)}…${path.slice(-half)}` : path,
+  )
 }

@@ -42,7 +42,7 @@ export async function isQuotaEnforced(zk: ZkClient): Promise<boolean | undefined
     await root.multi([op.create(QUOTA_PATH + path), ...leaves.map(leaf => op.create(leaf, text))])
     failure = await failureOf(root, op.create(path))
   } catch (error) {
-    if (!hasCode(error, 'noAuth')) throw error
+    if (!hasCode(error, 'noAuth', 'notReadOnly')) throw error
   } finally {
     await unless('noAuth', root.deleteQuota(path))
   }

@@ -1,6 +1,6 @@
 /** Commands for subtrees that zkCli.sh does not have. */
 
-import { deletablePaths, deleteSubtree } from '../client/subtree/delete.ts'
+import { countDeletable, deleteSubtree } from '../client/subtree/delete.ts'
 import { unlessSkipped } from '../client/subtree/job.ts'
 import { type Branch, pathsOf, readSubtree } from '../client/subtree/paths.ts'
 import { mapMany } from '../client/subtree/requests.ts'
@@ -9,12 +9,23 @@ import type { Command, Given, Result, World } from './command.ts'
 import { integerOf } from './given.ts'
 import { flag, valued } from './options.ts'
 
-function drawn({ children }: Branch, indent: string = ''): readonly string[] {
-  return children.flatMap((child, i) => {
-    const isLast = i === children.length - 1
-    const line = `${indent}${isLast ? '└── ' : '├── '}${shownName(child.name)}`
-    return [line, ...drawn(child, indent + (isLast ? '    ' : '│   '))]
-  })
+/** Without recursion, because a tree may have thousands of levels. */
+function drawn(top: Branch): readonly string[] {
+  const lines: string[] = []
+  const open = [{ branch: top, line: shownName(top.path), indent: '' }]
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    const { branch, line, indent } = next
+    lines.push(line)
+    for (const [i, child] of branch.children.toReversed().entries()) {
+      const [twig, below] = i === 0 ? ['└── ', '    '] : ['├── ', '│   ']
+      open.push({
+        branch: child,
+        line: indent + twig + shownName(child.name),
+        indent: indent + below,
+      })
+    }
+  }
+  return lines
 }
 
 /** `*` matches any text. The time is linear in the length of the name. */
@@ -75,7 +86,7 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
       const levels = values.get('depth')
       const depth = levels === undefined ? undefined : integerOf('--depth', levels, 1)
       const top = await readSubtree(world, path, { depth })
-      const text = [shownName(path), ...drawn(top)].join('\n')
+      const text = drawn(top).join('\n')
       return { text, json: { path, paths: pathsOf(top) } }
     },
   },
@@ -103,7 +114,8 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
         const deleted = await deleteSubtree(world, path, { confirm: confirmDelete(given, world) })
         return { text: `${deleted} deleted`, json: { path, deleted } }
       }
-      const paths = await deletablePaths(world, path)
+      await countDeletable(world, path)
+      const paths = pathsOf(await readSubtree({ ...world, skip: () => {} }, path))
       const text = [...paths.map(shownName), `${paths.length} would be deleted`].join('\n')
       return { text, json: { path, paths } }
     },

@@ -26,6 +26,11 @@ export interface Request<T> extends Asked {
    * answer.
    */
   readonly readMissing?: (() => T) | undefined
+  /**
+   * For a long answer that arrives in pieces. The returned function gets each piece of the body,
+   * and `read` then gets an empty one. It is called again if the request is repeated.
+   */
+  readonly stream?: ((bodyBytes: number) => (piece: Uint8Array) => void) | undefined
 }
 
 /**
@@ -94,13 +99,14 @@ function promise<T>(driver: Driver, request: Request<T>, signal: Signal | undefi
     }
     const done = (): void => signal?.removeEventListener('abort', onAbort)
     signal?.addEventListener('abort', onAbort)
-    const { operation, path, type, isWrite, write } = request
+    const { operation, path, type, isWrite, write, stream } = request
     pending = driver.ask({
       operation,
       path,
       type,
       isWrite,
       write,
+      stream,
       answered: (err, reader) => {
         done()
         try {

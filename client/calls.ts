@@ -2,7 +2,7 @@
  * The requests of a session in the order of the calls: first the sent ones, then the waiting ones.
  */
 import { Ring } from '../lib/base/ring.ts'
-import type { RequestFrames } from '../lib/wire/client-frames.ts'
+import type { BodySink, RequestFrames } from '../lib/wire/client-frames.ts'
 import { JuteError, type Reader } from '../lib/wire/reader.ts'
 import type { Writer } from '../lib/wire/writer.ts'
 import { type Asked, ZkError, type ZkErrorCode } from './errors.ts'
@@ -16,6 +16,7 @@ export interface Call extends Asked {
   readonly write: (writer: Writer) => unknown
   /** Called with the answer. The reader's bytes are valid only during the call. */
   readonly answered: (err: number, reader: Reader) => void
+  readonly stream?: ((bodyBytes: number) => BodySink) | undefined
   readonly failed: (error: ZkError) => void
 }
 
@@ -54,6 +55,12 @@ export class Calls {
   /** When the request was sent whose answer is expected next. */
   get oldestSentMs(): number | undefined {
     return this.#sent.peek()?.sentMs
+  }
+
+  /** Where the body of the next answer goes, if its request reads it in pieces. */
+  stream(xid: number, bodyBytes: number): BodySink | undefined {
+    const pending = this.#sent.peek()
+    return pending?.xid === xid ? pending.call.stream?.(bodyBytes) : undefined
   }
 
   add(call: Call, deadlineMs: number): PendingCall {

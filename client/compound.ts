@@ -3,6 +3,7 @@ import { Perms } from '../lib/wire/opcodes.ts'
 import { nameOf, parentOf, SYSTEM_PATH } from '../lib/wire/paths.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import type { Signal } from './ask.ts'
+import { ChildList, type Requester } from './child-list.ts'
 import { childOf } from './chroot.ts'
 import {
   hasCode,
@@ -14,11 +15,11 @@ import {
   Retry,
   unless,
 } from './persist.ts'
+import { walkSubtree } from './walk.ts'
 import type { AclEntry, Created, CreateOptions, Data, ZnodeData } from './znodes.ts'
 
 /** The part of a ZkClient that matters here. */
-interface Znodes extends Lasting {
-  readonly chroot: string
+interface Znodes extends Lasting, Requester {
   readonly session: { readonly id: bigint } | undefined
   uuid(): string
   create(path: string, data: Data, options: Plain & Compound): Promise<Created>
@@ -177,32 +178,33 @@ export async function update(
   }
 }
 
-/** All at once, the requests for a large subtree would take longer than the session timeout. */
-const DELETES_AT_ONCE = 256
-
 /** Deletes a znode and all below it, also what others create meanwhile. The root itself stays. */
 export async function deleteTree(zk: Znodes, path: string, options: Versioned): Promise<void> {
   const { signal } = options
   if (path === '/') {
-    await deleteChildren(zk, path, signal)
+    for (let isEmpty = false; !isEmpty; ) isEmpty = await deleteBelow(zk, path, signal)
     return
   }
   // Servers check the right and the version before the children, so a refusal deletes nothing.
-  while (!(await isDeleted(zk.delete(path, options)))) await deleteChildren(zk, path, signal)
+  while (!(await isDeleted(zk.delete(path, options)))) await deleteBelow(zk, path, signal)
 }
 
-async function deleteChildren(zk: Znodes, path: string, signal?: Signal): Promise<void> {
-  const names = (await unless('noNode', zk.getChildren(path, { signal })))?.children ?? []
-  const paths = names.map(name => childOf(path, name)).filter(p => zk.chroot + p !== SYSTEM_PATH)
-  for (let from = 0; from < paths.length; from += DELETES_AT_ONCE) {
-    const some = paths.slice(from, from + DELETES_AT_ONCE)
-    const areGone = await Promise.all(
-      some.map(child => isDeleted(unless('noNode', zk.delete(child, { signal })))),
-    )
-    for (const child of some.filter((_, i) => !areGone[i])) {
-      await unless('noNode', deleteTree(zk, child, { signal }))
-    }
-  }
+/** False if a znode stays, because another client has given it a new child. */
+async function deleteBelow(zk: Znodes, top: string, signal?: Signal): Promise<boolean> {
+  const isGone = (path: string): Promise<boolean> =>
+    isDeleted(unless('noNode', zk.delete(path, { signal })))
+  let isEmpty = true
+  await walkSubtree(top, {
+    enter: async path => {
+      if (path !== top && (zk.chroot + path === SYSTEM_PATH || (await isGone(path))))
+        return undefined
+      return { state: null, children: await unless('noNode', ChildList.open(zk, path, signal)) }
+    },
+    leave: async path => {
+      if (path !== top && !(await isGone(path))) isEmpty = false
+    },
+  })
+  return isEmpty
 }
 
 /** False if the znode has children. */

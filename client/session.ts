@@ -111,6 +111,7 @@ export class Session {
   readonly #contact = new Contact()
   readonly #connection = new Connection({
     greeted: answer => this.#greeted(answer),
+    stream: (xid, bodyBytes) => this.#calls.stream(xid, bodyBytes),
     answered: (xid, zxid, err, reader) => {
       this.#answered(xid, zxid, err, reader)
       this.#moveIfIdle()

@@ -5,12 +5,13 @@ import { hasCode } from '../../client/persist.ts'
 import type { Job } from '../../client/subtree/job.ts'
 import { quotasWithin } from '../../client/subtree/read.ts'
 import { sequenceOf } from '../../client/subtree/sequence.ts'
+import { walkSubtree } from '../../client/walk.ts'
 import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
 import { Largest } from '../../lib/base/largest.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { isQuotaEnforced } from '../quotas.ts'
-import { type SeenZnode, surveyServer, utf8Length, type Visitor } from '../survey.ts'
+import { type SeenZnode, serverSurvey, utf8Length } from '../survey.ts'
 import { type Check, type Finding, levelIn, type Report } from './report.ts'
 
 /** What the checks know about the members. */
@@ -32,7 +33,7 @@ const BEGUN = 0.1
 /** Of each check, only the worst znodes are named. */
 const NAMED_MAX = 5
 
-export class ZnodeChecks implements Visitor {
+export class ZnodeChecks {
   readonly #servers: Servers
   readonly #nowMs: number
   readonly #worst = new Map<Check, Largest<readonly [part: number, Finding]>>()
@@ -160,10 +161,23 @@ export class ZnodeChecks implements Visitor {
 /** Reads every znode. */
 export async function checkTree(job: Job, servers: Servers, nowMs: number): Promise<Report> {
   const checks = new ZnodeChecks(servers, nowMs)
-  const denied: string[] = []
-  await surveyServer({ ...job, skip: path => void denied.push(path) }, '/', checks)
-  const more = denied.length > 1 ? ` and ${shownCount(denied.length - 1)} more` : ''
-  const unchecked = denied.slice(0, 1).map(path => `${path}${more}, which you may not read.`)
+  let firstDenied: string | undefined
+  let denied = 0
+  const skip = (path: string): void => {
+    firstDenied ??= path
+    denied++
+  }
+  const { read, progress } = serverSurvey({ ...job, skip }, '/')
+  await walkSubtree('/', {
+    enter: async path => {
+      const found = await read(path)
+      if (found !== undefined) checks.znode(found)
+      return { state: null, children: found?.children }
+    },
+    progress,
+  })
+  const more = denied > 1 ? ` and ${shownCount(denied - 1)} more` : ''
+  const unchecked = denied === 0 ? [] : [`${firstDenied}${more}, which you may not read.`]
   return { findings: checks.findings(), unchecked }
 }
 

@@ -2,10 +2,10 @@
 
 import { shownName } from '../../lib/base/shown.ts'
 import type { Given, Result } from '../command.ts'
-import { UsageVisitor, usageText } from '../du.ts'
+import { measure, usageText } from '../du.ts'
 import { CommandError } from '../errors.ts'
 import { choiceOf, integerOf } from '../given.ts'
-import { type Size, surveyServer, surveyTree, type Visitor } from '../survey.ts'
+import { type Survey, serverSurvey, treeSurvey } from '../survey.ts'
 import type { ToolWorld } from './tool.ts'
 
 const ROWS = '10'
@@ -15,18 +15,18 @@ export async function du(
   { words: [path = '/'], values }: Given,
   world: ToolWorld,
 ): Promise<Result> {
-  const by = choiceOf('--by', values.get('by'), ['bytes', 'znodes'])
+  const by = choiceOf('--by', values.get('by'), ['memory', 'bytes', 'znodes'])
   const [levels, file] = [values.get('depth'), values.get('snapshot')]
-  const visitor = new UsageVisitor({
+  const options = {
     by,
     rows: integerOf('--rows', values.get('rows') ?? ROWS, 1, ROWS_MAX),
     depth: levels === undefined ? undefined : integerOf('--depth', levels, 1),
-  })
-  const { size, isWhole } =
+  }
+  const { survey, isWhole } =
     file === undefined
-      ? { size: await surveyServer(await world.job(), path, visitor), isWhole: true }
-      : await surveySnapshot(file, path, visitor, world)
-  const usage = visitor.usage(path, size)
+      ? { survey: serverSurvey(await world.job(), path), isWhole: true }
+      : await surveySnapshot(file, path, world)
+  const usage = await measure(survey, path, options)
   return { text: usageText(usage, by), json: usage, exitCode: isWhole ? 0 : 1 }
 }
 
@@ -34,9 +34,8 @@ export async function du(
 async function surveySnapshot(
   fileOrFolder: string,
   top: string,
-  visitor: Visitor,
   { terminal }: ToolWorld,
-): Promise<{ readonly size: Size; readonly isWhole: boolean }> {
+): Promise<{ readonly survey: Survey; readonly isWhole: boolean }> {
   const { readNewest } = await import('./snapshot-command.ts')
   const { file, database, problem, znodes } = await readNewest(fileOrFolder, terminal)
   const { tree } = database
@@ -45,7 +44,8 @@ async function surveySnapshot(
     throw new CommandError(`${shownName(file)} has no ${shownName(top)}`)
   const list = (path: string) => {
     const id = tree.find(path)
-    return { stat: tree.stat(id), children: tree.childNames(id) }
+    const acl = tree.acl(id).map(({ perms, id: user }) => ({ perms, ...user }))
+    return { stat: tree.stat(id), acl, children: tree.childNames(id) }
   }
-  return { size: surveyTree(list, top, visitor), isWhole: problem === undefined }
+  return { survey: treeSurvey(list), isWhole: problem === undefined }
 }

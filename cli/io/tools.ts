@@ -85,10 +85,10 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     },
   },
   du: {
-    usage: '[--by bytes|znodes] [--rows count] [--depth levels] [--snapshot file] [path]',
+    usage: '[--by memory|bytes|znodes] [--rows count] [--depth levels] [--snapshot file] [path]',
     does: 'lists the largest subtrees, values and child lists, of the ensemble or of a snapshot',
     options: {
-      by: choice(['bytes', 'znodes'], 'the order of the subtrees; default: the first'),
+      by: choice(['memory', 'bytes', 'znodes'], 'the order of the subtrees; default: the first'),
       rows: valued('count', 'rows of each list; default: 10'),
       depth: valued('levels', 'lists subtrees only down to this level'),
       snapshot: valued('file', 'reads a snapshot, or the newest one of a folder'),

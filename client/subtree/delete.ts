@@ -3,61 +3,82 @@
 import { shownName } from '../../lib/base/shown.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { CONFIG_PATH, parentOf, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
+import { ChildList } from '../child-list.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
-import { hasCode } from '../persist.ts'
-import { isOpenFor } from '../znodes.ts'
+import { hasCode, unless } from '../persist.ts'
+import { walkSubtree } from '../walk.ts'
+import { type AclEntry, isOpenFor } from '../znodes.ts'
 import type { Walk } from './job.ts'
 import { SubtreeError, UnfinishedError } from './job.ts'
-import { pathsOf, readSubtree } from './paths.ts'
-import { batchesOf, failureOf, mapMany } from './requests.ts'
+import { isHidden } from './read.ts'
+import { BATCH_BYTES, batchesOf, failureOf, mapMany, unlessGone } from './requests.ts'
 
 /** Number of znodes that one request deletes, as in zkCli.sh. */
 export const DELETE_BATCH = 1000
 /** Retries, because other clients may change the subtree meanwhile. */
 const ATTEMPTS = 5
 const RESERVED = [SYSTEM_PATH, CONFIG_PATH, QUOTA_PATH]
+/** ACLs that were tried are remembered up to this total length. */
+const TRIED_CHARACTERS = 200_000
 
-/** The paths of a subtree, parents first. Rejects if the user cannot delete all of them. */
-export async function deletablePaths(walk: Walk, top: string): Promise<readonly string[]> {
-  const { zk, progress } = walk
+/** Counts the znodes of a subtree. Rejects if the user cannot delete all of them. */
+export async function countDeletable({ zk, progress }: Walk, top: string): Promise<number> {
   if (top === '/' || RESERVED.includes(zk.chroot + top)) {
     throw new SubtreeError(`${top} cannot be deleted`, 'name a znode below it')
   }
-  const unread: string[] = []
-  const paths = pathsOf(await readSubtree({ ...walk, skip: path => unread.push(path) }, top))
-  // The ACL of the parent decides. One child is tried for each ACL, because only the server knows
-  // super users, `skipACL` and the rules of each scheme.
-  const families = [...new Map(paths.map(path => [parentOf(path) || '/', path]))]
-  const onChecked = (done: number): void => progress?.('checking', done, families.length)
-  const tries = await mapMany(
-    families,
-    async ([parent, child]) => [await aclKeyOf(zk, parent), child] as const,
-    onChecked,
-  )
-  const children = new Map(tries.filter(([key]) => key !== undefined)).values()
-  for (const path of new Set([...unread, ...children])) {
-    onChecked(families.length)
-    const failure = await failureOf(zk, op.delete(path))
-    // A znode that the user may not read can be deleted if it has no children.
-    if (failure === 'noAuth' || (failure === 'notEmpty' && unread.includes(path))) {
-      const error = new ZkError('noAuth', { operation: 'delete', path })
-      throw new UnfinishedError(error, 'nothing was deleted')
-    }
-  }
-  return paths
+  const needsTry = triesOfAcls()
+  const above = await unless('noAuth', unlessGone(zk.getAcl(parentOf(top) || '/')))
+  const outside = { needsTry: above === undefined || needsTry(above.acl) }
+  let count = 0
+  await walkSubtree<typeof outside>(top, {
+    enter: async (path, parent = outside) => {
+      const request = unless('noAuth', readFamily(zk, path)).then(
+        each => each ?? ('denied' as const),
+      )
+      const found = await (path === top ? request : unlessGone(request))
+      if (found === undefined) return undefined
+      count++
+      if (parent.needsTry || found === 'denied') {
+        parent.needsTry = false
+        const failure = await failureOf(zk, op.delete(path))
+        // A znode that the user may not read can be deleted if it has no children.
+        if (failure === 'noAuth' || (failure === 'notEmpty' && found === 'denied')) {
+          const error = new ZkError('noAuth', { operation: 'delete', path })
+          throw new UnfinishedError(error, 'nothing was deleted')
+        }
+      }
+      if (found === 'denied' || found.children === undefined) return undefined
+      return { state: { needsTry: needsTry(found.acl) }, children: found.children }
+    },
+    progress: done => progress?.('checking', done, undefined),
+  })
+  return count
 }
 
-/** Equal for parents with equal ACLs. Undefined if all clients may delete its children. */
-async function aclKeyOf(zk: ZkClient, parent: string): Promise<string | undefined> {
-  try {
-    const { acl } = await zk.getAcl(parent)
-    if (isOpenFor(acl, Perms.delete)) return undefined
-    return acl.some(({ id }) => id.endsWith(':x')) ? parent : JSON.stringify(acl)
-  } catch (error) {
-    if (hasCode(error, 'noAuth', 'noNode')) return parent
-    throw error
+async function readFamily(
+  zk: ZkClient,
+  path: string,
+): Promise<{ readonly acl: readonly AclEntry[]; readonly children?: ChildList }> {
+  const children = await ChildList.open(zk, path)
+  return children.listBytes === 0 ? { acl: [] } : { acl: (await zk.getAcl(path)).acl, children }
+}
+
+/**
+ * The ACL of the parent decides. One child is tried for each ACL, because only the server knows
+ * super users, `skipACL` and the rules of each scheme.
+ */
+function triesOfAcls(): (acl: readonly AclEntry[]) => boolean {
+  const tried = new Set<string>()
+  let characters = 0
+  return acl => {
+    if (isOpenFor(acl, Perms.delete)) return false
+    const key = JSON.stringify(acl)
+    if (tried.has(key)) return false
+    // Different lists look the same while their hashes are hidden.
+    if (!acl.some(isHidden) && (characters += key.length) < TRIED_CHARACTERS) tried.add(key)
+    return true
   }
 }
 
@@ -73,28 +94,97 @@ export async function deleteSubtree(
   top: string,
   { batchSize = DELETE_BATCH, confirm }: Deleting = {},
 ): Promise<number> {
-  let paths = await deletablePaths(walk, top)
-  await confirm?.(paths.length)
-  let [deleted, total] = [0, paths.length]
-  const onDeleted = (count: number): void => void (deleted += count)
+  const total = await countDeletable(walk, top)
+  await confirm?.(total)
+  const { zk, progress } = walk
+  const batch = new DeleteBatch(zk, batchSize)
+  const report = (): void => progress?.('deleting', batch.deleted, Math.max(total, batch.deleted))
   try {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        const znodes = paths.map(path => ({ path }))
-        await deleteZnodes(walk, znodes, batchSize, onDeleted)
-        return deleted
-      } catch (error) {
-        if (!hasCode(error, 'noNode', 'notEmpty') || attempt === ATTEMPTS) throw error
-      }
-      if ((await walk.zk.exists(top)) === undefined) return deleted
-      paths = pathsOf(await readSubtree({ ...walk, skip: () => {} }, top))
-      total = deleted + paths.length
+    for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
+      await walkSubtree(top, {
+        enter: async path => {
+          return {
+            state: null,
+            children: await unless('noAuth', unlessGone(ChildList.open(zk, path))),
+          }
+        },
+        leave: async path => {
+          if (!batch.fits(path)) await batch.send().then(report)
+          batch.add(path)
+        },
+        progress: report,
+      })
+      // The top is the last znode of the last batch.
+      if (await batch.send()) return batch.deleted
     }
+    throw new SubtreeError(
+      'Other clients keep creating znodes',
+      'stop them, and repeat the command',
+    )
   } catch (error) {
+    const { deleted } = batch
     const least = error instanceof ZkError && error.mayHaveHappened ? 'at least ' : ''
-    const outcome = `${least}${deleted} of ${total} znodes of ${shownName(top)} are deleted`
-    throw new UnfinishedError(error, outcome)
+    const part = deleted < total ? `${deleted} of ${total}` : deleted
+    throw new UnfinishedError(error, `${least}${part} znodes of ${shownName(top)} are deleted`)
   }
+}
+
+/** The znodes that the next request deletes, children first. */
+class DeleteBatch {
+  deleted = 0
+  readonly #zk: ZkClient
+  readonly #countMax: number
+  readonly #paths: string[] = []
+  #bytes = 0
+
+  constructor(zk: ZkClient, countMax: number) {
+    this.#zk = zk
+    this.#countMax = countMax
+  }
+
+  fits(path: string): boolean {
+    const { length } = this.#paths
+    return (
+      length === 0 ||
+      (length < this.#countMax && this.#bytes + requestBytes(this.#zk, path) <= BATCH_BYTES)
+    )
+  }
+
+  add(path: string): void {
+    this.#paths.push(path)
+    this.#bytes += requestBytes(this.#zk, path)
+  }
+
+  /** Returns whether the last znode is gone. */
+  async send(): Promise<boolean> {
+    const paths = this.#paths.splice(0)
+    this.#bytes = 0
+    try {
+      await this.#zk.multi(paths.map(path => op.delete(path)))
+      this.deleted += paths.length
+      return true
+    } catch (error) {
+      if (!hasCode(error, 'noNode', 'notEmpty')) throw error
+      return (await mapMany(paths, path => this.#deleteOne(path))).at(-1) === true
+    }
+  }
+
+  /** Other clients have changed the subtree. False if the znode has a new child. */
+  async #deleteOne(path: string): Promise<boolean> {
+    try {
+      await this.#zk.delete(path)
+      this.deleted++
+      return true
+    } catch (error) {
+      if (!hasCode(error, 'noNode', 'notEmpty')) throw error
+      return error.code === 'noNode'
+    }
+  }
+}
+
+/** An upper bound for one delete in a multi. */
+function requestBytes({ chroot }: ZkClient, path: string): number {
+  return 3 * (chroot.length + path.length) + 20
 }
 
 /**
@@ -102,35 +192,23 @@ export async function deleteSubtree(
  * since. After a failure, `outcome` says how far the command has come.
  */
 export async function deleteUnchanged(
-  walk: Walk,
+  { zk, progress }: Walk,
   znodes: readonly { readonly path: string; readonly version: number }[],
   outcome: (deleted: number) => string,
   remedy: string,
 ): Promise<void> {
   let deleted = 0
   try {
-    await deleteZnodes(walk, znodes, DELETE_BATCH, count => (deleted += count))
+    const sizeOf = ({ path }: { path: string }): number => requestBytes(zk, path)
+    for (const batch of batchesOf(znodes.toReversed(), DELETE_BATCH, sizeOf)) {
+      progress?.('deleting', deleted, znodes.length)
+      await zk.multi(batch.map(({ path, version }) => op.delete(path, version)))
+      deleted += batch.length
+    }
   } catch (error) {
     const cause = hasCode(error, 'badVersion', 'notEmpty', 'noNode')
       ? new SubtreeError(`Another client has changed ${shownName(error.path ?? '')}`)
       : error
     throw new UnfinishedError(cause, outcome(deleted), remedy)
-  }
-}
-
-/** Deletes from the last znode to the first. A znode with a `version` must still have it. */
-async function deleteZnodes(
-  { zk, progress }: Walk,
-  znodes: readonly { readonly path: string; readonly version?: number }[],
-  batchSize: number,
-  onDeleted: (count: number) => void,
-): Promise<void> {
-  const sizeOf = ({ path }: { path: string }): number => 3 * (zk.chroot + path).length + 20
-  let done = 0
-  for (const batch of batchesOf(znodes.toReversed(), batchSize, sizeOf)) {
-    progress?.('deleting', done, znodes.length)
-    await zk.multi(batch.map(({ path, version }) => op.delete(path, version)))
-    done += batch.length
-    onDeleted(batch.length)
   }
 }

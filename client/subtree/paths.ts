@@ -1,9 +1,8 @@
 /** The paths of a subtree, in memory. */
 import { nameOf } from '../../lib/wire/paths.ts'
-import { childOf } from '../chroot.ts'
+import { walkSubtree } from '../walk.ts'
 import type { Watcher } from '../watches.ts'
 import { unlessSkipped, type Walk } from './job.ts'
-import { mapMany } from './requests.ts'
 
 export interface Branch {
   readonly path: string
@@ -25,23 +24,23 @@ export async function readSubtree(
   { watch, depth = Number.POSITIVE_INFINITY }: Reading = {},
 ): Promise<Branch> {
   interface Growing extends Branch {
+    readonly level: number
     readonly children: Growing[]
   }
-  const top: Growing = { path, name: nameOf(path), children: [] }
-  let level = [top]
-  let count = 0
-  const list = async (branch: Growing): Promise<void> => {
-    const request = walk.zk.getChildren(branch.path, { watch })
-    const found = await (branch === top ? request : unlessSkipped(walk, branch.path, request))
-    for (const name of [...(found?.children ?? [])].sort()) {
-      branch.children.push({ path: childOf(branch.path, name), name, children: [] })
-    }
-    count++
-  }
-  for (let at = 0; level.length > 0 && at < depth; at++) {
-    await mapMany(level, list, () => walk.progress?.('listing', count, undefined))
-    level = level.flatMap(({ children }) => children)
-  }
+  const top: Growing = { path, name: nameOf(path), level: 0, children: [] }
+  await walkSubtree<Growing>(path, {
+    enter: async (path, parent) => {
+      const state = parent
+        ? { path, name: nameOf(path), level: parent.level + 1, children: [] }
+        : top
+      parent?.children.push(state)
+      if (state.level >= depth) return undefined
+      const request = walk.zk.getChildren(path, { watch })
+      const found = await (state === top ? request : unlessSkipped(walk, path, request))
+      return { state, children: found?.children.toSorted() }
+    },
+    progress: count => walk.progress?.('listing', count, undefined),
+  })
   return top
 }
 

@@ -6,6 +6,7 @@ import { MultiError, op, type WriteOp } from '../multi.ts'
 import { unless } from '../persist.ts'
 
 const AT_ONCE = 200
+const PROBE_PATH = '/zk-probe'
 
 /** Maps the items in parallel, AT_ONCE at a time. The results keep the order of the items. */
 export async function mapMany<T, R>(
@@ -28,14 +29,14 @@ export async function unlessGone<T>(request: Promise<T>): Promise<T | undefined>
 
 /**
  * Why the server would refuse a write; undefined if it would not. It is never executed: the same
- * transaction deletes its znode twice.
+ * transaction deletes one znode twice.
  */
 export async function failureOf(
   zk: ZkClient,
   write: WriteOp<unknown>,
 ): Promise<ZkErrorCode | undefined> {
   try {
-    await zk.multi([write, op.delete(write.path), op.delete(write.path)])
+    await zk.multi([write, op.delete(PROBE_PATH), op.delete(PROBE_PATH)])
     return undefined
   } catch (error) {
     if (!(error instanceof MultiError)) throw error
@@ -63,4 +64,4 @@ export function batchesOf<T>(
 }
 
 /** Half of the request size that servers accept. */
-const BATCH_BYTES = 500_000
+export const BATCH_BYTES = 500_000

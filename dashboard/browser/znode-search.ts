@@ -3,6 +3,7 @@
 import { childOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
 import { hasCode } from '../../client/persist.ts'
+import { type Entered, walkSubtree } from '../../client/walk.ts'
 import { messageOf } from '../state/fault.ts'
 import { Store } from './store.ts'
 
@@ -29,8 +30,7 @@ export class ZnodeSearch {
   readonly search: Store<Search>
   readonly #zk: ZkClient
   readonly #wanted: string
-  readonly #folders: string[] = ['/']
-  #isStopped = false
+  readonly #stop = new AbortController()
 
   constructor(zk: ZkClient, words: string) {
     this.#zk = zk
@@ -47,7 +47,7 @@ export class ZnodeSearch {
   }
 
   stop(): void {
-    this.#isStopped = true
+    this.#stop.abort()
   }
 
   async #walk(): Promise<void> {
@@ -58,28 +58,35 @@ export class ZnodeSearch {
       const { words } = this.search.value
       this.search.set({ words, isRunning, found: [...found], seen, hidden, fault })
     }
-    const look = async (path: string): Promise<void> => {
+    const enter = async (path: string): Promise<Entered<null> | undefined> => {
       try {
         const { children } = await this.#zk.getChildren(path)
         seen += children.length
         for (const name of children) {
-          this.#folders.push(childOf(path, name))
           // A folder may have 100,000 matches, and the page cannot draw so many links.
-          if (found.length >= FOUND_MAX) continue
+          if (found.length >= FOUND_MAX) break
           if (name.toLowerCase().includes(this.#wanted)) found.push(childOf(path, name))
         }
+        return { state: null, children }
       } catch (error) {
         if (hasCode(error, 'noAuth')) hidden++
-        else if (!hasCode(error, 'noNode')) fault ??= messageOf(error)
+        else if (!hasCode(error, 'noNode')) throw error
+        return undefined
       }
     }
-    while (this.#folders.length > 0 && !this.#isStopped && fault === undefined) {
-      await Promise.all(this.#folders.splice(-AT_ONCE).map(look))
-      if (found.length >= FOUND_MAX) fault ??= `These are the first ${FOUND_MAX}: be more precise.`
-      if (seen >= SEEN_MAX) fault ??= 'There are too many znodes to look at all.'
-      if (performance.now() - toldAtMs < TELL_MS) continue
+    const progress = (): void => {
+      this.#stop.signal.throwIfAborted()
+      if (found.length >= FOUND_MAX)
+        throw new Error(`These are the first ${FOUND_MAX}: be more precise.`)
+      if (seen >= SEEN_MAX) throw new Error('There are too many znodes to look at all.')
+      if (performance.now() - toldAtMs < TELL_MS) return
       toldAtMs = performance.now()
       tell(true)
+    }
+    try {
+      await walkSubtree('/', { enter, progress, atOnce: AT_ONCE })
+    } catch (error) {
+      if (!this.#stop.signal.aborted) fault = messageOf(error)
     }
     tell(false)
   }

@@ -107,7 +107,7 @@ async function previewOf(zk: ZkClient, tops: readonly string[]): Promise<Preview
     if (paths.length >= SHOWN_MAX) break
     const depth = count > READ_MAX ? 1 : undefined
     const branch = await unlessGone(readSubtree({ zk, skip: () => {} }, top, { depth }))
-    if (branch !== undefined) paths.push(...pathsOf(branch))
+    if (branch !== undefined) paths.push(...pathsOf(branch).slice(0, SHOWN_MAX))
   }
   return { count, paths: paths.slice(0, SHOWN_MAX) }
 }

@@ -4,7 +4,7 @@
  * session sends, and see every answer as the server gave it.
  */
 import { FrameCutter } from './frame.ts'
-import { ANY_FIELD, JuteError, Reader } from './reader.ts'
+import { ANY_FIELD, intAt, JuteError, Reader } from './reader.ts'
 import { type FieldsOf, type OperationName, requestOf } from './records/operations.ts'
 import {
   type ConnectRequest,
@@ -93,6 +93,23 @@ export interface AnswerHandler {
    * bytes are valid only during the call.
    */
   answered(xid: number, zxid: bigint, err: number, reader: Reader): void
+  /**
+   * A reply has arrived in part. If this returns a function, that gets the body in pieces, and
+   * `answered` then gets an empty one.
+   */
+  stream?(xid: number, bodyBytes: number): BodySink | undefined
+}
+
+/** The bytes are valid only during the call. */
+export type BodySink = (piece: Uint8Array) => void
+
+/** Frame length, xid, zxid and error code. */
+const HEAD_BYTES = 20
+
+interface Streamed {
+  readonly head: Uint8Array
+  readonly sink: BodySink
+  missingBytes: number
 }
 
 /** The messages from a server on one connection. */
@@ -101,6 +118,7 @@ export class AnswerFrames {
   readonly #reader = new Reader(undefined, ANY_FIELD)
   readonly #cutter: FrameCutter
   #isGreeted = false
+  #streamed: Streamed | undefined = undefined
 
   constructor(handler: AnswerHandler) {
     this.#handler = handler
@@ -117,12 +135,36 @@ export class AnswerFrames {
 
   /** Handles all complete messages. Throws JuteError if the bytes are none. */
   received(bytes: Uint8Array): void {
-    this.#cutter.push(bytes)
+    this.#cutter.push(this.#streamed === undefined ? bytes : this.#stream(this.#streamed, bytes))
+    if (this.#isGreeted && this.#cutter.waitingBytes >= HEAD_BYTES) this.#offerStream()
   }
 
   /** No more messages are handled, not even those that have arrived. */
   close(): void {
+    this.#streamed = undefined
     this.#cutter.close()
+  }
+
+  #offerStream(): void {
+    const { waiting } = this.#cutter
+    const missingBytes = 4 + intAt(waiting, 0) - HEAD_BYTES
+    const sink = this.#handler.stream?.(intAt(waiting, 4), missingBytes)
+    if (sink === undefined) return
+    this.#streamed = { head: waiting.slice(0, HEAD_BYTES), sink, missingBytes }
+    this.#stream(this.#streamed, waiting.subarray(HEAD_BYTES))
+    this.#cutter.dropWaiting()
+  }
+
+  /** Returns the bytes behind the reply. */
+  #stream(reply: Streamed, bytes: Uint8Array): Uint8Array {
+    const length = Math.min(bytes.length, reply.missingBytes)
+    reply.sink(bytes.subarray(0, length))
+    reply.missingBytes -= length
+    if (reply.missingBytes === 0) {
+      this.#streamed = undefined
+      this.#take(reply.head, 4, HEAD_BYTES)
+    }
+    return bytes.subarray(length)
   }
 
   #take(bytes: Uint8Array, start: number, end: number): boolean {

@@ -40,6 +40,17 @@ export class FrameCutter {
     return this.#keptLength
   }
 
+  /** The buffered bytes. They are valid until the next `push`. */
+  get waiting(): Uint8Array {
+    return this.#kept.subarray(0, this.#keptLength)
+  }
+
+  /** The owner reads the incomplete frame itself. The next `push` begins with another frame. */
+  dropWaiting(): void {
+    this.#kept = EMPTY
+    this.#keptLength = 0
+  }
+
   /** Cuts nothing until `resume`. */
   get isPaused(): boolean {
     return this.#paused

@@ -1,0 +1,138 @@
+/**
+ * The names of a znode's children, in little memory. No request returns a part of them, and the
+ * reply may have hundreds of megabytes. So the names are sorted into buckets by their hash while
+ * the reply arrives. Each read keeps only some buckets, and a long list is read several times.
+ */
+import { FrameCutter } from '../lib/wire/frame.ts'
+import { OpCode } from '../lib/wire/opcodes.ts'
+import { ANY_FIELD, JuteError, Reader } from '../lib/wire/reader.ts'
+import { Writer } from '../lib/wire/writer.ts'
+import type { Request, Signal } from './ask.ts'
+import { Chroot } from './chroot.ts'
+
+/** The part of a ZkClient that matters here. */
+export interface Requester {
+  readonly chroot: string
+  request<T>(request: Request<T>, options: { readonly signal?: Signal | undefined }): Promise<T>
+}
+
+const BUCKET_BITS = 4
+const BUCKETS: number = 1 << BUCKET_BITS
+/** A walk opens hundreds of lists at once. Longer ones are only measured at first. */
+const SHORT_BYTES: number = 16 << 10
+/** The number of names, with which a reply begins. */
+const COUNT_BYTES = 4
+
+export class ChildList {
+  readonly #zk: Requester
+  readonly #signal: Signal | undefined
+  /** Names with their lengths, as in the reply. */
+  #kept: Writer | undefined = undefined
+  #names: Reader | undefined = undefined
+  #nextBucket = 0
+  #listBytes = 0
+
+  /** Rejects with ZkError. */
+  static async open(zk: Requester, path: string, signal?: Signal): Promise<ChildList> {
+    const list = new ChildList(zk, signal)
+    await list.#read(path, bytes => (bytes <= SHORT_BYTES ? BUCKETS : 0))
+    return list
+  }
+
+  private constructor(zk: Requester, signal: Signal | undefined) {
+    this.#zk = zk
+    this.#signal = signal
+  }
+
+  /** All names with their lengths, at the last read. */
+  get listBytes(): number {
+    return this.#listBytes
+  }
+
+  get heldBytes(): number {
+    return this.#kept?.bytes.length ?? 0
+  }
+
+  /** Whether `readMore` may find names. */
+  get hasMore(): boolean {
+    return this.#nextBucket < BUCKETS
+  }
+
+  /** The names of the last read, in no particular order. */
+  next(): IteratorResult<string, undefined> {
+    const names = this.#names
+    if (names === undefined || names.remaining === 0) return { done: true, value: undefined }
+    return { done: false, value: names.text() }
+  }
+
+  /** Replaces the names by further ones: about `maxBytes` of them, but at least one bucket. */
+  async readMore(path: string, maxBytes: number): Promise<void> {
+    await this.#read(path, bytes => Math.max(1, Math.floor((BUCKETS * maxBytes) / bytes)))
+  }
+
+  async #read(path: string, bucketsFor: (bodyBytes: number) => number): Promise<void> {
+    const operation = 'getChildren'
+    const full = new Chroot(this.#zk.chroot).full(operation, path)
+    const from = this.#nextBucket
+    let to = from
+    const stream = (bodyBytes: number): ((piece: Uint8Array) => void) => {
+      this.#listBytes = bodyBytes - COUNT_BYTES
+      to = Math.min(BUCKETS, from + bucketsFor(bodyBytes))
+      if (to === from || this.#listBytes === 0) {
+        this.#kept = undefined
+        return () => {}
+      }
+      // Buckets differ a little in size.
+      this.#kept ??= new Writer(Math.ceil((1.1 * bodyBytes * (to - from)) / BUCKETS))
+      return collector(this.#kept, from, to)
+    }
+    const read = ({ bytes, position, end }: Reader): void => {
+      if (end > position) stream(end - position)(bytes.subarray(position, end))
+    }
+    const write = (writer: Writer): unknown => writer.string(full).boolean(false)
+    const request = {
+      operation,
+      path,
+      type: OpCode.getChildren,
+      isWrite: false,
+      write,
+      stream,
+      read,
+    }
+    await this.#zk.request(request, { signal: this.#signal })
+    this.#nextBucket = to
+    this.#names = this.#kept && new Reader(this.#kept.written(), ANY_FIELD)
+  }
+}
+
+/** Fills `kept` with the names of the buckets [from, to). */
+function collector(kept: Writer, from: number, to: number): (piece: Uint8Array) => void {
+  kept.clear()
+  // Like a frame, each name follows its length.
+  const names = new FrameCutter(
+    {
+      frame: (bytes, start, end) => {
+        const bucket = bucketOf(bytes, start, end)
+        if (bucket >= from && bucket < to) kept.int(end - start).raw(bytes, start, end - start)
+        return true
+      },
+      badLength: length => {
+        throw new JuteError(`a name of ${length} bytes`)
+      },
+    },
+    ANY_FIELD,
+  )
+  let skipped = 0
+  return piece => {
+    const skip = Math.min(piece.length, COUNT_BYTES - skipped)
+    skipped += skip
+    names.push(piece.subarray(skip))
+  }
+}
+
+/** FNV-1a. The last multiplication spreads names that differ only in their last byte. */
+function bucketOf(bytes: Uint8Array, start: number, end: number): number {
+  let hash = 0x811c9dc5 | 0
+  for (let at = start; at < end; at++) hash = Math.imul(hash ^ bytes[at]!, 0x01000193)
+  return Math.imul(hash, 0x9e3779b1) >>> (32 - BUCKET_BITS)
+}
