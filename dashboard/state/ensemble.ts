@@ -2,7 +2,7 @@
 import { shownText } from '../../lib/base/shown.ts'
 import { type Member, NO_ADMIN_SERVER } from '../../lib/wire/live.ts'
 import type { Live, Sample } from './live.ts'
-import { shownFigure } from './load.ts'
+import { shownFigure, shownShare } from './load.ts'
 
 export interface Quorum {
   readonly voters: number
@@ -48,6 +48,10 @@ export interface Advice {
 }
 
 const SLOW_FSYNC_MS = 100
+/** A disk is judged by the flushes of so many seconds. */
+const FSYNC_SAMPLES = 10
+/** As for the alert ZkMemoryFillsUp. */
+export const MEMORY_NEAR = 0.8
 const SLOW_LOOP_MS = 200
 const FAR_BEHIND = 1000
 const LITTLE_DISK_BYTES: number = 2 ** 30
@@ -69,7 +73,7 @@ export function adviceOf(live: Live): Advice {
     electing(members) ??
     troubled(members) ??
     missing(members) ??
-    slow(members) ??
+    slow(live) ??
     healthy(members)
   )
 }
@@ -192,7 +196,7 @@ function silent(members: readonly Member[]): Advice | undefined {
   return advice('warn', text, 'Switch on the AdminServer there, or allow the command srvr.')
 }
 
-function slow(members: readonly Member[]): Advice | undefined {
+function slow({ members, samples }: Live): Advice | undefined {
   const behind = members.filter(member => {
     return !member.isSynced || (lagOf(member, members) ?? 0) > FAR_BEHIND
   })
@@ -211,16 +215,29 @@ function slow(members: readonly Member[]): Advice | undefined {
     const text = `The disk of ${nameOf(id)} is nearly full: ${shownFigure(disk.freeBytes, 'bytes')} left.`
     return advice('warn', text, 'Free some space. When it runs out, this member refuses writes.')
   }
-  const onSlowDisk = members.find(({ fsyncMs }) => (fsyncMs.p99 ?? 0) > SLOW_FSYNC_MS)
-  if (onSlowDisk !== undefined) {
-    const { id, fsyncMs } = onSlowDisk
-    const text = `The disk of ${nameOf(id)} is slow: a flush takes ${shownFigure(fsyncMs.p99, 'ms')}.`
+  for (const { id, memory } of members) {
+    if (memory === undefined || memory.treeBytes < memory.treeMaxBytes * MEMORY_NEAR) continue
+    const text = `The tree takes ${shownShare(memory.treeBytes, memory.treeMaxBytes)} on ${nameOf(id)}.`
+    return advice('warn', text, 'At the limit, new data is refused. zk du shows what fills it.')
+  }
+  for (const member of members) {
+    const flushMs = recentFlushMs(member, samples)
+    if (flushMs <= SLOW_FSYNC_MS) continue
+    const text = `The disk of ${nameOf(member.id)} is slow: a flush takes ${shownFigure(flushMs, 'ms')}.`
     return advice('warn', text, 'Each write waits for flushes. Give dataLogDir a disk of its own.')
   }
   const late = members.find(({ eventLoopMs }) => (eventLoopMs.p99 ?? 0) > SLOW_LOOP_MS)
   if (late === undefined) return undefined
   const text = `${capital(nameOf(late.id))} is short of CPU: it answers ${shownFigure(late.eventLoopMs.p99, 'ms')} late.`
   return advice('warn', text, 'Give it more CPU, or move clients to other members.')
+}
+
+/** The median, so that a single slow flush of a busy disk does not count. 0 without flushes. */
+function recentFlushMs(member: Member, samples: readonly Sample[]): number {
+  const earlier = samples.slice(-FSYNC_SAMPLES).flatMap(({ members }) => members)
+  const reports = new Set([member, ...earlier.filter(({ id }) => id === member.id)])
+  const times = [...reports].flatMap(({ fsyncMs }) => fsyncMs.recent ?? []).sort((a, b) => a - b)
+  return times[(times.length - 1) >> 1] ?? 0
 }
 
 /** Well before the member refuses writes. Small volumes have a smaller limit. */

@@ -1,10 +1,11 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
+import { shownDuration } from '../../lib/base/amounts.ts'
 import type { Member } from '../../lib/wire/live.ts'
 import { member } from '../testing/members.ts'
 import { adviceOf, fallbackMembers, lagOf, noQuorum, quorumOf } from './ensemble.ts'
 import { type Live, lost, NOTHING, received, sampled } from './live.ts'
-import { columnsOf, METRICS, reportedMetrics, shownDuration, shownFigure } from './load.ts'
+import { columnsOf, METRICS, reportedMetrics, shownFigure } from './load.ts'
 
 function liveOf(members: readonly Member[]): Live {
   return received(NOTHING, { type: 'state', self: 1, isWritable: true, members, events: [] })
@@ -100,12 +101,15 @@ test('the advice names the problem and the remedy', () => {
     'warn: Member 3 is not ready. Its reason is above.',
   )
   equal(
-    said(one, member(2, 'following', { fsyncMs: { p99: 250 } }), three).split('.')[0],
+    said(one, member(2, 'following', { fsyncMs: { p99: 250, recent: 250 } }), three).split('.')[0],
     'warn: The disk of member 2 is slow: a flush takes 250 ms',
   )
+  for (const fsyncMs of [{ p99: 250 }, { p99: 250, recent: 2 }]) {
+    equal(said(one, member(2, 'following', { fsyncMs }), three).split(':')[0], 'good')
+  }
   equal(
     said(one, member(2, 'following', { disk: { freeBytes: 9e7, sizeBytes: 8e9 } }), three),
-    'warn: The disk of member 2 is nearly full: 86 MB left. ' +
+    'warn: The disk of member 2 is nearly full: 86 MiB left. ' +
       'Free some space. When it runs out, this member refuses writes.',
   )
   equal(
@@ -173,11 +177,11 @@ test('the table has the metrics that a member reports', () => {
   const silent = { eventLoopMs: { p99: null }, disk: { freeBytes: null, sizeBytes: null } }
   const names = reportedMetrics([member(1, 'leading', silent)])
   equal(names.includes('eventLoop') || names.includes('disk'), false)
-  equal(reportedMetrics([member(1, 'leading', silent), member(2, 'following')]).length, 9)
+  equal(reportedMetrics([member(1, 'leading', silent), member(2, 'following')]).length, 10)
 })
 
 test('figures', () => {
-  equal(shownFigure(183_000, 'bytes'), '179 KB')
+  equal(shownFigure(183_000, 'bytes'), '179 KiB')
   equal(shownFigure(2.14, 'ms'), '2.1 ms')
   equal(shownFigure(null, 'ms'), '–')
   equal(shownDuration(8_000_000), '2 h 13 min')

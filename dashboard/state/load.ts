@@ -1,5 +1,6 @@
 /** The metrics of the chart, as columns of numbers. */
 
+import { shownBytes } from '../../lib/base/amounts.ts'
 import type { Member } from '../../lib/wire/live.ts'
 import type { Sample } from './live.ts'
 
@@ -18,6 +19,11 @@ export type MetricName =
   | 'connections'
   | 'znodes'
   | 'dataBytes'
+  | 'sessions'
+  | 'watches'
+  | 'ephemerals'
+  | 'treeMemory'
+  | 'clientMemory'
   | 'disk'
 
 export const METRICS: Readonly<Record<MetricName, Metric>> = {
@@ -27,8 +33,21 @@ export const METRICS: Readonly<Record<MetricName, Metric>> = {
   fsync: { name: 'Flush to disk, p99', unit: 'ms', of: member => member.fsyncMs.p99 },
   eventLoop: { name: 'Event-loop delay, p99', unit: 'ms', of: member => member.eventLoopMs.p99 },
   connections: { name: 'Connections', unit: '', of: member => member.connections },
+  sessions: { name: 'Sessions of the ensemble', unit: '', of: member => member.sessions },
+  watches: { name: 'Watches', unit: '', of: member => member.watches ?? null },
+  ephemerals: { name: 'Ephemerals', unit: '', of: member => member.ephemerals ?? null },
   znodes: { name: 'Znodes', unit: '', of: member => member.znodes },
   dataBytes: { name: 'Data', unit: 'bytes', of: member => member.dataBytes },
+  treeMemory: {
+    name: 'Memory of the tree',
+    unit: 'bytes',
+    of: member => member.memory?.treeBytes ?? null,
+  },
+  clientMemory: {
+    name: 'Memory for clients',
+    unit: 'bytes',
+    of: member => member.memory?.clientsBytes ?? null,
+  },
   disk: { name: 'Free disk space', unit: 'bytes', of: member => member.disk.freeBytes },
 }
 
@@ -58,30 +77,19 @@ export function columnsOf(
   return [samples.map(({ atMs }) => atMs / 1000), ...columns]
 }
 
-const BYTES = ['B', 'KB', 'MB', 'GB', 'TB']
+export function shownShare(bytes: number, maxBytes: number): string {
+  return `${shownBytes(bytes)} of ${shownBytes(maxBytes)}`
+}
 
 export function shownFigure(value: number | null, unit: Metric['unit']): string {
   if (value === null) return '–'
-  if (unit === 'bytes') {
-    const power = value < 1 ? 0 : Math.min(4, Math.floor(Math.log(value) / Math.log(1024)))
-    return `${rounded(value / 1024 ** power)} ${BYTES[power]}`
-  }
+  if (unit === 'bytes') return shownBytes(value)
   return `${rounded(value)}${unit === 'ms' ? ' ms' : unit}`
 }
 
 function rounded(value: number): string {
   const digits = value !== 0 && Math.abs(value) < 10 ? 1 : 0
   return value.toLocaleString('en', { maximumFractionDigits: digits })
-}
-
-export function shownDuration(ms: number | null): string {
-  if (ms === null) return '–'
-  const seconds = Math.round(ms / 1000)
-  if (seconds < 60) return `${seconds} s`
-  if (seconds < 3600) return `${Math.floor(seconds / 60)} min`
-  if (seconds < 86_400)
-    return `${Math.floor(seconds / 3600)} h ${Math.floor((seconds % 3600) / 60)} min`
-  return `${Math.floor(seconds / 86_400)} d ${Math.floor((seconds % 86_400) / 3600)} h`
 }
 
 /** `14:05:59`, which has the same width in every locale. */

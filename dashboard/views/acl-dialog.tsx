@@ -9,6 +9,7 @@ import { shownName } from '../../lib/base/shown.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { useDraft } from '../browser/drafts.ts'
 import { messageOf } from '../state/fault.ts'
+import { lockOutQuestion } from '../state/lock-out.ts'
 import { PERMS } from '../state/znode-text.ts'
 import { Dialog, Fault } from './dialog.tsx'
 
@@ -58,6 +59,8 @@ export function AclDialog({ zk, path, onClose, onDone }: AclProps): JSX.Element 
   }, [zk, path])
   useDraft(base !== undefined && acl !== base.acl)
   const save = async (): Promise<void> => {
+    const question = lockOutQuestion(base?.acl ?? [], acl, await zk.whoAmI())
+    if (question !== undefined && !confirm(question)) throw new Error('Nothing was changed.')
     try {
       await zk.setAcl(path, acl, { version: base?.version })
     } catch (error) {

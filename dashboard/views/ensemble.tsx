@@ -1,11 +1,20 @@
 /** The view of the ensemble: its members, current problems, and recent events. */
 import type { JSX } from 'preact'
+import { shownDuration } from '../../lib/base/amounts.ts'
 import { shownName } from '../../lib/base/shown.ts'
-import type { LiveEvent, Member, Role } from '../../lib/wire/live.ts'
+import type { LiveEvent, Member, Memory, Role } from '../../lib/wire/live.ts'
 import { addressAt } from '../browser/fallback.ts'
-import { adviceOf, capital, lagOf, leaderOf, nameOf, quorumOf } from '../state/ensemble.ts'
+import {
+  adviceOf,
+  capital,
+  lagOf,
+  leaderOf,
+  MEMORY_NEAR,
+  nameOf,
+  quorumOf,
+} from '../state/ensemble.ts'
 import type { Live } from '../state/live.ts'
-import { clockTime, requestsOf, shownDuration, shownFigure } from '../state/load.ts'
+import { clockTime, requestsOf, shownFigure, shownShare } from '../state/load.ts'
 
 const ROLES: Readonly<Record<Role, string>> = {
   leading: 'Leader',
@@ -109,6 +118,7 @@ function MemberCard({ member, isSelf }: CardProps): JSX.Element {
       </h2>
       {address !== null && <p class="address">{shownName(address)}</p>}
       {role !== 'down' && <Figures member={member} />}
+      {member.memory && <MemoryMeters memory={member.memory} />}
       {isSelf && <p class="whose">serves this page</p>}
       {!isSelf && role !== 'down' && /^https?:/.test(admin ?? '') && (
         <p class="whose">
@@ -131,6 +141,30 @@ function Figures({ member }: { readonly member: Member }): JSX.Element {
       <dt>Up</dt>
       <dd>{shownDuration(member.uptimeMs)}</dd>
     </dl>
+  )
+}
+
+function MemoryMeters({ memory }: { readonly memory: Memory }): JSX.Element {
+  const shares = [
+    ['Tree', memory.treeBytes, memory.treeMaxBytes],
+    ['Clients', memory.clientsBytes, memory.clientsMaxBytes],
+  ] as const
+  return (
+    <div class="memory">
+      <p>
+        Memory limit <span>{shownFigure(memory.limitBytes, 'bytes')}</span>
+      </p>
+      {shares.map(
+        ([name, bytes, maxBytes]) =>
+          bytes !== null &&
+          maxBytes !== null && (
+            <label key={name}>
+              {name} <span>{shownShare(bytes, maxBytes)}</span>
+              <meter value={bytes / maxBytes} high={MEMORY_NEAR} />
+            </label>
+          ),
+      )}
+    </div>
   )
 }
 

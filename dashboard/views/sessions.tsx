@@ -1,10 +1,10 @@
 /** Lists of sessions and watches, one page of rows at a time. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { shownDuration } from '../../lib/base/amounts.ts'
 import { shownName } from '../../lib/base/shown.ts'
 import type { Answer } from '../../lib/wire/live.ts'
 import type { LiveLink } from '../browser/live-link.ts'
-import { shownDuration } from '../state/load.ts'
 import { hashOf } from '../state/route.ts'
 
 const ROWS = 100
@@ -44,13 +44,14 @@ export function SessionsView({ link, isLive }: SessionsProps): JSX.Element {
         label="Znode, with those below"
         text={path}
         onText={setPath}
-        heads={['Path', 'Session', 'Member']}
+        heads={['Path', 'Session', 'Member', 'Of']}
         ask={from => link.ask({ ask: 'watches', from, count: ROWS, path })}
         isLive={isLive}
         row={row => [
           <a href={hashOf('znodes', row.path)}>{shownName(row.path)}</a>,
           <code>{shownName(row.session)}</code>,
           row.member || '–',
+          row.isOfChildren ? 'children' : 'data',
         ]}
       />
     </div>
@@ -72,12 +73,13 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
   const { title, label, text, onText, heads, row } = props
   const [from, setFrom] = useState(0)
   const answer = useAnswer(props, from)
-  const { total = 0, rows = [], missing = [] } = answer ?? {}
+  const { total = 0, rows = [], missing = [], unconnected = 0 } = answer ?? {}
   return (
     <section class="panel">
       <header class="tools">
         <h1>
-          {title} <small>{answer === undefined ? '' : total.toLocaleString('en')}</small>
+          {title}{' '}
+          <small>{answer === undefined ? '' : (total + unconnected).toLocaleString('en')}</small>
         </h1>
         <input
           type="search"
@@ -100,6 +102,11 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
           No data of member {member}: {shownName(reason)}.
         </p>
       ))}
+      {unconnected > 0 && (
+        <p class="hint">
+          Without a connection, and not listed: {unconnected.toLocaleString('en')}.
+        </p>
+      )}
       <div class="scroll">
         <table>
           <thead>
@@ -122,7 +129,7 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
           </tbody>
         </table>
       </div>
-      {answer !== undefined && total === 0 && (
+      {answer !== undefined && total + unconnected === 0 && (
         <p class="hint">
           {text === '' ? 'There are none' : 'None matches'}
           {missing.length > 0 ? ' on the other members.' : '.'}

@@ -26,3 +26,14 @@ export function shownTime(ms: number): string {
   const [unit, unitMs] = TIMES.find(([, each]) => ms >= 2 * each) ?? ['seconds', 1000]
   return `${shownCount(Math.max(2, ms / unitMs))} ${unit}`
 }
+
+/** For a table, in up to two units. */
+export function shownDuration(ms: number | null): string {
+  if (ms === null) return '–'
+  const seconds = Math.round(ms / 1000)
+  if (seconds < 60) return `${seconds} s`
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} min`
+  if (seconds < 86_400)
+    return `${Math.floor(seconds / 3600)} h ${Math.floor((seconds % 3600) / 60)} min`
+  return `${Math.floor(seconds / 86_400)} d ${Math.floor((seconds % 86_400) / 3600)} h`
+}

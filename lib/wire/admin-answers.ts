@@ -18,11 +18,15 @@ export interface AdminAnswers {
 /** The facts about a member that the configuration contains. */
 export type KnownMember = Pick<Member, 'id' | 'isVoter' | 'address' | 'admin'>
 
-/** Number of requests up to a point in time. */
+const FLUSH = 'sync_processor_queue_flush_time_ms'
+
+/** Number of requests and flushes up to a point in time. */
 export interface Counts {
   readonly atMs: number
   readonly reads: number
   readonly writes: number
+  readonly flushes: number
+  readonly flushesMs: number
 }
 
 /** The state of a member that does not answer. */
@@ -86,10 +90,13 @@ export function memberOf(
     sessions: numberOf(monitor['global_sessions']),
     znodes: numberOf(monitor['znode_count']),
     dataBytes: numberOf(monitor['approximate_data_size']),
+    watches: numberOf(monitor['watch_count']),
+    ephemerals: numberOf(monitor['ephemerals_count']),
+    ...memoryOf(monitor),
     readsPerSecond: rateOf('reads', before, now),
     writesPerSecond: rateOf('writes', before, now),
     latencyMs: { average: numberOf(monitor['avg_latency']), p99: latencyOf(monitor) },
-    fsyncMs: { p99: quantileOf(monitor, 'sync_processor_queue_flush_time_ms') },
+    fsyncMs: { p99: quantileOf(monitor, FLUSH), ...recentFlush(before, now) },
     eventLoopMs: { p99: lagSeconds === null ? null : Math.round(lagSeconds * 1e4) / 10 },
     disk,
     uptimeMs: numberOf(monitor['uptime']),
@@ -100,7 +107,21 @@ export function memberOf(
 export function countsOf(monitor: Answer, atMs: number): Counts | undefined {
   if (roleOf(monitor) === 'looking') return undefined
   const [reads, writes] = [countOf(monitor, 'readlatency'), countOf(monitor, 'updatelatency')]
-  return { atMs, reads, writes }
+  const flushesMs = numberOf(monitor[`${FLUSH}_sum`] ?? monitor[`sum_${FLUSH}`]) ?? 0
+  return { atMs, reads, writes, flushes: countOf(monitor, FLUSH), flushesMs }
+}
+
+function recentFlush(before: Counts | undefined, now: Counts | undefined): { recent?: number } {
+  if (before === undefined || now === undefined || now.flushes <= before.flushes) return {}
+  return { recent: (now.flushesMs - before.flushesMs) / (now.flushes - before.flushes) }
+}
+
+function memoryOf(monitor: Answer): Pick<Member, 'memory'> {
+  const bytes = (name: string): number | null => numberOf(monitor[`memory_${name}_bytes`])
+  const [limitBytes, treeBytes, treeMaxBytes] = [bytes('limit'), bytes('used'), bytes('refusal')]
+  if (limitBytes === null || treeBytes === null || treeMaxBytes === null) return {}
+  const [clientsBytes, clientsMaxBytes] = [bytes('clients'), bytes('clients_max')]
+  return { memory: { limitBytes, treeBytes, treeMaxBytes, clientsBytes, clientsMaxBytes } }
 }
 
 const ROLES: Readonly<Record<string, Role>> = {

@@ -42,15 +42,29 @@ export interface Member {
   readonly sessions: number | null
   readonly znodes: number | null
   readonly dataBytes: number | null
+  readonly watches?: number | null
+  readonly ephemerals?: number | null
+  /** Apache's members do not report it. */
+  readonly memory?: Memory
   readonly readsPerSecond: number | null
   readonly writesPerSecond: number | null
   /** `p99`: the higher one of reads and writes. */
   readonly latencyMs: { readonly average: number | null; readonly p99: number | null }
-  readonly fsyncMs: { readonly p99: number | null }
+  /** `p99` may cover all the time since the start. `recent` is the mean since the last report. */
+  readonly fsyncMs: { readonly p99: number | null; readonly recent?: number }
   readonly eventLoopMs: { readonly p99: number | null }
   /** Of the volumes for data and logs, the one with less free space. */
   readonly disk: { readonly freeBytes: number | null; readonly sizeBytes: number | null }
   readonly uptimeMs: number | null
+}
+
+/** The values `zk_memory_…` of `mntr`. */
+export interface Memory {
+  readonly limitBytes: number
+  readonly treeBytes: number
+  readonly treeMaxBytes: number
+  readonly clientsBytes: number | null
+  readonly clientsMaxBytes: number | null
 }
 
 /** How a `refusal` begins that is not the member's own. */
@@ -108,6 +122,8 @@ export interface WatchRow {
   readonly member: number
   readonly path: string
   readonly session: string
+  /** Absent for a watch of the data. */
+  readonly isOfChildren?: true
 }
 
 /** `from` and `count` select the rows that the page shows. */
@@ -149,6 +165,8 @@ export interface Answer<Row> {
   readonly total: number
   readonly rows: readonly Row[]
   readonly missing?: readonly Missing[]
+  /** Sessions that have no connection now, and so no row. */
+  readonly unconnected?: number
 }
 
 /** The answer to an invalid query. */

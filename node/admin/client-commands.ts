@@ -19,8 +19,12 @@ export const CLIENT_COMMANDS: readonly Command[] = [
     expiry_time_to_session_ids: expiryTimes(view),
     session_id_to_ephemeral_paths: keyed(view.ephemerals()),
   })),
-  command('watches', ['wchc'], view => ({
+  command('watches', ['wchc'], (view, query) => ({
     session_id_to_watched_paths: keyed(view.watchesBySession()),
+    // For the dashboard. Apache lists no watches of children.
+    ...(query.get('children') === 'true' && {
+      session_id_to_watched_parents: keyed(view.childWatchesBySession()),
+    }),
   })),
   command('watches_by_path', ['wchp'], view => ({
     path_to_session_ids: keyed(view.watchesByPath()),

@@ -261,6 +261,10 @@ export class MemberView implements AdminView {
     return groups(this.#pipeline.watches.data.byWatcher, sessionOf, (path: string) => path)
   }
 
+  childWatchesBySession(): Groups<SessionId, string> {
+    return groups(this.#pipeline.watches.child.byWatcher, sessionOf, (path: string) => path)
+  }
+
   watchesByPath(): Groups<string, SessionId> {
     return groups(this.#pipeline.watches.data.byPath, path => path, sessionOf)
   }

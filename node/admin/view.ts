@@ -41,6 +41,8 @@ export interface AdminView {
   watchesBySession(): Groups<SessionId, string>
   watchesByPath(): Groups<string, SessionId>
   watchSummary(): WatchSummary
+  /** The watches that `watch_count` counts besides. */
+  childWatchesBySession(): Groups<SessionId, string>
 
   /** Client connections of one kind of port, or all; includes those of four-letter words. */
   connections(isSecure?: boolean): Iterable<ConnectionView>

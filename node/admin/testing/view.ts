@@ -210,6 +210,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     sessionCounts: () => ({ global: 1, local: 0 }),
     ephemerals: () => new Map([[SESSION, ['/smp1795350192']]]),
     watchesBySession: () => new Map([[SESSION, ['/']]]),
+    childWatchesBySession: () => new Map(),
     watchesByPath: () => new Map([['/', [SESSION]]]),
     watchSummary: () => ({ connectionCount: 1, pathCount: 1, watchCount: 1 }),
     connections: isSecure => (isSecure === true ? [] : FAKE_CONNECTIONS),

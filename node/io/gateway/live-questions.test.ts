@@ -45,15 +45,16 @@ test('pages of sessions continue with the other members, and name those that are
     address: 'b:1',
     timeoutMs: 9,
   }))
+  const paths = new Map([['0xfffffffffffffffe', ['/a']]])
   const gone = { member: 3, reason: 'down' }
   const others = [
-    { member: 2, sessions, watches: new Map([['0xfffffffffffffffe', ['/a']]]) },
+    { member: 2, sessions, watches: { data: paths, children: paths } },
     { member: 3, sessions: gone, watches: gone },
   ]
   const question = questionOf('{"ask":"sessions","id":1,"from":2}')
   ok(typeof question !== 'string')
   const answer = JSON.parse([...answerQuestion(fakeView(), question, 0, others)].join(''))
   const [{ session, member, watches }] = answer.rows
-  deepEqual([answer.total, session, member, watches], [3, '0xfffffffffffffffe', 2, 1])
+  deepEqual([answer.total, session, member, watches], [3, '0xfffffffffffffffe', 2, 2])
   deepEqual(answer.missing, [gone])
 })

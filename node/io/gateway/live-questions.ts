@@ -4,8 +4,9 @@ import type { Pieces } from '../../../lib/base/slices.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
 import type { Missing, SessionRow, WatchRow } from '../../../lib/wire/live.ts'
 import { FIGURES, type Figure } from '../../../lib/wire/top.ts'
+import { mapped } from '../../admin/groups.ts'
 import type { AdminView, ConnectionView, Groups } from '../../admin/view.ts'
-import type { Clients, RemoteSession } from './remote-clients.ts'
+import type { Clients, RemoteSession, RemoteWatches } from './remote-clients.ts'
 
 export interface Question {
   readonly ask: 'sessions' | 'watches' | 'top'
@@ -76,8 +77,16 @@ function answerText(
   total: number,
   rows: readonly object[],
   missing: Missing[],
+  unconnected: number = 0,
 ): string {
-  return JSON.stringify({ type: 'answer', id, total, rows, ...(missing.length > 0 && { missing }) })
+  return JSON.stringify({
+    type: 'answer',
+    id,
+    total,
+    rows,
+    ...(missing.length > 0 && { missing }),
+    ...(unconnected > 0 && { unconnected }),
+  })
 }
 
 type Found = RemoteSession & Pick<SessionRow, 'member' | 'idleMs' | 'watches'>
@@ -110,8 +119,7 @@ function* sessionRows(
     for (const session of 'reason' in sessions ? [] : sessions) {
       if (++seen % STEP === 0) yield ''
       if ((wanted !== '' && !nameOf(session).includes(wanted)) || !isShown()) continue
-      const watched =
-        'reason' in watches ? null : (watches.get(hex(session.sessionId))?.length ?? 0)
+      const watched = 'reason' in watches ? null : watchCount(watches, hex(session.sessionId))
       // The time of its last answer is by the clock of the other machine.
       found.push({ ...session, member, idleMs: null, watches: watched })
     }
@@ -119,15 +127,24 @@ function* sessionRows(
   const shown = new Set(found.map(({ sessionId }) => sessionId))
   const ephemerals = yield* countOf(view.ephemerals(), shown)
   const watches = yield* countOf(view.watchesBySession(), shown)
+  const ofChildren = yield* countOf(view.childWatchesBySession(), shown)
   const rows = found.map(
     ({ sessionId, ...row }): SessionRow => ({
       ...row,
       session: hex(sessionId),
       ephemerals: ephemerals.get(sessionId) ?? 0,
-      watches: row.member === self ? (watches.get(sessionId) ?? 0) : row.watches,
+      watches:
+        row.member === self
+          ? (watches.get(sessionId) ?? 0) + (ofChildren.get(sessionId) ?? 0)
+          : row.watches,
     }),
   )
-  yield answerText(id, total, rows, missing)
+  const isComplete = count > 0 && wanted === '' && missing.length === 0
+  yield answerText(id, total, rows, missing, isComplete ? view.sessionCounts().global - total : 0)
+}
+
+function watchCount({ data, children }: RemoteWatches, session: string): number {
+  return (data.get(session)?.length ?? 0) + (children?.get(session)?.length ?? 0)
 }
 
 function sessionOf({ sessionId, remote, sessionTimeoutMs }: ConnectionView): RemoteSession {
@@ -178,14 +195,29 @@ function* watchRows(
       if (isShown()) rows.push({ member: self, path: shortPath(watched), session: hex(session) })
     }
   }
-  for (const { member, watches } of others) {
-    if ('reason' in watches) missing.push(watches)
-    for (const [session, paths] of 'reason' in watches ? [] : watches) {
+  function* add(
+    member: number,
+    lists: Iterable<readonly [string, Iterable<string>]>,
+    kind: Pick<WatchRow, 'isOfChildren'>,
+  ): Pieces {
+    for (const [session, paths] of lists) {
       for (const watched of paths) {
         if (++seen % STEP === 0) yield ''
-        if (isWanted(watched) && isShown()) rows.push({ member, path: shortPath(watched), session })
+        if (isWanted(watched) && isShown())
+          rows.push({ member, path: shortPath(watched), session, ...kind })
       }
     }
+  }
+  const own = mapped(view.childWatchesBySession(), ([id, paths]) => [hex(id), paths] as const)
+  yield* add(self, own, { isOfChildren: true })
+  for (const { member, watches } of others) {
+    if ('reason' in watches) {
+      missing.push(watches)
+      continue
+    }
+    yield* add(member, watches.data, {})
+    if (watches.children !== undefined) yield* add(member, watches.children, { isOfChildren: true })
+    else missing.push({ member, reason: 'it does not list watches of children' })
   }
   yield answerText(id, total, rows, missing)
 }

@@ -162,9 +162,15 @@ export class MemberProbe {
 
   /**
    * The server line may have a wildcard such as 0.0.0.0, or no address for clients: then every
-   * member has the same `clientPort`.
+   * member has the same `clientPort`, unless it shares its machine with another one.
    */
-  #clientAddressOf({ clientAddress, quorumAddresses }: MemberView): HostAndPort | undefined {
+  #clientAddressOf(member: MemberView): HostAndPort | undefined {
+    const { id, clientAddress, quorumAddresses } = member
+    const { members = [], peerId } = this.#view.quorum() ?? {}
+    const isShared = members.some(
+      other => other.id !== id && machineOf(other) === machineOf(member),
+    )
+    if (clientAddress === undefined && id !== peerId && isShared) return undefined
     const { host, port } = clientAddress ?? {
       host: ANY_HOST,
       port: this.#view.configuration().clientPort,
@@ -172,6 +178,11 @@ export class MemberProbe {
     if (port < 0) return undefined
     return { host: isAnyHost(host) ? (quorumAddresses[0]?.host ?? 'localhost') : host, port }
   }
+}
+
+function machineOf({ quorumAddresses }: MemberView): string {
+  const host = quorumAddresses[0]?.host ?? 'localhost'
+  return /^127\.|^[0:]+:1$/.test(host) ? 'localhost' : host
 }
 
 /** Reads the role from `srvr`, which every member answers. */

@@ -10,12 +10,20 @@ export interface RemoteSession {
   readonly timeoutMs: number | null
 }
 
+/** The watched paths, by the session in hex. */
+type WatchedPaths = ReadonlyMap<string, readonly string[]>
+
+export interface RemoteWatches {
+  readonly data: WatchedPaths
+  /** Apache's members and earlier releases do not list them. */
+  readonly children: WatchedPaths | undefined
+}
+
 /** The clients of one member. A list that the member has not sent is replaced by the reason. */
 export interface Clients {
   readonly member: number
   readonly sessions: readonly RemoteSession[] | Missing
-  /** The watched paths, by the session in hex. */
-  readonly watches: ReadonlyMap<string, readonly string[]> | Missing
+  readonly watches: RemoteWatches | Missing
 }
 
 /** The URL of the commands, by member. Undefined: its AdminServer is known not to answer. */
@@ -66,7 +74,7 @@ async function clientsOf(member: number, url: string | undefined): Promise<Clien
   }
   const [sessions, watches] = await Promise.all([
     ask('connections', sessionsOf),
-    ask('watches', watchesOf),
+    ask('watches?children=true', watchesOf),
   ])
   return { member, sessions, watches }
 }
@@ -82,8 +90,13 @@ function sessionsOf(answer: Json): readonly RemoteSession[] {
     .filter(({ sessionId }) => sessionId !== 0n)
 }
 
-function watchesOf(answer: Json): ReadonlyMap<string, readonly string[]> {
-  const bySession = answer['session_id_to_watched_paths'] as Readonly<Record<string, unknown[]>>
+function watchesOf(answer: Json): RemoteWatches {
+  const { session_id_to_watched_paths: data, session_id_to_watched_parents: parents } = answer
+  return { data: watchedPaths(data), children: parents ? watchedPaths(parents) : undefined }
+}
+
+function watchedPaths(lists: unknown): WatchedPaths {
+  const bySession = lists as Readonly<Record<string, unknown[]>>
   return new Map(
     Object.entries(bySession).map(([id, paths]) => [hex(sessionIdOf(id)), paths.map(String)]),
   )

@@ -208,16 +208,47 @@ void describe('the dashboard in a browser', () => {
     equal(out, '2 created, 0 changed, 0 as they are\n', err)
   })
 
+  void test('an ACL that locks the user out is saved only after a question', async () => {
+    await zk.create('/locked')
+    await page.goto(at('/locked'))
+    await page.getByRole('heading', { name: 'locked' }).waitFor()
+    await page.getByRole('button', { name: 'Change ACL' }).click()
+    await page.getByLabel('Scheme').selectOption('sasl')
+    await page.getByLabel('Id', { exact: true }).fill('eve')
+    page.once('dialog', dialog => void dialog.dismiss())
+    await page.getByRole('button', { name: 'Save' }).click()
+    await page.getByText('Nothing was changed.').waitFor()
+    equal((await zk.getAcl('/locked')).stat.aversion, 0)
+    page.once('dialog', dialog => void dialog.accept())
+    await page.getByRole('button', { name: 'Save' }).click()
+    await page.getByText('Its ACL does not let you read it.').waitFor()
+  })
+
+  void test('each member shows its memory against its limit', async () => {
+    await page.getByRole('link', { name: 'Ensemble' }).click()
+    for (const { id } of scene.ensemble.members) {
+      await page
+        .getByRole('article', { name: `Member ${id}` })
+        .getByRole('meter', { name: /^Tree [\d.]+ \w+ of [\d.]+ [MGT]iB/ })
+        .waitFor()
+    }
+  })
+
   void test('sessions and watches of other members are found', async t => {
     const { id, port } = scene.ensemble.members.find(member => member !== own)!
     const other = await connect(`127.0.0.1:${port}`)
     t.after(() => other.close())
     await other.exists('/watched', { watch: () => {} })
+    await other.getChildren('/zookeeper', { watch: () => {} })
+    await zk.getChildren('/zookeeper', { watch: () => {} })
     const session = hex(other.session!.id)
     await page.getByRole('link', { name: 'Sessions' }).click()
     await page.getByLabel('Session or address').fill(session.toUpperCase())
     await page.getByRole('heading', { name: 'Sessions 1', exact: true }).waitFor()
     await page.getByRole('row', { name: `/watched ${session} ${id}` }).waitFor()
+    for (const row of [`${session} ${id}`, `${hex(zk.session!.id)} ${own.id}`]) {
+      await page.getByRole('row', { name: `/zookeeper ${row} children` }).waitFor()
+    }
   })
 
   void test('Top ranks the clients and paths of all members', async () => {

@@ -1,0 +1,31 @@
+/** Whether a new ACL takes away the access of the user who saves it. */
+import type { Identity } from '../../client/client.ts'
+import type { AclEntry } from '../../client/znodes.ts'
+import { Perms } from '../../lib/wire/opcodes.ts'
+
+/** The question to ask first. Undefined if the user certainly keeps `admin` and `read`. */
+export function lockOutQuestion(
+  before: readonly AclEntry[],
+  after: readonly AclEntry[],
+  identities: readonly Identity[],
+): string | undefined {
+  const isOwn = (entry: AclEntry): boolean => matches(entry, identities)
+  // Servers do not tell the hash of a digest user. It is proven if nothing else permits this change.
+  const admins = before.filter(entry => isOwn(entry) && entry.perms & Perms.admin)
+  const isProven = ({ scheme, id }: AclEntry): boolean =>
+    scheme !== 'digest' || (admins.length === 1 && admins[0]?.id === id)
+  const kept = after.filter(entry => isOwn(entry) && isProven(entry))
+  const losses = [
+    ...(kept.some(({ perms }) => perms & Perms.read) ? [] : ['read this znode']),
+    ...(kept.some(({ perms }) => perms & Perms.admin) ? [] : ['change its ACL again']),
+  ]
+  if (losses.length === 0) return undefined
+  return `This ACL may lock you out: no entry is known to let you ${losses.join(' or ')}. Save it?`
+}
+
+function matches({ scheme, id }: AclEntry, identities: readonly Identity[]): boolean {
+  // Without a log-in, servers refuse the scheme `auth`.
+  if (scheme === 'world' || scheme === 'auth') return true
+  const user = scheme === 'digest' ? id.split(':')[0] : id
+  return identities.some(each => each.scheme === scheme && each.user === user)
+}
