@@ -73,6 +73,11 @@ export interface EnsembleStatus {
   readonly split?: string
 }
 
+/** The failure and the role of a member that could not be asked. It may serve or not. */
+export const UNLOCATED = 'unknown: its client port was not found'
+const UNLOCATED_GAP =
+  'the server lines do not tell where all members are: name each with -server or --admin-port'
+
 const WORKING: ReadonlySet<string> = new Set(['leader', 'follower', 'observer', 'standalone'])
 const COUNTER_BITS = 32n
 
@@ -81,6 +86,7 @@ export function roleOf({ srvr, failure }: Pick<MemberAnswer, 'srvr' | 'failure'>
   if (mode !== undefined) return mode
   if (saysNotAllowed(srvr)) return 'serving (srvr is not in its whitelist)'
   if (saysNotServing(srvr)) return 'not serving'
+  if (failure === UNLOCATED) return failure
   return failure === undefined ? 'gives no answer' : `not reachable: ${failure}`
 }
 
@@ -116,10 +122,12 @@ export interface Circumstances {
 
 export function judge(
   answers: readonly MemberAnswer[],
-  { hasGroups = false, gap, isRefusing = false, voterIds }: Circumstances = {},
+  { hasGroups = false, gap: givenGap, isRefusing = false, voterIds }: Circumstances = {},
 ): EnsembleStatus {
   const leader = answers.find(answer => ['leader', 'standalone'].includes(roleOf(answer)))
   const split = splitOf(answers)
+  const isUnasked = answers.some(({ failure }) => failure === UNLOCATED)
+  const gap = givenGap ?? (isUnasked ? UNLOCATED_GAP : undefined)
   // The zxids of two histories cannot be compared.
   const leaderZxid = split === undefined ? leader && zxidOf(leader) : undefined
   const members = answers.map((answer): MemberStatus => {
@@ -206,14 +214,16 @@ export function statusText(status: EnsembleStatus): string {
     ]
   })
   const news = members.flatMap(({ disk }) => (disk === undefined ? [] : newsText(disk)))
-  const shortages = members.flatMap(({ memory }) => {
-    if (memory === undefined) return []
-    const { admin, reason } = memory
-    return [`The member of the AdminServer ${admin} is short of memory: ${shownName(reason)}`]
-  })
+  const shortages = members.flatMap(({ memory }) =>
+    memory === undefined ? [] : [shortageText(memory)],
+  )
   return [...lines, '', ...new Set([...refusals, ...news, ...shortages]), quorumText(status)].join(
     '\n',
   )
+}
+
+export function shortageText({ admin, reason }: Refusal): string {
+  return `The member of the AdminServer ${admin} is short of memory: ${shownName(reason)}`
 }
 
 function newsText({ admin, setAside, trouble }: DiskNews): readonly string[] {

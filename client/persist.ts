@@ -94,7 +94,7 @@ export async function restore<T>(
   return await repeat(
     new Retry(zk, signal),
     request,
-    error => isPassing(zk, error) || isRefusal(error),
+    error => isPassing(zk, error) || (isRefusal(error) && !zk.isOver),
   )
 }
 

@@ -2,7 +2,7 @@
 
 import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
 import type { Answer } from '../../lib/wire/admin-answers.ts'
-import type { EnsembleStatus, MemberStatus } from '../status.ts'
+import { type EnsembleStatus, type MemberStatus, shortageText, UNLOCATED } from '../status.ts'
 import { type Check, type Finding, levelIn, type Report } from './report.ts'
 import type { Servers } from './znodes.ts'
 
@@ -80,7 +80,7 @@ export function checkEnsemble({
   for (const status of members) {
     const { isServing, isVoter, role, refusal, disk } = status
     const name = capital(nameOf(status))
-    if (!isServing) {
+    if (!isServing && role !== UNLOCATED) {
       const isLast = isVoter && margin === 0
       const text = `${name} does not serve (${refusal?.reason ?? role}).${isLast ? ' If one more voter fails, writes stop.' : ''}`
       findings.push({
@@ -105,6 +105,14 @@ export function checkEnsemble({
       })
     }
   }
+  // Members on one machine may all have been asked at the same AdminServer.
+  const shortages = members.flatMap(({ memory }) =>
+    memory === undefined ? [] : [shortageText(memory)],
+  )
+  for (const text of new Set(shortages)) {
+    const remedy = 'Remove that cause, or give the members more memory (docs/operations/memory.md).'
+    findings.push({ level: 'problem', check: 'memory', text: `${text}.`, remedy })
+  }
   if (voters === 2 && margin !== undefined) {
     const text =
       'The ensemble has two voters. Unless it has an oracle, writes stop if either fails.'
@@ -126,6 +134,7 @@ export function checkMembers(members: readonly Examined[], nowMs: number): Repor
     return [
       checkMemory(member, name),
       checkWatchMemory(member, name),
+      checkClientMemory(member, name),
       checkDisk(member, name),
       checkDescriptors(member, name),
       checkWatches(member, name),
@@ -202,8 +211,18 @@ function checkWatchMemory({ outlook = {} }: Examined, name: string): Finding | u
   const usedBytes = Number(outlook['watches_bytes'])
   const maxBytes = Number(outlook['watches_max_bytes'])
   if (!(usedBytes > 0 && maxBytes > 0)) return undefined
-  const state = `Watches take ${shownBytes(usedBytes)} of the memory of ${name}. From ${shownBytes(maxBytes)} on, new watches are refused.`
+  const state = `Watches take ${shownBytes(usedBytes)} of the memory of ${name}. From ${shownBytes(maxBytes)} on, the session with most watches gets no new ones.`
   return checkRoom('memory', state, WATCHES_REMEDY, usedBytes, maxBytes, outlook['watches_growth'])
+}
+
+function checkClientMemory({ monitor = {} }: Examined, name: string): Finding | undefined {
+  const usedBytes = Number(monitor['memory_clients_bytes'])
+  const maxBytes = Number(monitor['memory_clients_max_bytes'])
+  if (!(usedBytes > 0 && maxBytes > 0)) return undefined
+  const state = `Connections, watches, requests and replies take ${shownBytes(usedBytes)} of the memory of ${name}. Above ${shownBytes(maxBytes)}, the client that holds most is disconnected.`
+  const remedy =
+    '`zk top --by bytes` and `--by watches` show the clients. Or give the members more memory.'
+  return checkRoom('memory', state, remedy, usedBytes, maxBytes, undefined)
 }
 
 function checkDisk(

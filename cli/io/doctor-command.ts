@@ -19,7 +19,7 @@ import {
 } from '../doctor/members.ts'
 import { merged, type Report, reportText } from '../doctor/report.ts'
 import { checkQuotas, checkRoot, checkTree, type Servers, unlessDenied } from '../doctor/znodes.ts'
-import type { MemberStatus } from '../status.ts'
+import { type MemberStatus, UNLOCATED } from '../status.ts'
 import { adminPortOf, askAdmin, ensembleStatus, portFor, tlsOf } from './members.ts'
 import type { ToolWorld } from './tool.ts'
 
@@ -42,7 +42,9 @@ export async function doctor(
   const servers = serversOf(members, settings.options.requestMaxBytes)
   // The file says where the members are, unless the user has named servers too.
   const isFromFile = zooCfg !== undefined && settings.isNamed !== true
-  const addresses = isFromFile ? status.members.map(({ server }) => server).join() : undefined
+  const addresses = isFromFile
+    ? status.members.flatMap(({ server, isServing }) => (isServing ? [server] : [])).join()
+    : undefined
   const report = merged([
     checkEnsemble(status),
     checkMembers(members, Date.now()),
@@ -95,7 +97,7 @@ async function examine(
   }
   const [configuration, certificate] = await Promise.all([
     ask('configuration'),
-    tls && shownCertificate(place, tls),
+    status.role === UNLOCATED ? undefined : tls && shownCertificate(place, tls),
   ])
   // On a machine with several members, this may be the AdminServer of another one.
   const isOwn =

@@ -25,7 +25,14 @@ import { parseProperties } from '../../node/config/properties.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
-import { type EnsembleStatus, judge, type MemberAnswer, type MemberStatus } from '../status.ts'
+import {
+  type EnsembleStatus,
+  judge,
+  type MemberAnswer,
+  type MemberStatus,
+  UNLOCATED,
+} from '../status.ts'
+import { type Asked, locate } from './locate.ts'
 import type { Settings } from './settings.ts'
 
 const CONNECT_MS = 3000
@@ -34,13 +41,6 @@ const ADMIN_MS = 2000
 const NEWS_MS = 500
 const ADMIN_PORT = 8080
 const REFUSAL_MAX = 4000
-
-/** A member, and where its clients connect. */
-export interface Asked {
-  readonly id: number | undefined
-  readonly place: HostPort
-  readonly isVoter: boolean
-}
 
 export interface Ensemble {
   readonly members: readonly Asked[]
@@ -53,11 +53,12 @@ export interface Ensemble {
  * list.
  */
 export async function ensembleStatus(
-  { server, options }: Settings,
+  settings: Settings,
   zooCfg: string | undefined,
   adminPorts: readonly number[] | undefined,
 ): Promise<EnsembleStatus> {
-  if (zooCfg !== undefined) return await statusByFile(fromFile(zooCfg), options, adminPorts)
+  if (zooCfg !== undefined) return await statusByFile(fromFile(zooCfg), settings, adminPorts)
+  const { server, options } = settings
   const tls = tlsOf(options)
   const given = namedIn(server)
   const first = await askAll(given, tls, adminPorts ?? [ADMIN_PORT])
@@ -73,21 +74,25 @@ export async function ensembleStatus(
     return judge(first, { gap, isRefusing: (error as Partial<ZkError>).code === 'connectionLoss' })
   }
   if (membership.members.length === 0) return judge(first)
-  const members = membersOf(membership, given[0]?.place.port)
+  const listed = membersOf(membership, given[0]?.place.port)
+  const members = await locate(listed, settings, i => portFor(adminPorts ?? [], i))
   const answers = await askAll(members, tls, adminPorts ?? [ADMIN_PORT])
   // If no member can be reached, their names may be valid only inside the ensemble's network. That
   // says nothing about the members.
-  if (answers.every(({ srvr }) => srvr === '')) return judge(first, { gap: OUTSIDE })
+  if (answers.every(({ srvr }) => srvr === ''))
+    return judge(first, { gap: judge(answers).gap ?? OUTSIDE })
   const voterIds = votersOf(membership).map(({ id }) => id)
   return judge(answers, { hasGroups: membership.groups.length > 0, voterIds })
 }
 
 /** The file says where the members are. A leader knows better which of them vote. */
 async function statusByFile(
-  { members, hasGroups, adminPort }: Ensemble,
-  options: ConnectOptions,
-  adminPorts: readonly number[] = [adminPort],
+  ensemble: Ensemble,
+  settings: Settings,
+  adminPorts: readonly number[] = [ensemble.adminPort],
 ): Promise<EnsembleStatus> {
+  const [{ hasGroups }, { options }] = [ensemble, settings]
+  const members = await locateFiled(ensemble.members, settings, adminPorts)
   const tls = tlsOf(options)
   const answers = await askAll(members, tls, adminPorts)
   const filed = judge(answers, { hasGroups })
@@ -100,13 +105,26 @@ async function statusByFile(
     .then(text => parseMembership(text, true))
     .catch(() => undefined)
   if (stated === undefined || stated.members.length === 0) return filed
-  const present = membersOf(stated, members[0]?.place.port)
+  const present = membersOf(stated, ensemble.members[0]?.place.port)
   const added = present.filter(({ id }) => !members.some(member => member.id === id))
+  const all =
+    added.length === 0 ? members : await locateFiled([...members, ...added], settings, adminPorts)
   const ports = added.map((_, i) => portFor(adminPorts, members.length + i))
-  return judge([...answers, ...(await askAll(added, tls, ports))], {
+  return judge([...answers, ...(await askAll(all.slice(members.length), tls, ports))], {
     hasGroups: stated.groups.length > 0,
     voterIds: votersOf(stated).map(({ id }) => id),
   })
+}
+
+/** The default of -server may belong to another ensemble than the file. */
+export async function locateFiled(
+  members: readonly Asked[],
+  settings: Settings,
+  adminPorts: readonly number[],
+): Promise<readonly Asked[]> {
+  const filed = members.map(({ place }) => printHostPort(place)).join()
+  const server = settings.isNamed === true ? settings.server : filed
+  return await locate(members, { ...settings, server }, i => portFor(adminPorts, i))
 }
 
 /** With the data of an ensemble, a standalone server still lists the members of that ensemble. */
@@ -191,6 +209,7 @@ function membersOf(
       id,
       place: isAnyHost(place.host) ? { host, port: place.port } : place,
       isVoter: role === 'participant',
+      isGuessed: clientAddress === undefined,
     }
   })
 }
@@ -246,7 +265,15 @@ async function askAll(
   adminPorts: readonly number[],
 ): Promise<readonly MemberAnswer[]> {
   return await Promise.all(
-    members.map(async ({ id, place, isVoter }, i) => {
+    members.map(async ({ id, place, isVoter, isUnlocated }, i) => {
+      if (isUnlocated === true)
+        return {
+          id,
+          server: printHostPort(place).replace(/:\d+$/, ''),
+          isVoter,
+          srvr: '',
+          failure: UNLOCATED,
+        }
       const name = printHostPort(place)
       const { text, reason } = await askSrvr(place, tls)
       const answer = { id, server: name, isVoter, srvr: text }

@@ -31,8 +31,9 @@ import {
 } from '../disk/sides.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
+import type { Asked } from './locate.ts'
 import { adminAuth, adminsOf } from './member-commands.ts'
-import { type Asked, askSrvr, findEnsemble, tlsOf } from './members.ts'
+import { askSrvr, findEnsemble, tlsOf } from './members.ts'
 import type { ToolWorld } from './tool.ts'
 
 const ANSWER_MS = 3000

@@ -2,9 +2,19 @@
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import type { Member } from '../../lib/wire/live.ts'
 import { type Figure, type Top, topOf } from '../../lib/wire/top.ts'
+import { UNLOCATED } from '../status.ts'
 import { isMeasured, loadsOf, loadsOfMembers, type MemberLoad, type Sample } from '../top.ts'
 import { LiveFeed } from './live-feed.ts'
-import { type Asked, askAdmin, askSrvr, findEnsemble, portFor, tlsOf } from './members.ts'
+import { type Asked, locate } from './locate.ts'
+import {
+  askAdmin,
+  askSrvr,
+  type Ensemble,
+  findEnsemble,
+  locateFiled,
+  portFor,
+  tlsOf,
+} from './members.ts'
 import type { Settings } from './settings.ts'
 
 export interface TopSource {
@@ -25,7 +35,16 @@ export async function serverSource(
   zooCfg: string | undefined,
   adminPorts: readonly number[] | undefined,
 ): Promise<TopSource> {
-  let ensemble = await findEnsemble(settings, zooCfg)
+  const find = async (settings: Settings): Promise<Ensemble> => {
+    const found = await findEnsemble(settings, zooCfg)
+    const ports = adminPorts ?? [found.adminPort]
+    const members =
+      zooCfg === undefined
+        ? locate(found.members, settings, i => portFor(ports, i))
+        : locateFiled(found.members, settings, ports)
+    return { ...found, members: await members }
+  }
+  let ensemble = await find(settings)
   let feed: LiveFeed | undefined
   const live = (): readonly Member[] | undefined => {
     const members = feed?.members
@@ -55,7 +74,7 @@ export async function serverSource(
     search: async signal => {
       if (live() !== undefined) return
       const options = { ...settings.options, signal }
-      ensemble = await findEnsemble({ ...settings, options }, zooCfg)
+      ensemble = await find({ ...settings, options })
       if (feed?.members !== undefined) return
       const admins = ensemble.members.map(({ place: { host } }, i) => {
         return printHostPort({ host, port: portOf(i) })
@@ -77,17 +96,17 @@ function sampled(sample: () => Promise<readonly Sample[]>): TopSource['loads'] {
 }
 
 async function lookAt(
-  { id, place }: Asked,
+  { id, place, isUnlocated }: Asked,
   adminPort: number,
   tls: Parameters<typeof askSrvr>[1],
 ): Promise<Sample> {
   const admin = printHostPort({ host: place.host, port: adminPort })
   const [{ text, reason }, monitor, zabState = {}] = await Promise.all([
-    askSrvr(place, tls),
+    isUnlocated === true ? { text: '', reason: UNLOCATED } : askSrvr(place, tls),
     askAdmin(admin, 'monitor'),
     askAdmin(admin, 'zabstate'),
   ])
-  const server = printHostPort(place)
+  const server = isUnlocated === true ? place.host : printHostPort(place)
   // On a machine with several members, this may be the AdminServer of another one.
   const isOwn = id === undefined || zabState['myid'] === undefined || zabState['myid'] === id
   return {

@@ -1,7 +1,7 @@
 /** The exports of the npm package: `import … from 'zkcluster'`. */
 export { Perms } from '../../lib/wire/opcodes.ts'
 export type { Stat } from '../../lib/wire/records/data.ts'
-export type { Request, Signal } from '../ask.ts'
+export type { Request } from '../ask.ts'
 export type { Identity, ZkClient } from '../client.ts'
 export type { Compound } from '../compound.ts'
 export type { RequestMessage, StateMessage } from '../driver.ts'
@@ -26,6 +26,7 @@ export type {
   Watched,
   WatchOptions,
 } from '../options.ts'
+export type { Signal } from '../persist.ts'
 export type { Quota, QuotaLimits } from '../quota.ts'
 export type { Children } from '../reads.ts'
 export { Barrier, DoubleBarrier } from '../recipes/barrier.ts'

@@ -181,8 +181,22 @@ export const wrong = (zk: ZkClient) => zk.getData(1)
 export const isMissing = (error: unknown) => error instanceof ZkError && error.code === 'noNode'
 `
     writeFileSync(join(folder, 'use.ts'), code)
+    const page = readFileSync(join(ROOT, 'docs', 'user', 'client.md'), 'utf8')
+    const examples = [...page.matchAll(/^```[jt]s\n(.*?)^```/gms)].map(([, example = ''], i) => {
+      writeFileSync(join(folder, `example-${i}.mts`), example)
+      return `example-${i}.mts`
+    })
+    assert.ok(examples.length >= 7)
+    const given = `declare const zk: import('zkcluster').ZkClient
+declare const report: string
+declare const store: { write(report: string, token: bigint): Promise<void> }
+declare function lead(signal: AbortSignal): Promise<void>
+`
+    writeFileSync(join(folder, 'given.d.ts'), given)
     const types = ['--typeRoots', join(ROOT, 'node_modules', '@types'), '--types', 'node']
     const flags = ['--strict', '--noEmit', '--module', 'nodenext', '--target', 'es2022']
-    await run(join(BIN, 'tsc'), [...flags, ...types, 'use.ts'], { cwd: folder })
+    await run(join(BIN, 'tsc'), [...flags, ...types, 'use.ts', 'given.d.ts', ...examples], {
+      cwd: folder,
+    })
   })
 })

@@ -29,7 +29,7 @@ const PROMETHEUS: Answer = {
 }
 
 test('both formats of monitor give the same state, with rates since the previous counts', () => {
-  const before = { atMs: 1000, reads: 100, writes: 60 }
+  const before = { atMs: 1000, reads: 100, writes: 60, flushes: 0, flushesMs: 0 }
   for (const monitor of [DEFAULT, PROMETHEUS]) {
     const answers = { monitor, zabState: ZAB, disk: DISK }
     const state = memberOf(KNOWN, answers, before, countsOf(monitor, 3000))

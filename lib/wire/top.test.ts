@@ -46,3 +46,21 @@ test('a member without a usable answer is named with the reason', () => {
     /^1 .*not answer,2 .*Apache.*,3 another member[^,]*$/,
   )
 })
+
+test('new locks show as their parent, also if each member sees only a few', () => {
+  const row = (path: string, requests: number) => ({ path, below: false, requests })
+  const answers = [1, 2, 3].map(id => {
+    const paths = [
+      row(`/locks/job-${id}`, 2),
+      row(`/locks/job-${id}/lock-`, 3),
+      row('/locks/hot', 50),
+      row(`/app/queue/item-${id}`, 2),
+      row(`/top-${id}`, 1),
+    ]
+    return [id, { server_id: id, seconds: 1, paths }] as const
+  })
+  assert.deepEqual(
+    topOf(answers, 'requests', 4).paths.map(each => `${shownPath(each)} ${each.requests}`),
+    ['/locks/hot 150', '/locks/* 15', '/app/queue/* 6', '/top-1 1'],
+  )
+})

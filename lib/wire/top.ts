@@ -75,9 +75,55 @@ export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
   return {
     isMeasured,
     clients: largest(clients, count, sizeOf),
-    paths: largest(paths.values(), count, sizeOf),
+    paths: largest(grouped([...paths.values()], ''), count, sizeOf),
     missing,
   }
+}
+
+/** So many siblings with a like load share a row. Few are enough if that load is light. */
+const MANY_SIBLINGS = 8
+const FEW_SIBLINGS = 3
+const LIGHT: Rates = { requests: 20, writes: 20, bytes: 20_000, watches: 20, events: 20 }
+/** A sibling with more than this multiple of the median of a figure keeps its rows. */
+const OUTSTANDING = 4
+
+/**
+ * Sums up like siblings at and below `parent` ('' for the root). Each new lock has a new name, so
+ * its own row says nothing. A single member may see too few of them to notice.
+ */
+function grouped(rows: readonly PathRates[], parent: string): readonly PathRates[] {
+  const path = parent || '/'
+  const own = rows.filter(row => row.path.length <= path.length)
+  const byChild = new Map<string, PathRates[]>()
+  for (const row of rows.filter(each => !own.includes(each))) {
+    const end = row.path.indexOf('/', parent.length + 1)
+    const child = end < 0 ? row.path : row.path.slice(0, end)
+    byChild.set(child, [...(byChild.get(child) ?? []), row])
+  }
+  const children = [...byChild].map(([child, rows]) => ({ child, rows, ...totalOf(rows) }))
+  const folded = likeSiblings(children, parent === '')
+  const kept = children.flatMap(each =>
+    folded.includes(each) ? [] : grouped(each.rows, each.child),
+  )
+  if (folded.length === 0) return [...own, ...kept]
+  const sum = totalOf([...folded, ...own.filter(({ below }) => below)])
+  return [...own.filter(({ below }) => !below), { path, below: true, ...sum }, ...kept]
+}
+
+function likeSiblings<T extends Rates>(siblings: readonly T[], isRoot: boolean): readonly T[] {
+  let like = siblings
+  for (const figure of FIGURES) {
+    const median = siblings.map(each => each[figure]).sort((a, b) => a - b)[siblings.length >> 1]
+    like = like.filter(each => each[figure] <= OUTSTANDING * Math.max(1, median ?? 0))
+  }
+  // The children of the root are usually different applications.
+  if (like.length >= MANY_SIBLINGS && !isRoot) return like
+  const light = like.filter(each => FIGURES.every(figure => each[figure] <= LIGHT[figure]))
+  return light.length >= (isRoot ? MANY_SIBLINGS : FEW_SIBLINGS) ? light : []
+}
+
+function totalOf(rows: readonly Rates[]): Rates {
+  return rows.reduce((sum, row) => sumOf(row, sum), sumOf({}))
 }
 
 function whyUnusable(member: number, answer: Json | undefined): string | undefined {

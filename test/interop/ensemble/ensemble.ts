@@ -51,6 +51,8 @@ export interface EnsembleOptions {
   readonly keepConfig?: boolean
   /** The test writes each zoo.cfg itself, so the members' lists may differ. */
   readonly isEdited?: boolean
+  /** Each member has `clientPort`, and the server lines have no client address. */
+  readonly hasClientPortKey?: boolean
 }
 
 export type Mode = 'leader' | 'follower' | 'observer' | 'read-only'
@@ -379,16 +381,18 @@ function makeServer(
   options: EnsembleOptions,
   checkout?: string,
 ): Server {
-  const { cfg, jvm, keepConfig, route } = options
+  const { cfg, jvm, keepConfig, route, hasClientPortKey = false } = options
   const known = places.filter(other => other.plan.joins !== true || other.id === place.id)
   const settings = {
     ...SETTINGS,
-    clientPort: null,
-    clientPortAddress: null,
+    clientPort: hasClientPortKey ? place.ports.client : null,
+    clientPortAddress: hasClientPortKey ? '127.0.0.1' : null,
     ...cfg,
     ...place.plan.cfg,
     ...Object.fromEntries(
-      known.map(other => serverLine(other, route?.addressesOf(place.id, other))),
+      known
+        .map(other => serverLine(other, route?.addressesOf(place.id, other)))
+        .map(([key, line]) => [key, hasClientPortKey ? line.replace(/;.*/, '') : line]),
     ),
     // Apache reads the role from peerType and refuses a server line that contradicts it.
     ...(place.plan.role === 'observer' ? { peerType: 'observer' } : {}),
