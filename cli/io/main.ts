@@ -1,5 +1,6 @@
 /** The programs `zk` and `zkCli.sh`. */
 import { readFileSync } from 'node:fs'
+import { setFlagsFromString } from 'node:v8'
 import { COMMANDS } from '../commands.ts'
 import { EXIT_STOPPED } from '../errors.ts'
 import { detailText, listText } from '../help.ts'
@@ -12,6 +13,9 @@ import { Session } from './session.ts'
 import { type Settings, START_OPTIONS, settingsOf } from './settings.ts'
 import { runShell } from './shell.ts'
 import type { Terminal } from './terminal.ts'
+
+/** People run these in the pod of a full member, whose memory limit they share. */
+const WALKS = ['du', 'doctor', 'deleteall', 'rm']
 
 /** `isClassic`: prints exactly what zkCli.sh prints. */
 export async function main(args: readonly string[], isClassic: boolean): Promise<void> {
@@ -34,6 +38,7 @@ async function run(
     )
     return 0
   }
+  if (command.length === 0 || WALKS.includes(command[0] ?? '')) keepHeapSmall()
   const settings: Settings = await settingsOf(given, process.env)
   const isJson = given.flags.has('json')
   // A getter, because opening the standard input changes it for the other programs of a pipeline.
@@ -80,6 +85,12 @@ async function runCommand(
   // Only the signal itself also ends the loop of a calling script.
   process.kill(process.pid, 'SIGINT')
   return exitCode
+}
+
+/** V8 sizes its heap for the whole container, and would keep several times the live data. */
+function keepHeapSmall(): void {
+  setFlagsFromString('--semi-space-growth-factor=1')
+  setFlagsFromString('--heap-growing-percent=30')
 }
 
 function nameOf(isClassic: boolean): string {

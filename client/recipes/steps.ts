@@ -102,7 +102,9 @@ export async function untilEvent(
   } finally {
     for (const off of offs) off()
     over.abort()
-    void armed.finally(() => zk.removeWatches(path, 'any', { watch })).catch(() => {})
+    void Promise.allSettled([armed])
+      .then(() => zk.removeWatches(path, 'any', { watch }))
+      .catch(() => {})
   }
 }
 

@@ -10,7 +10,7 @@ export function lockOutQuestion(
   identities: readonly Identity[],
 ): string | undefined {
   const isOwn = (entry: AclEntry): boolean => matches(entry, identities)
-  // Servers do not tell the hash of a digest user. It is proven if nothing else permits this change.
+  // Servers do not tell a digest user's hash. It is proven if nothing else permits this change.
   const admins = before.filter(entry => isOwn(entry) && entry.perms & Perms.admin)
   const isProven = ({ scheme, id }: AclEntry): boolean =>
     scheme !== 'digest' || (admins.length === 1 && admins[0]?.id === id)
