@@ -37,7 +37,7 @@ void test('log --check reports the readable part, and where the damage is', asyn
 
 void test('du reads a snapshot of Apache, and refuses a file that is none', async () => {
   const { out, exitCode } = await zk(`du --snapshot ${WHOLE}`)
-  assert.match(out, /^\/ has \d+ znodes with .*\n\nBYTES +ZNODES +PART +SUBTREE\n/)
+  assert.match(out, /^\/ has \d+ znodes with .*\n\nMEMORY +BYTES +ZNODES +PART +SUBTREE\n/)
   assert.equal(exitCode, 0)
   const wrong = await zk(`du --snapshot ${FILES}/disk/log.100000001`)
   assert.deepEqual([wrong.out, wrong.exitCode], ['', 1])
