@@ -28,6 +28,7 @@ import { startOrRecover } from './member/recovery-marker.ts'
 import { readRestored, restore, withinMemory } from './member/restore.ts'
 import { closeRestoredSessions } from './member/restored-sessions.ts'
 import { openStandaloneDisk, type StandaloneDisk } from './member/standalone-branch.ts'
+import type { TreeLimitStore } from './member/voter-limits.ts'
 import { deliver } from './pipeline/commit.ts'
 import type { Connection, Listener, Remote, Transport } from './pipeline/connection.ts'
 import { Drain } from './pipeline/drain.ts'
@@ -58,6 +59,8 @@ export interface ServerPorts {
   /** Only called if an ensemble is configured. */
   readonly network: (quorum: QuorumConfig, memory: NetworkMemory) => Network
   readonly configFiles: ConfigFiles
+  /** Absent: the limits of the other voters are forgotten at a restart. */
+  readonly treeLimits?: TreeLimitStore
   /** Passwords of SASL users, if they may change while the member runs. */
   readonly passwordOf?: PasswordOf | undefined
   /** The Kerberos keys for clients, if the configuration names some. */
@@ -104,7 +107,7 @@ export class Server {
         replayFromMs ??= clock.monotonicMs()
       },
     }
-    const { bufferBytes } = memoryShares(config, ports.system.memoryBytes)
+    const { bufferBytes } = memoryShares(config, ports.system.memory.limitBytes())
     const recent = { count: config.storage.commitLogCount, bytes: bufferBytes }
     const member = config.quorum === undefined ? undefined : await openMemberDisk(timed, recent)
     const { recovered, lastProposed, onFirst }: StandaloneDisk =
@@ -326,7 +329,7 @@ export class Server {
       proposals,
       {
         ...this.#ports,
-        memoryBytes: system.memoryBytes,
+        memory: system.memory,
         fourLetterWord: (word, argument) =>
           isFourLetterWord(word)
             ? handleFourLetterWord(word, this.view, this.#whitelist, argument)
@@ -354,7 +357,7 @@ export class Server {
 
   #makeEnsemble(quorum: QuorumConfig, recovery: RecoveryOptions, member: MemberDisk): Ensemble {
     const { network, random, system, timers } = this.#ports
-    const { backlogBytes, bufferBytes } = memoryShares(this.config, system.memoryBytes)
+    const { bufferBytes } = memoryShares(this.config, system.memory.limitBytes())
     const { restoredSessions } = member
     return new Ensemble({
       ...this.#ports,
@@ -366,7 +369,11 @@ export class Server {
       freshId: () => freshId(random),
       committed: quorum.membership,
       lastSeen: quorum.lastSeen ?? quorum.membership,
-      network: network(quorum, { newDatabase: recovery.newDatabase, backlogBytes }),
+      network: network(quorum, {
+        newDatabase: recovery.newDatabase,
+        backlogBytes: () => this.pipeline.memory.backlogMaxBytes,
+        isLogBehind: () => (this.#log?.pendingBytes ?? 0) > this.pipeline.memory.unwrittenMaxBytes,
+      }),
       metrics: this.metrics,
       onServe: role => {
         if (role === 'leader') closeRestoredSessions(this.pipeline, restoredSessions)

@@ -14,6 +14,7 @@ import type { Config } from '../config/config.ts'
 import type { Ensemble } from '../member/ensemble.ts'
 import type { Housekeeping } from '../member/housekeeping.ts'
 import { Connection } from '../pipeline/connection.ts'
+import type { SystemMemory } from '../pipeline/memory/system-memory.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { SessionTracker } from '../sessions/tracker.ts'
 import type { DataDirs } from '../storage/file-names.ts'
@@ -58,7 +59,7 @@ import type {
 export interface SystemInfo {
   readonly version: string
   /** Memory that the process may use: the limit of its container, or what the machine has. */
-  readonly memoryBytes: number
+  readonly memory: SystemMemory
   /** The keys of `envi`, in order. */
   environment(): readonly (readonly [key: string, value: string])[]
   fileDescriptors(): FileDescriptorCounts
@@ -372,11 +373,14 @@ export class MemberView implements AdminView {
     return {
       limitBytes: memory.shares.limitBytes,
       treeBytes: database.tree.footprintBytes,
-      treeMaxBytes: memory.treeLimit.bytes,
-      watchesBytes: database.watches.footprintBytes,
+      treeMaxBytes: memory.tree.bytes,
+      watchesBytes: database.watches.heldBytes,
       watchesMaxBytes: memory.watchesMaxBytes,
-      refusedWrites: memory.refusedWrites,
-      refusedWatches: memory.refusedWatches,
+      clientsBytes: memory.clientsBytes,
+      clientsMaxBytes: memory.clientsMaxBytes,
+      refusedWrites: memory.tree.refusedWrites,
+      refusedWatches: memory.offenders.refusedWatches,
+      disconnections: memory.offenders.disconnections,
       trouble: this.#housekeeping.memory.trouble,
     }
   }

@@ -137,11 +137,13 @@ function stateEntries(view: AdminView): readonly (readonly [string, string | num
 
 /** Apache has none of these. They follow the samples of either metrics provider. */
 function memoryEntries(view: AdminView): readonly (readonly [string, number])[] {
-  const { limitBytes, treeBytes, treeMaxBytes } = view.memory()
+  const { clientsBytes, clientsMaxBytes, limitBytes, treeBytes, treeMaxBytes } = view.memory()
   return [
     ['memory_limit_bytes', limitBytes],
     ['memory_used_bytes', treeBytes],
     ['memory_refusal_bytes', treeMaxBytes],
+    ['memory_clients_bytes', clientsBytes],
+    ['memory_clients_max_bytes', clientsMaxBytes],
   ]
 }
 

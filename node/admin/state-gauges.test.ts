@@ -20,7 +20,7 @@ test('a gauge without a value is left out', () => {
   assert.deepEqual(
     readStateGauges(alone)
       .map(([name]) => name)
-      .filter(name => !/_(tree|watches|memory)_/.test(name)),
+      .filter(name => !/_(clients|tree|watches|memory)_/.test(name)),
     ['zkcluster_last_zxid', 'zkcluster_set_aside_folders', 'zkcluster_log_write_stalled_seconds'],
   )
 })

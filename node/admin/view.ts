@@ -279,9 +279,13 @@ export interface MemoryView {
   readonly treeMaxBytes: number
   readonly watchesBytes: number
   readonly watchesMaxBytes: number
+  /** Connections, watches, requests and replies. Above the limit, clients are disconnected. */
+  readonly clientsBytes: number
+  readonly clientsMaxBytes: number
   /** Counted since the start. Only the member that decides on writes refuses them. */
   readonly refusedWrites: number
   readonly refusedWatches: number
+  readonly disconnections: number
   /** What is refused, and why. */
   readonly trouble: string | undefined
 }

@@ -6,6 +6,7 @@ import { LineLog, parseLogLevel } from '../../lib/base/line-log.ts'
 import type { Log, LogLevel } from '../../lib/base/ports.ts'
 import { SAMPLE_MS } from '../admin/trend.ts'
 import type { Config } from '../config/config.ts'
+import { memoryShares } from '../config/memory.ts'
 import { hasOtherVoters } from '../member/options.ts'
 import { closeRemovedUsers } from '../pipeline/auth-requests.ts'
 import { Server } from '../server.ts'
@@ -18,6 +19,7 @@ import { diskRoom } from './disk/disk-room.ts'
 import { FileDisk } from './disk/file-disk.ts'
 import { zlibCompression } from './disk/gzip.ts'
 import { fileOracle } from './disk/oracle-file.ts'
+import { TreeLimitsFile } from './disk/tree-limits-file.ts'
 import { systemCrc32, systemHash } from './hash.ts'
 import type { PodFacts } from './http/health-pages.ts'
 import type { MemberKerberos } from './kerberos/load.ts'
@@ -46,8 +48,9 @@ import { HotSettings } from './process/hot-settings.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import { memberSecurity } from './process/member-security.ts'
 import { memoryOfProcess, watchMemory } from './process/memory-watch.ts'
+import { maxMemoryBytes } from './process/process-memory.ts'
 import { type PresentLogins, watchSaslUsers } from './process/sasl-user-file.ts'
-import { maxMemoryBytes, systemInfo, userName } from './process/system-info.ts'
+import { systemInfo, userName } from './process/system-info.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
 
 /** The version in the answers to `srvr` and similar commands. */
@@ -87,7 +90,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   let clients: MovingPort | undefined
   const logins = watchSaslUsers(settings, systemTimers, log)
   let network: MemberNetwork | undefined
-  const onLoaded = collectRarely(config.limits.memoryBytes || maxMemoryBytes(), systemTimers)
+  const onLoaded = collectRarely(memoryShares(config, maxMemoryBytes()).limitBytes, systemTimers)
   const server = await Server.open(config, {
     disk: new FileDisk(config.storage),
     compression: zlibCompression,
@@ -116,6 +119,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
         return files.activate(membership)
       },
     },
+    treeLimits: new TreeLimitsFile(config.dataDir, log),
     askOracle: oracleOf(config),
     passwordOf: logins.passwordOf,
     acceptor: kerberos?.clients,

@@ -40,6 +40,7 @@ import { concernsLeases, Leases } from './leases.ts'
 import type { ConfigFiles, Network, NetworkEvents, ObserverLink } from './ports.ts'
 import { QuorumMetrics } from './quorum-metrics.ts'
 import { SharedResources } from './shared-resources.ts'
+import { type TreeLimitStore, VoterLimits } from './voter-limits.ts'
 
 export interface EnsembleOptions extends ServiceEvents {
   readonly zab: ZabOptions
@@ -60,6 +61,7 @@ export interface EnsembleOptions extends ServiceEvents {
   readonly onFatal: (error: StorageError) => void
   /** The disk has too little space for more writes. */
   readonly isShortOfRoom: () => boolean
+  readonly treeLimits?: TreeLimitStore
   /** This member may write the snapshot for which it has asked `shared`. */
   readonly onSnapshotTurn: () => void
 }
@@ -109,7 +111,9 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     })
     this.shared = new SharedResources({
       describe: () => this.#peer.describe(),
-      memory: () => this.#pipeline.memory,
+      me: zab.me,
+      tree: () => this.#pipeline.memory.tree,
+      limits: new VoterLimits(options.treeLimits),
       onTurn: options.onSnapshotTurn,
     })
   }

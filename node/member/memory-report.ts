@@ -1,16 +1,21 @@
-/** Tells administrators when the member refuses writes or watches for lack of memory. */
+/** Tells administrators when memory is short, and which subtree or client is the cause. */
 import type { Log } from '../../lib/base/ports.ts'
+import { sizeText, watchesText } from '../pipeline/memory/offenders.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
+import { largestSubtree, type Subtree } from '../tree/largest-subtree.ts'
 
 /** Use that wavers at the limit must not fill the log. */
 const RELIEVED = 0.95
-const REMEDY = 'zk du and zk top show the cause; delete znodes, or give the voters more memory'
+const TREE_REMEDY = 'zk du shows the subtrees; delete znodes, or give the voters more memory'
+const CLIENT_REMEDY = 'correct or restart that client, or give this member more memory'
 
 export class MemoryReport {
   readonly #pipeline: Pipeline
   readonly #log: Log
   #isTreeFull = false
-  #areWatchesFull = false
+  /** Undefined until the search has ended. */
+  #largest: Subtree | undefined = undefined
+  #clientText: string | undefined = undefined
 
   constructor(pipeline: Pipeline, log: Log) {
     this.#pipeline = pipeline
@@ -19,38 +24,65 @@ export class MemoryReport {
 
   /** What is refused, as of the last check. */
   get trouble(): string | undefined {
-    const { database, memory, role } = this.#pipeline
-    if (this.#isTreeFull) {
-      const { bytes, member } = memory.treeLimit
-      const isOwn = bytes === memory.ownTreeMaxBytes
-      const who = isOwn ? 'this member' : member === undefined ? 'a voter' : `member ${member}`
-      const needs = `the tree needs ${mib(database.tree.footprintBytes)}`
-      const isHeard = role !== 'learner' || (memory.ofOthers?.bytes ?? Infinity) <= bytes
-      const result = isHeard ? 'writes that add data are refused' : 'it may run out of memory'
-      return `${needs}, and ${who} has memory for ${mib(bytes)}: ${result}`
-    }
-    if (!this.#areWatchesFull) return undefined
-    return `watches need ${mib(database.watches.footprintBytes)}: new watches are refused`
+    const texts = [this.#isTreeFull ? this.#treeText() : undefined, this.#clientText]
+    return texts.filter(text => text !== undefined).join('; ') || undefined
   }
 
   check(): void {
     const { database, memory } = this.#pipeline
-    const [wasTreeFull, wereWatchesFull] = [this.#isTreeFull, this.#areWatchesFull]
-    const { tree, watches } = database
-    this.#isTreeFull = isFull(wasTreeFull, tree.footprintBytes, memory.treeLimit.bytes)
-    this.#areWatchesFull = isFull(wereWatchesFull, watches.footprintBytes, memory.watchesMaxBytes)
-    if (this.#isTreeFull === wasTreeFull && this.#areWatchesFull === wereWatchesFull) return
-    const { trouble } = this
-    const { limitBytes } = memory.shares
-    if (trouble === undefined) this.#log.info('there is free memory again')
-    else this.#log.error('memory is short', { reason: trouble, limitBytes, remedy: REMEDY })
+    if (memory.followLimit()) {
+      this.#log.info('the memory limit has changed', { limitBytes: memory.shares.limitBytes })
+    }
+    this.#pipeline.turn(() => memory.review())
+    const [wasTreeFull, hadClient] = [this.#isTreeFull, this.#clientText !== undefined]
+    const fullBytes = memory.tree.bytes * (wasTreeFull ? RELIEVED : 1)
+    this.#isTreeFull = database.tree.footprintBytes >= fullBytes
+    this.#clientText = this.#watchesText() ?? memory.offenders.latest
+    if (this.#isTreeFull && !wasTreeFull) this.#reportTree()
+    if (this.#clientText !== undefined && !hadClient) this.#report(this.#clientText, CLIENT_REMEDY)
+    if ((wasTreeFull || hadClient) && this.trouble === undefined) {
+      this.#log.info('there is free memory again')
+    }
   }
-}
 
-function isFull(wasFull: boolean, usedBytes: number, maxBytes: number): boolean {
-  return usedBytes >= maxBytes * (wasFull ? RELIEVED : 1)
-}
+  #reportTree(): void {
+    const { database, ports } = this.#pipeline
+    const steps = this.#search()
+    this.#largest = undefined
+    ports.slices.run(() => {
+      if (!database.tree.isDiscarded && !ports.slices.take(steps).isLast) return true
+      this.#report(this.#treeText(), TREE_REMEDY)
+      return false
+    })
+  }
 
-function mib(bytes: number): string {
-  return `${Math.round(bytes / 2 ** 20)} MiB`
+  *#search(): Generator<string> {
+    this.#largest = yield* largestSubtree(this.#pipeline.database.tree)
+  }
+
+  #report(reason: string, remedy: string): void {
+    const { limitBytes } = this.#pipeline.memory.shares
+    this.#log.error('memory is short', { reason, limitBytes, remedy })
+  }
+
+  #treeText(): string {
+    const { database, memory, role } = this.#pipeline
+    const { bytes, ofOthers, ownBytes } = memory.tree
+    const other = ofOthers?.member === undefined ? 'a voter' : `member ${ofOthers.member}`
+    const has = `${bytes === ownBytes ? 'this member' : other} has memory for ${sizeText(bytes)}`
+    const { path = '/', part = 1 } = this.#largest ?? {}
+    const cause = path === '/' ? '' : ` (about ${Math.round(part * 100)} % for ${path})`
+    const { footprintBytes } = database.tree
+    const isHeard = role !== 'learner' || (ofOthers?.bytes ?? Infinity) <= bytes
+    const refusal = `writes that add data ${footprintBytes < bytes ? 'will soon be' : 'are'} refused`
+    const result = isHeard ? refusal : 'it may run out of memory'
+    return `the tree needs ${sizeText(footprintBytes)}${cause}, and ${has}: ${result}`
+  }
+
+  #watchesText(): string | undefined {
+    const { connections, memory, watches } = this.#pipeline
+    if (watches.heldBytes < memory.watchesMaxBytes || connections.size === 0) return undefined
+    const largest = [...connections].reduce((a, b) => (b.watchBytes() > a.watchBytes() ? b : a))
+    return memory.admitsWatch(largest, 0) ? undefined : watchesText(largest)
+  }
 }

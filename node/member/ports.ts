@@ -57,7 +57,9 @@ export interface NetworkMemory {
   /** For a snapshot that arrives. */
   readonly newDatabase: () => Database
   /** A link is closed when more than this waits for its other end. */
-  readonly backlogBytes: number
+  readonly backlogBytes: () => number
+  /** The others commit faster than this member's disk writes: links are not read for now. */
+  readonly isLogBehind: () => boolean
 }
 
 export interface Network {

@@ -7,9 +7,10 @@ import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { TestMember } from '../pipeline/testing/member.ts'
 import type { PeerDescription } from '../zab/peer.ts'
 import { SharedResources } from './shared-resources.ts'
+import { type TreeLimits, VoterLimits } from './voter-limits.ts'
 
 /** Member 1 leads. The link of a learner has its id. Members beyond `voters` observe. */
-function ensembleOf(voters: number, limitsMb: readonly number[]) {
+function ensembleOf(voters: number, limitsMb: readonly number[], disks: TreeLimits[] = []) {
   const lines = limitsMb.map(
     (_, i) => `server.${i + 1}=h${i}:1:2:${i < voters ? 'participant' : 'observer'}`,
   )
@@ -17,11 +18,13 @@ function ensembleOf(voters: number, limitsMb: readonly number[]) {
   const learners = limitsMb.slice(1).map((_, i) => ({ id: i + 2, link: i + 2 }))
   const members = limitsMb.map((memoryLimitInMb, i) => {
     const role = i === 0 ? 'leading' : i < voters ? 'following' : 'observing'
-    const { memory } = new TestMember({ config: { memoryLimitInMb } }).pipeline
-    const member = { id: i + 1, memory, isWaiting: false, isWriting: false, written: 0 }
+    const { tree } = new TestMember({ config: { memoryLimitInMb } }).pipeline.memory
+    const member = { id: i + 1, tree, isWaiting: false, isWriting: false, written: 0 }
     const shared = new SharedResources({
       describe: () => ({ role, learners, committedConfig }) as unknown as PeerDescription,
-      memory: () => memory,
+      me: i + 1,
+      tree: () => tree,
+      limits: new VoterLimits({ load: () => disks[i] ?? new Map(), save: all => (disks[i] = all) }),
       onTurn: () => Object.assign(member, { isWaiting: false, isWriting: true }),
     })
     shared.became(role)
@@ -45,18 +48,37 @@ test('the smallest voter limits the tree, also while it is away; an observer doe
   const { members, leader, pingAll } = ensembleOf(3, [1024, 512, 2048, 128])
   pingAll()
   pingAll()
-  const bytes = members[1]!.memory.ownTreeMaxBytes
-  assert.deepEqual(leader.memory.treeLimit, { bytes, member: 2 })
-  assert.equal(members[2]!.memory.treeLimit.bytes, bytes)
+  const bytes = members[1]!.tree.ownBytes
+  assert.deepEqual(leader.tree.ofOthers, { bytes, member: 2 })
+  assert.equal(members[2]!.tree.bytes, bytes)
   leader.shared.onLinkClosed(2)
   leader.shared.chooseTreeLimit()
-  assert.equal(leader.memory.treeLimit.bytes, bytes)
+  assert.equal(leader.tree.bytes, bytes)
+})
+
+test('each member remembers an absent voter after a restart, until that voter says more', () => {
+  const disks: TreeLimits[] = []
+  const before = ensembleOf(3, [1024, 256, 1024], disks)
+  before.pingAll()
+  before.pingAll()
+  const small = { bytes: before.members[1]!.tree.ownBytes, member: 2 }
+  const { members, leader, pingAll } = ensembleOf(3, [1024, 2048, 1024], disks)
+  assert.deepEqual([leader.tree.ofOthers, members[2]!.tree.ofOthers], [small, small])
+  pingAll()
+  assert.equal(leader.tree.bytes, leader.tree.ownBytes)
+})
+
+test('a voter that Apache has replaced no longer counts', () => {
+  const { leader } = ensembleOf(3, [1024, 1024, 1024], [new Map([[2, 1000]])])
+  assert.equal(leader.tree.bytes, 1000)
+  leader.shared.onPing(2, leader.shared.notesForLearner(2))
+  assert.equal(leader.tree.ofOthers, undefined)
 })
 
 test("Apache's members change no limit, and its leader makes no member wait", () => {
   const { members, leader, answer } = ensembleOf(3, [1024, 512, 512])
   leader.shared.onPing(2, { ...leader.shared.notesForLearner(2), 'tree-limit': 1 })
-  assert.equal(leader.memory.ofOthers, undefined)
+  assert.equal(leader.tree.ofOthers, undefined)
   assert.equal(members[1]!.shared.ask(), false)
   assert.deepEqual(answer(2, {}), {})
   assert.ok(members[1]!.isWriting)

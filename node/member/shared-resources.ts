@@ -5,17 +5,20 @@
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
-import type { MemoryLimits, TreeLimit } from '../pipeline/limits/memory.ts'
+import type { TreeLimit } from '../pipeline/memory/tree-limit.ts'
 import type { SnapshotTurn } from '../storage/snapshot-keeper.ts'
 import type { LinkId } from '../zab/inputs.ts'
 import type { PeerDescription } from '../zab/peer.ts'
+import type { TreeLimits, VoterLimits } from './voter-limits.ts'
 
 /** Stands for the leader itself among the links. */
 const OWN: LinkId = -1
 
 interface SharedResourcesOptions {
   readonly describe: () => Pick<PeerDescription, 'role' | 'learners' | 'committedConfig'>
-  readonly memory: () => MemoryLimits
+  readonly me: PeerId
+  readonly tree: () => TreeLimit
+  readonly limits: VoterLimits
   /** `ask` now returns true. */
   readonly onTurn: () => void
 }
@@ -25,8 +28,8 @@ export class SharedResources implements SnapshotTurn {
   #role: PeerDescription['role'] = 'looking'
   /** The notes of the newest ping on each link. */
   readonly #heard = new Map<LinkId, PingNotes>()
-  /** Leader: what each learner can hold. That of an absent voter still counts. */
-  readonly #roomOf = new Map<PeerId, number>()
+  /** The limits that each learner was told last. */
+  readonly #told = new Map<LinkId, TreeLimits>()
   /** Leader: the tickets of those who write or wait, oldest first. */
   readonly #tickets = new Map<LinkId, number>()
   /** This member's ticket; 0: it neither writes a large snapshot nor waits for its turn. */
@@ -44,12 +47,12 @@ export class SharedResources implements SnapshotTurn {
   became(role: PeerDescription['role']): void {
     this.#role = role
     this.#heard.clear()
-    this.#roomOf.clear()
+    this.#told.clear()
     this.#tickets.clear()
     this.#ticket = 0
     this.#isGranted = false
     this.#isLeaderMute = false
-    this.#options.memory().ofOthers = undefined
+    this.#options.tree().ofOthers = this.#smallestOfOthers()
   }
 
   onPing(link: LinkId, notes: PingNotes): void {
@@ -57,9 +60,11 @@ export class SharedResources implements SnapshotTurn {
     this.#heard.set(link, notes)
     if (this.#role !== 'leading') return
     const { 'tree-room': room, 'snapshot-ticket': ticket = 0 } = notes
-    if (room !== undefined && room !== before?.['tree-room']) {
+    // Apache's learner sends the leader's notes back. It may have replaced one of ours.
+    const isApache = before === undefined && notes['tree-limit'] !== undefined
+    if (isApache || (room !== undefined && room !== before?.['tree-room'])) {
       const learner = this.#options.describe().learners.find(each => each.link === link)
-      if (learner !== undefined) this.#roomOf.set(learner.id, room)
+      if (learner !== undefined) this.#options.limits.set(learner.id, room)
       this.chooseTreeLimit()
     }
     this.#queue(link, ticket)
@@ -67,37 +72,52 @@ export class SharedResources implements SnapshotTurn {
 
   onLinkClosed(link: LinkId): void {
     this.#heard.delete(link)
+    this.#told.delete(link)
     this.#queue(link, 0)
   }
 
   /** The smallest voter counts. An observer that is too small must not stop the ensemble. */
   chooseTreeLimit(): void {
-    if (this.#role !== 'leading') return
-    let limit: TreeLimit | undefined
-    for (const { id } of votersOf(this.#options.describe().committedConfig)) {
-      const bytes = this.#roomOf.get(id)
-      if (bytes !== undefined && bytes < (limit?.bytes ?? Infinity)) limit = { bytes, member: id }
-    }
-    this.#options.memory().ofOthers = limit
+    if (this.#role === 'leading') this.#options.tree().ofOthers = this.#smallestOfOthers()
+  }
+
+  #smallestOfOthers(): TreeLimit['ofOthers'] {
+    const { describe, limits, me } = this.#options
+    const voters = votersOf(describe().committedConfig).map(({ id }) => id)
+    return limits.smallest(voters.filter(id => id !== me))
   }
 
   /** For a ping of a leader or an observer master. */
   notesForLearner(link: LinkId): PingNotes {
+    const { limits, me, tree } = this.#options
+    limits.set(me, tree().ownBytes)
+    const { all } = limits
+    // A learner that is still being synchronised answers no ping, and so reads none.
+    const isKnown = this.#told.get(link) === all
+    if (this.#heard.has(link)) this.#told.set(link, all)
     return {
-      'tree-limit': Math.max(0, this.#options.memory().treeLimit.bytes),
+      ...(isKnown ? {} : { 'tree-rooms': [...all].flat() }),
+      'tree-limit': tree().bytes,
       'snapshot-turn': this.#hasTurn(link) ? this.#tickets.get(link)! : 0,
     }
   }
 
   /** Acts on the leader's newest ping, and returns the notes for the answer. */
   notesForLeader(link: LinkId): PingNotes {
-    const memory = this.#options.memory()
-    const { 'tree-limit': bytes, 'snapshot-turn': turn } = this.#heard.get(link) ?? {}
-    memory.ofOthers = bytes === undefined ? undefined : { bytes }
+    const { limits } = this.#options
+    const tree = this.#options.tree()
+    const notes = this.#heard.get(link) ?? {}
+    const { 'tree-limit': bytes, 'tree-rooms': rooms, 'snapshot-turn': turn } = notes
+    if (rooms !== undefined) limits.replace(rooms)
+    if (rooms !== undefined || bytes !== tree.ofOthers?.bytes) {
+      const smallest = this.#smallestOfOthers()
+      tree.ofOthers =
+        bytes === undefined ? undefined : smallest?.bytes === bytes ? smallest : { bytes }
+    }
     this.#isLeaderMute = turn === undefined
     if (this.#isLeaderMute || turn === this.#ticket) this.#grant()
     if (this.#isLeaderMute) return {}
-    return { 'tree-room': Math.max(0, memory.ownTreeMaxBytes), 'snapshot-ticket': this.#ticket }
+    return { 'tree-room': tree.ownBytes, 'snapshot-ticket': this.#ticket }
   }
 
   ask(): boolean {

@@ -102,10 +102,7 @@ function authenticate(
 }
 
 function addIds(pipeline: Pipeline, connection: Connection, ids: readonly Id[]): void {
-  for (const id of ids) {
-    const has = connection.ids.some(own => own.scheme === id.scheme && own.id === id.id)
-    if (!has) connection.ids.push(id)
-  }
+  for (const id of ids) connection.addId(id)
   if (missingAuth(pipeline, connection) === undefined) endTrial(pipeline, connection)
 }
 

@@ -14,6 +14,7 @@ import type { Entry } from '../zab/inputs.ts'
 import { attach } from './attach.ts'
 import { auditCommit } from './audit.ts'
 import type { Connection } from './connection.ts'
+import { txnWeight, UNWEIGHED_BYTES } from './limits/lanes.ts'
 import { isUnread, limitUnread } from './limits/unread-replies.ts'
 import {
   failureOf,
@@ -50,7 +51,10 @@ export function deliverEntry(pipeline: Pipeline, entry: Entry, isCommitted: bool
     commitOwn(pipeline, entry)
   } else {
     entryReader.resetToPart(entry.bytes)
-    commitOfOthers(pipeline, readTxn(entryReader), isCommitted)
+    const txn = readTxn(entryReader)
+    commitOfOthers(pipeline, txn, isCommitted)
+    pipeline.limits.committed(txn)
+    pipeline.memory.charge(txnWeight(txn.body, entry.bytes.length))
   }
 }
 
@@ -63,9 +67,11 @@ function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
   const answers = connection !== undefined && connection.isOpen
   apply(pipeline, txn, answers, true)
   pipeline.checks.changes.applied(txn.zxid)
+  pipeline.checks.growth.applied(request.growthBytes)
   if (pipeline.audit.isEnabled && connection !== undefined) auditCommit(pipeline, request, txn)
   settleSession(pipeline, txn, connection)
   if (answers) answer(pipeline, connection, request, txn)
+  if (request.sizeBytes > UNWEIGHED_BYTES) request.dropParsed()
 }
 
 /**
@@ -79,9 +85,10 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
   const asked = found?.connection.isOpen === true ? found : undefined
   apply(pipeline, txn, asked !== undefined, false)
   const { body } = txn
-  // With a full tree the leader still takes deletions, so they must reach it.
   const isRefused = body.type === OpCode.error && body.err === ErrorCode.notReadOnly
-  if (isRefused && !pipeline.memory.isTreeNearlyFull) {
+  // If the cause is memory and not the disk, the leader still takes other writes.
+  const isSmall = found !== undefined && found.request.heavy === undefined
+  if (isRefused && isSmall && !pipeline.memory.tree.isNearlyFull) {
     pipeline.limits.refusedByLeader(pipeline.time.nowMs)
   }
   if (pipeline.isServing) pipeline.checkDigest(txn)
@@ -215,6 +222,7 @@ export function serveWaiting(pipeline: Pipeline, connection: Connection): void {
       serveDeferred(pipeline, connection, next.bytes, next.receivedAtMs)
       limitUnread(connection)
     }
+    if (connection.isDropped) pipeline.memory.endDropped()
     if (!connection.isOpen) return
     const mustWait = limits.isRoundOver || isUnread(connection)
     if (mustWait && (mayHold ??= isWithoutWrites(pipeline, connection))) {

@@ -10,11 +10,16 @@ import { mayAccess } from '../auth/acl.ts'
 import type { Schemes } from '../auth/schemes.ts'
 import type { Config } from '../config/config.ts'
 import type { Session } from '../sessions/tracker.ts'
+import type { Listing } from '../tree/listing.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Watches } from '../tree/watches.ts'
+import { LongReplies } from './long-replies.ts'
+import type { MemoryBudget } from './memory/budget.ts'
+import type { Holder } from './memory/holdings.ts'
+import { LARGE_OUTPUT_BYTES } from './memory/large-reads.ts'
 import type { Ranking } from './observe/ranking.ts'
 import type { Waiting } from './request.ts'
-import type { TurnTime } from './turn.ts'
+import { type Outputs, REUSED_MAX_BYTES, type TurnTime } from './turn.ts'
 
 /** The socket behind a connection, as the pipeline sees it. */
 export interface Transport {
@@ -22,6 +27,8 @@ export interface Transport {
   send(bytes: Uint8Array, length: number): boolean
   /** Bytes handed over that the operating system has not taken yet. */
   queuedBytes(): number
+  /** Bytes that it has received while it was paused. */
+  unreadBytes?(): number
   pause(): void
   resume(): void
   /** Closes once everything sent has left. */
@@ -30,6 +37,8 @@ export interface Transport {
   destroy(): void
   /** As `destroy`, with a TCP reset if there is a socket. */
   reset?(): void
+  /** Its owner calls `MemoryBudget.forget` when it has closed. */
+  readonly reportsClose?: boolean
 }
 
 export interface Remote {
@@ -52,11 +61,9 @@ export type WantedWatch = 'data' | 'child' | 'both'
 
 /** What connections need from the pipeline. */
 export interface ConnectionOwner {
-  readonly outputs: {
-    /** The connection has output: it is flushed when the turn ends. */
-    readonly borrow: (connection: Connection) => Writer
-    readonly giveBack: (writer: Writer) => void
-  }
+  readonly outputs: Outputs<Connection>
+  readonly memory: MemoryBudget
+  readonly watches: Watches
   /** See `SendGate`. */
   readonly gate: {
     isOpen(connection: Connection): boolean
@@ -65,8 +72,8 @@ export interface ConnectionOwner {
   readonly schemes: Schemes
   readonly ranking: Ranking
   readonly limits: {
-    /** Counts the output that the sockets of clients have not taken. */
-    readonly unread: { readonly count: (connection: Connection) => void }
+    /** The size of its request that waits to be taken. */
+    throttledBytes(connection: Connection): number
     readonly sessions: {
       readonly watchRefusal: (
         connection: Connection,
@@ -124,6 +131,11 @@ class Share {
 /** Notifications above this size are sent before the turn ends. */
 const EVENTS_LEAVE_BYTES = 64 << 10
 
+/** What a connection needs with its socket, in the process and in the kernel. */
+const PLAIN_BYTES: number = 10 << 10
+const TLS_BYTES: number = 64 << 10
+const ID_BYTES = 64
+
 /** The state of a connection. */
 export const Phase = {
   /** No ConnectRequest yet; a four-letter word may come instead. */
@@ -141,7 +153,7 @@ export type Phase = (typeof Phase)[keyof typeof Phase]
  * One client connection: its session, its identities and its pending requests. Sockets are behind
  * `Transport`, so that the simulator has connections too.
  */
-export class Connection implements Watcher, FrameHandler {
+export class Connection implements Watcher, FrameHandler, Holder {
   readonly remote: Remote
   readonly listener: Listener
   readonly transport: Transport
@@ -152,7 +164,9 @@ export class Connection implements Watcher, FrameHandler {
   /** The session that it continues, while a learner asks its leader about that. */
   wanted: Pick<Session, 'id' | 'timeoutMs'> | undefined = undefined
   /** Authenticated identities; `ip` from the start. */
-  ids: Id[]
+  readonly ids: Id[]
+  /** The memory of those that the client has added. */
+  idBytes = 0
   /** Set from the first SASL token on. */
   sasl: SaslSide | undefined = undefined
   /** Writes in flight and the requests behind them, oldest first. */
@@ -175,8 +189,8 @@ export class Connection implements Watcher, FrameHandler {
   #withholdsReply = false
   /** The longest output that was handed over at once. */
   longestOutputBytes = 0
-  /** Output that its socket had not taken at the last check. */
-  unsentBytes = 0
+  /** Set while a reply with a listing is on its way. */
+  #long: LongReplies | undefined = undefined
   /** Set by `drop`. */
   isDropped = false
   /** Above 0: it has used its share or its rate, and no request is taken for now. */
@@ -228,13 +242,19 @@ export class Connection implements Watcher, FrameHandler {
     return this.#cutter.waitingBytes
   }
 
+  addId(id: Id): void {
+    if (this.ids.some(own => own.scheme === id.scheme && own.id === id.id)) return
+    this.ids.push(id)
+    this.idBytes += ID_BYTES + id.id.length
+  }
+
   /** Bytes from the socket. */
   receive(chunk: Uint8Array): void {
     if (this.isOpen) this.#cutter.push(chunk)
   }
 
   frame(bytes: Uint8Array, start: number, end: number): boolean {
-    return this.#owner.onFrame(this, bytes, start, end) && this.isOpen
+    return this.#owner.onFrame(this, bytes, start, end) && this.isOpen && !this.isDropped
   }
 
   badLength(length: number, bytes: Uint8Array): boolean {
@@ -315,6 +335,40 @@ export class Connection implements Watcher, FrameHandler {
     return (this.output ??= this.#owner.outputs.borrow(this))
   }
 
+  get replyMaxBytes(): number {
+    return this.#owner.memory.replyMaxBytes
+  }
+
+  /** The names of the listing follow what `out` has now. */
+  insert(listing: Listing | undefined): void {
+    if (listing === undefined) return
+    this.#long ??= new LongReplies(this.transport)
+    this.#long.insert(this.withheldBytes + this.out().length, listing)
+  }
+
+  /** The size of the listing that was inserted behind this offset of `out`, or 0. */
+  insertedAfter(offset: number): number {
+    return this.#long?.insertedAfter(this.withheldBytes + offset) ?? 0
+  }
+
+  get hasLongReply(): boolean {
+    return this.#long !== undefined
+  }
+
+  /** Sends as much of a long reply as the socket takes. */
+  continueLongReply(): void {
+    for (let sent = this.#long?.sendPiece(); sent !== undefined; sent = this.#long?.sendPiece()) {
+      this.#owner.memory.charge(sent)
+    }
+    if (this.#long?.isEmpty === true) this.#long = undefined
+  }
+
+  /** One turn may make output for thousands of connections. */
+  flushIfLarge(): void {
+    const { output } = this
+    if (output !== undefined && this.#owner.outputs.isLarge(output)) this.flush()
+  }
+
   notify(frame: Uint8Array, length: number): void {
     if (!this.isOpen || this.isDropped) return
     const out = this.out().raw(frame, 0, length)
@@ -324,6 +378,7 @@ export class Connection implements Watcher, FrameHandler {
     // One transaction may cause thousands of events for thousands of clients. Sending them early
     // lets the clients read meanwhile.
     if (out.length > EVENTS_LEAVE_BYTES) this.flush()
+    else this.flushIfLarge()
   }
 
   mayRead(acl: readonly Acl[]): boolean {
@@ -352,7 +407,9 @@ export class Connection implements Watcher, FrameHandler {
   flush(): void {
     const { output } = this
     if (output === undefined) return
-    const { gate, limits, outputs } = this.#owner
+    const { gate, memory, outputs } = this.#owner
+    const { length } = output
+    outputs.flushed()
     const hasReply = output.length > this.#eventBytes
     this.output = undefined
     this.#eventBytes = 0
@@ -366,7 +423,7 @@ export class Connection implements Watcher, FrameHandler {
     this.#withholdsReply ||= hasReply
     outputs.giveBack(output)
     if (gate.tryOpen(this, this.#withholdsReply)) this.#sendWithheld()
-    else limits.unread.count(this)
+    else memory.charge(length)
   }
 
   #sendWithheld(): void {
@@ -380,22 +437,50 @@ export class Connection implements Watcher, FrameHandler {
     this.#withholdsReply = false
   }
 
-  #send(output: Writer): void {
-    if (output.length > this.longestOutputBytes) this.longestOutputBytes = output.length
-    const reusable =
-      output.length === 0 ||
-      this.phase === Phase.closed ||
-      this.isDropped ||
-      this.transport.send(output.bytes, output.length)
-    if (reusable) this.#owner.outputs.giveBack(output)
-    if (!this.isDropped && (!reusable || this.unsentBytes > 0))
-      this.#owner.limits.unread.count(this)
+  #discardLongReplies(): void {
+    this.#long?.close()
+    this.#long = undefined
   }
 
-  /** Output that its socket has not taken yet. */
+  #send(output: Writer): void {
+    const { memory, outputs } = this.#owner
+    const { bytes, length } = output
+    // A buffer that has grown has left garbage, even if its reply was refused in the end.
+    const chargedBytes = bytes.length > REUSED_MAX_BYTES ? bytes.length : length
+    if (length > this.longestOutputBytes) this.longestOutputBytes = length
+    if (length > LARGE_OUTPUT_BYTES) memory.beforeLargeOutput(this, length)
+    if (this.phase === Phase.closed || this.isDropped) {
+      this.#discardLongReplies()
+      outputs.giveBack(output)
+    } else if (this.#long !== undefined) {
+      this.#long.add(output)
+      this.continueLongReply()
+    } else if (length === 0 || this.transport.send(bytes, length)) outputs.giveBack(output)
+    memory.charge(chargedBytes)
+  }
+
+  baseBytes(): number {
+    return (this.listener.secure ? TLS_BYTES : PLAIN_BYTES) + this.idBytes
+  }
+
+  watchBytes(): number {
+    return this.#owner.watches.bytesOf(this)
+  }
+
+  /** Writes in flight stay when the connection ends, so `Lanes` limits those. */
+  requestBytes(): number {
+    const { transport, waiting } = this
+    let bytes = this.unreadBytes + (transport.unreadBytes?.() ?? 0)
+    for (let i = 0; i < waiting.length; i++) {
+      const request = waiting.at(i)!
+      if (request.waits === 'turn' || request.waits === 'sync') bytes += request.bytes.length
+    }
+    return bytes + this.#owner.limits.throttledBytes(this)
+  }
+
   queuedBytes(): number {
     if (this.isDropped || this.phase === Phase.closed) return 0
-    return this.transport.queuedBytes() + this.withheldBytes
+    return this.transport.queuedBytes() + this.withheldBytes + (this.#long?.heldBytes ?? 0)
   }
 
   /**
@@ -405,6 +490,9 @@ export class Connection implements Watcher, FrameHandler {
   drop(): void {
     this.isDropped = true
     this.#discardWithheld()
+    this.#discardLongReplies()
+    // After an orderly close the kernel would keep what it has not sent.
+    this.transport.reset?.()
     this.transport.destroy()
   }
 
@@ -414,6 +502,7 @@ export class Connection implements Watcher, FrameHandler {
     this.flush()
     // The end of the connection follows at once, so the client cannot rely on these bytes.
     this.#sendWithheld()
+    this.#discardLongReplies()
     this.phase = Phase.ending
     this.#cutter.close()
     this.transport.end()
@@ -445,7 +534,9 @@ export class Connection implements Watcher, FrameHandler {
     if (!this.isOpen) return
     this.phase = Phase.closed
     this.#discardWithheld()
+    this.#discardLongReplies()
     this.#cutter.close()
+    if (this.#owner.memory.areSocketsLarge) this.transport.reset?.()
     this.transport.destroy()
     this.#owner.closed(this, reason, isRefused)
   }

@@ -31,6 +31,13 @@ export function handleConnect(pipeline: Pipeline, connection: Connection, reader
     connection.close(refusal)
     return false
   }
+  const { address } = connection.remote
+  if (request.sessionId === 0n && !pipeline.memory.sessions.admits(address)) {
+    pipeline.metrics.connection_rejected.value++
+    pipeline.memory.offenders.refusedAddress(address, 'sessions')
+    connection.close('memory is short')
+    return false
+  }
   connection.hasReadOnlyByte = request.readOnly !== undefined
   connection.phase = Phase.attaching
   connection.touchedAtMs = pipeline.time.nowMs

@@ -19,10 +19,13 @@ import type { Session } from '../sessions/tracker.ts'
 import { attach, refuseSession } from './attach.ts'
 import { serveWaiting } from './commit.ts'
 import { type Connection, Phase } from './connection.ts'
+import { UNWEIGHED_BYTES } from './limits/lanes.ts'
 import type { WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
 import { queue, REQUEST_HEADER_BYTES } from './replies.ts'
 import { ForwardedWrite, type OpenSync } from './request.ts'
+
+const ROOT_PATH: Uint8Array = new Writer().string('/').copy()
 
 /** The leader has answered a SYNC or REVALIDATE. */
 export function onAnswer(pipeline: Pipeline, packet: QuorumPacket): void {
@@ -178,6 +181,9 @@ function sendRevalidate(
 export function forwardSync(pipeline: Pipeline, connection: Connection, request: Uint8Array): void {
   const sync = beginSync(pipeline, connection, request)
   pipeline.sentToLeader.syncing(connection, sync)
-  const body = new Reader(request.subarray(REQUEST_HEADER_BYTES))
-  send(pipeline, connection.sessionId, intAt(request, 0), OpCode.sync, body, connection.ids)
+  // No leader reads the path or the ids, and long ones would fill the link.
+  const isLong = request.length + connection.idBytes > UNWEIGHED_BYTES
+  const body = new Reader(isLong ? ROOT_PATH : request.subarray(REQUEST_HEADER_BYTES))
+  const ids = isLong ? [] : connection.ids
+  send(pipeline, connection.sessionId, intAt(request, 0), OpCode.sync, body, ids)
 }

@@ -16,7 +16,8 @@ import { Field } from '../tree/columns.ts'
 import { type DataTree, NOT_FOUND } from '../tree/data-tree.ts'
 import { DigestSum, digestWithWords, pendingDigest } from '../tree/digest.ts'
 import { OwnerKind, ownerKind } from '../tree/owner.ts'
-import type { OnMoved } from '../tree/znodes.ts'
+import { blockBytes } from '../tree/slabs.ts'
+import { type OnMoved, znodeBytes } from '../tree/znodes.ts'
 import {
   CTIME,
   CZXID,
@@ -53,6 +54,7 @@ export class PendingChanges {
   readonly #touched: (PendingNode | undefined)[] = []
   readonly #before: (PendingNode | undefined)[] = []
   #touchedCount = 0
+  #growthBytes = 0
   /** Digest of the tree after all pending changes, and its value before the current transaction. */
   readonly #digest = new DigestSum()
   readonly #digestBefore = new DigestSum()
@@ -88,9 +90,25 @@ export class PendingChanges {
     return this.#digest.value
   }
 
+  /** What the current transaction adds to the memory of the tree; negative: it frees some. */
+  get growthBytes(): number {
+    return this.#growthBytes
+  }
+
+  /** The nodes that the current transaction has changed. */
+  changed(): PendingNode[] {
+    return this.#touched.slice(0, this.#touchedCount).filter(node => node !== undefined)
+  }
+
+  /** Whether the current transaction has created the znode. */
+  isNew({ words, base }: PendingNode): boolean {
+    return words[base + CZXID] === this.#zxidHigh && words[base + CZXID + 1] === this.#zxidLow
+  }
+
   begin(zxid: Zxid, timeMs: number): void {
     invariant(this.#touchedCount === 0, 'one transaction is prepared at a time')
     this.#zxid = zxid
+    this.#growthBytes = 0
     this.#zxidHigh = highWord(zxid)
     this.#zxidLow = lowWord(zxid)
     const high = Math.floor(timeMs / 0x100000000)
@@ -118,6 +136,7 @@ export class PendingChanges {
       else this.#nodes.set(before)
     }
     this.#forgetTouched()
+    this.#growthBytes = 0
     this.#digest.copyFrom(this.#digestBefore)
   }
 
@@ -192,6 +211,7 @@ export class PendingChanges {
     node.digest = before?.digest ?? 0
     node.setValue(txn.znode)
     node.acl = txn.acl
+    this.#grow(node, znodeBytes(length, node.dataLength) + this.#tree.acls.addedBytes(txn.acl))
     this.#stamp(node, CZXID)
     this.#stamp(node, MZXID)
     this.#stamp(node, PZXID)
@@ -205,13 +225,16 @@ export class PendingChanges {
   delete(node: PendingNode): void {
     const gone = this.#change(node)
     gone.exists = false
+    this.#grow(gone, -znodeBytes(gone.length, this.dataLength(gone)))
     this.#redigest(gone)
   }
 
   /** Sets the value and the version of the transaction `set`. */
   setData(node: PendingNode, set: SetDataRecord): void {
     const changed = this.#change(node)
+    const formerBytes = blockBytes(this.dataLength(changed))
     changed.setValue(set.znode)
+    this.#grow(changed, blockBytes(this.dataLength(changed)) - formerBytes)
     changed.version = set.version
     this.#stamp(changed, MZXID)
     this.#setLong(changed, MTIME, this.#timeHigh, this.#timeLow)
@@ -221,6 +244,7 @@ export class PendingChanges {
   setAcl(node: PendingNode, acl: readonly Acl[]): void {
     const changed = this.#change(node)
     changed.acl = acl
+    this.#grow(changed, this.#tree.acls.addedBytes(acl))
     changed.aversion++
     this.#redigest(changed)
   }
@@ -231,6 +255,11 @@ export class PendingChanges {
     const length =
       valueOf === NOT_FOUND ? dataLength : this.#tree.columns.get(valueOf, Field.dataLength)
     return Math.max(0, length)
+  }
+
+  #grow(node: PendingNode, bytes: number): void {
+    node.growthBytes += bytes
+    this.#growthBytes += bytes
   }
 
   /** The node to modify: a copy that belongs to the current transaction. */

@@ -44,6 +44,8 @@ export class PendingNode {
   data: DataView = NO_VIEW
   dataStart = 0
   dataLength = -1
+  /** What the transaction `zxid` adds to the memory of the tree for this znode. */
+  growthBytes = 0
   digest = 0
   /** The digest is outdated, and the sum does not include it. */
   isUndigested = false

@@ -9,7 +9,6 @@ import type { Txn } from '../../lib/wire/records/txn.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import type { Schemes } from '../auth/schemes.ts'
 import type { Config } from '../config/config.ts'
-import { memoryShares } from '../config/memory.ts'
 import type { Session } from '../sessions/tracker.ts'
 import type { Database } from '../tree/database.ts'
 import { DigestCheck, DigestLog } from '../tree/digest-check.ts'
@@ -18,12 +17,13 @@ import {
   Connection,
   type ConnectionOwner,
   type Listener,
+  Phase,
   type Remote,
   type Transport,
 } from './connection.ts'
 import { Limits } from './limits/limits.ts'
-import { MemoryLimits } from './limits/memory.ts'
 import { limitUnread } from './limits/unread-replies.ts'
+import { MemoryBudget } from './memory/budget.ts'
 import { Ranking } from './observe/ranking.ts'
 import { SlowRequests } from './observe/slow-requests.ts'
 import type { WriteOperation } from './ops/operation.ts'
@@ -131,7 +131,7 @@ export class Pipeline implements ConnectionOwner {
   #hasAsked = false
   /** Back-pressure. */
   readonly limits: Limits
-  readonly memory: MemoryLimits
+  readonly memory: MemoryBudget
   /** Of a leader or a standalone member, while its role lasts. */
   closer: Closer | undefined = undefined
   readonly #stages: Stages
@@ -161,7 +161,7 @@ export class Pipeline implements ConnectionOwner {
   /** One reader and one scratch for all requests: nothing is allocated per read. */
   readonly reader: Reader
   readonly scratch: Writer = new Writer(1024)
-  readonly outputs: Outputs<Connection> = new Outputs()
+  readonly outputs: Outputs<Connection>
   /** Called when a connection's output of this turn has left. */
   onFlushed: ((connection: Connection) => void) | undefined = undefined
 
@@ -185,13 +185,14 @@ export class Pipeline implements ConnectionOwner {
     this.time = new TurnTime(ports.clock)
     this.sessions = new Sessions(config, ports.clock)
     this.gate = new SendGate(this)
-    const shares = memoryShares(config, ports.memoryBytes)
-    this.memory = new MemoryLimits(shares, () => this.database)
+    this.memory = new MemoryBudget(this, ports)
+    this.outputs = new Outputs(this.memory.shares.bufferBytes)
     this.limits = new Limits(config, ports, this.memory, metrics, () => this.turn(() => {}))
     this.ranking = new Ranking(ports)
     this.slowRequests = new SlowRequests(config.limits.slowRequestMs, ports)
     this.reader = new Reader(undefined, config.limits.maxFieldBytes)
     this.startOver(database)
+    this.memory.review()
   }
 
   /**
@@ -207,7 +208,7 @@ export class Pipeline implements ConnectionOwner {
     sessions.startOver()
     this.#digestCheck = new DigestCheck(database, null, this.ports.log)
     const { tree } = database
-    const limits = { memory, sessions: this.limits.sessions }
+    const limits = { tree: memory.tree, sessions: this.limits.sessions }
     this.checks = new WriteChecks(tree, schemes, sessions.global, config, traffic, limits, state)
     this.limits.sessions.startOver()
     traffic.follow(database)
@@ -216,6 +217,10 @@ export class Pipeline implements ConnectionOwner {
   /** How this member handles requests in its current role. */
   get roleStages(): RoleStages {
     return this.#stages.roles[this.role]
+  }
+
+  get sessionCount(): number {
+    return this.database.sessions.size + this.sessions.local.size
   }
 
   get watches(): Watches {
@@ -259,6 +264,7 @@ export class Pipeline implements ConnectionOwner {
     try {
       connection.receive(chunk)
       this.limits.holdIfFlooded(connection)
+      this.memory.charge(chunk.length)
     } finally {
       this.#endTurn()
     }
@@ -266,7 +272,8 @@ export class Pipeline implements ConnectionOwner {
 
   /** The operating system has taken the pending output of this connection. */
   drained(connection: Connection): void {
-    if (this.limits.heldBack.has(connection)) this.turn(() => {})
+    const isDue = connection.hasLongReply || this.limits.heldBack.has(connection)
+    if (isDue) this.turn(() => connection.continueLongReply())
   }
 
   /** Flushed output may release connections held back; their replies are flushed as well. */
@@ -304,14 +311,13 @@ export class Pipeline implements ConnectionOwner {
   /** Returns whether there was any output. */
   #flushConnections(): boolean {
     const connections = this.outputs.take()
-    if (connections.length === 0) return false
     for (const connection of connections) {
       connection.flush()
       limitUnread(connection)
       this.onFlushed?.(connection)
     }
-    this.limits.unread.endDropped()
-    return true
+    this.memory.endDropped()
+    return connections.length > 0
   }
 
   // -------------------------------------------------------------------------------- connections
@@ -321,6 +327,7 @@ export class Pipeline implements ConnectionOwner {
     const connection = new Connection(this, transport, remote, listener)
     this.connections.add(connection)
     this.limits.connections.entered(connection)
+    this.memory.add(connection)
     return connection
   }
 
@@ -351,6 +358,10 @@ export class Pipeline implements ConnectionOwner {
 
   closed(connection: Connection, reason: string, isRefused: boolean): void {
     this.connections.delete(connection)
+    // A socket that is ending keeps its output until it reports that it is closed.
+    const hasSocket =
+      connection.phase === Phase.ending && connection.transport.reportsClose === true
+    if (!hasSocket && connection.queuedBytes() === 0) this.memory.forget(connection)
     const { slices } = this.ports
     const removal = this.watches.removeWatcher(connection)
     if (removal.next().done !== true) slices.run(() => !slices.take(removal).isLast)
@@ -367,7 +378,7 @@ export class Pipeline implements ConnectionOwner {
     // Reads that wait for their turn end with the connection; its writes are still committed.
     for (let i = 0; i < connection.waiting.length; i++) {
       const request = connection.waiting.at(i)!
-      if (request.waits !== 'commit') this.limits.answered(request)
+      if (request.waits !== 'commit') this.limits.abandoned(connection, request)
     }
     this.limits.closed(connection)
     connection.waiting.clear()

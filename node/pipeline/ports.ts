@@ -5,6 +5,7 @@ import type { Pieces, Slices } from '../../lib/base/slices.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { Session } from '../sessions/tracker.ts'
+import type { SystemMemory } from './memory/system-memory.ts'
 import type { WriteRequest } from './request.ts'
 import type { EnsembleState } from './write-checks.ts'
 
@@ -51,8 +52,7 @@ export interface PipelinePorts {
   readonly random: Random
   readonly log: Log
   readonly audit?: Audit
-  /** Memory that the process may use. */
-  readonly memoryBytes: number
+  readonly memory: SystemMemory
   /**
    * The answer to a four-letter word; undefined: no such word. `argument` is the number after the
    * word, undefined until it arrives.

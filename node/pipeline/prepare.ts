@@ -13,9 +13,10 @@ import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { RecordWriter } from '../../lib/wire/writer.ts'
 import { ENDING_TIMEOUT_MS, LOCAL_OWNER, type Session } from '../sessions/tracker.ts'
 import type { Connection } from './connection.ts'
+import { txnWeight } from './limits/lanes.ts'
 import { closeSession, deleteEphemerals } from './ops/close-session.ts'
 import { deleteContainer } from './ops/delete.ts'
-import { failureOf, NoTransaction } from './ops/multi.ts'
+import { failureOf, NoTransaction, refusedGrowth } from './ops/multi.ts'
 import type { Preparation, WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
 import { answerInTurn, frameOf } from './replies.ts'
@@ -204,21 +205,27 @@ function propose<Request>(
   const timeMs = pipeline.time.wallMs()
   changes.begin(zxid, timeMs)
   const outcome = operation.prepare(checks, requester, record)
-  const body: TxnBody = typeof outcome === 'number' ? { type: OpCode.error, err: outcome } : outcome
-  const failed = failureOf(body) !== undefined
-  if (failed) changes.undo()
-  else changes.keep()
+  let body: TxnBody = typeof outcome === 'number' ? { type: OpCode.error, err: outcome } : outcome
+  if (failureOf(body) !== undefined) changes.undo()
+  // A reconfig may be what removes the voter with too little memory.
+  else if (checks.growth.admits(requester.sessionId, type === OpCode.reconfig)) changes.keep()
+  else {
+    changes.undo()
+    // The code of a full disk, which every client knows.
+    body = refusedGrowth(body, ErrorCode.notReadOnly)
+  }
   const digest =
     checks.tree.options.digestEnabled && mayHaveDigest(body, config.sessions.closeSessionTxn)
       ? { version: DIGEST_VERSION, treeDigest: changes.digest }
       : null
   const txn = { clientId: requester.sessionId, cxid: xid, zxid, timeMs, body, digest }
   const request = new WriteRequest(connection, type, txn, pipeline.time.nowMs)
+  request.growthBytes = changes.growthBytes
   pipeline.proposed.push(request)
   pipeline.limits.taken(request)
   const sizeBytes = pipeline.proposals.propose(request, proposedConfig(body))
   request.sizeBytes = sizeBytes
-  pipeline.limits.proposedBytes += sizeBytes
+  pipeline.memory.charge(txnWeight(body, sizeBytes))
   pipeline.stats.proposal.observe(sizeBytes)
   pipeline.metrics.proposal_count.value++
   return request

@@ -9,7 +9,9 @@ import { handleAuth, handleSasl, missingAuth } from './auth-requests.ts'
 import { type Connection, Phase } from './connection.ts'
 import { checkEagerly } from './eager-acl.ts'
 import { handleConnect } from './handshake.ts'
+import { writeWeight } from './limits/lanes.ts'
 import { admitLocalWrite, closeLocalSession } from './local-sessions.ts'
+import { isLargeRead } from './memory/large-reads.ts'
 import { WAITS_FOR } from './observe/slow-requests.ts'
 import type { Operation, WriteOperation } from './ops/operation.ts'
 import { operationOf } from './ops/table.ts'
@@ -83,14 +85,24 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
     limits.shares.charge(connection, false, pipeline.time)
     return limits.mayRead(connection)
   }
-  if (limits.mustWait(operation, sizeBytes)) {
+  const weight = operation.route === 'write' ? weightOf(pipeline, connection, type) : 0
+  const isLarge = pipeline.memory.isFreeing && isLargeRead(pipeline.database.tree, type, reader)
+  if (isLarge || limits.mustWait(operation, weight)) {
     // Nothing is read while the request waits, so its bytes came with the last chunk or before.
-    limits.throttle(connection, { bytes: frameOf(reader), receivedAtMs: connection.heardAtMs })
+    limits.throttle(connection, {
+      bytes: frameOf(reader),
+      weight,
+      receivedAtMs: connection.heardAtMs,
+    })
     return false
   }
   execute(pipeline, connection, operation, xid, type)
   limits.shares.charge(connection, operation.mayTakeLong, pipeline.time)
   return limits.mayRead(connection)
+}
+
+function weightOf({ reader }: Pipeline, { idBytes }: Connection, type: number): number {
+  return writeWeight(type, reader.bytes, reader.position, reader.end, idBytes)
 }
 
 /** Counts the request towards the rate of its session, and answers it if it is refused. */
@@ -153,6 +165,7 @@ function dispatch(
   const { limits, reader, roleStages: role } = pipeline
   const sizeBytes = reader.remaining + REQUEST_HEADER_BYTES
   const before = connection.waiting.length
+  const weight = operation.route === 'write' ? weightOf(pipeline, connection, type) : sizeBytes
   const beganMs = limits.beginLong(operation)
   if (operation.route === 'write') {
     const { bytes, position, end } = reader
@@ -176,7 +189,7 @@ function dispatch(
   const newest = connection.waiting.at(before)
   if (newest === undefined) return
   limits.beginLarge(newest, sizeBytes)
-  limits.weigh(connection, newest, operation, sizeBytes)
+  limits.weigh(connection, newest, operation, weight)
   const { slowRequests, time } = pipeline
   const queueMs = time.nowMs - connection.cameAtMs
   if (queueMs + tookMs >= slowRequests.notableMs) slowRequests.taken(newest, queueMs, tookMs)

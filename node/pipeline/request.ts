@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../../lib/wire/errors.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
+import { OpCode } from '../../lib/wire/opcodes.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import type { Connection } from './connection.ts'
 
@@ -15,7 +16,7 @@ export class WriteRequest {
   /** Undefined for requests of expiry, the reaper or a learner. */
   readonly connection: Connection | undefined
   readonly type: number
-  readonly txn: Txn
+  txn: Txn
   readonly zxid: Zxid
   /** Monotonic clock. */
   readonly receivedAtMs: number
@@ -27,6 +28,8 @@ export class WriteRequest {
   bytes: Uint8Array = NO_BYTES
   /** The size of that entry, also on a standalone member. */
   sizeBytes = 0
+  /** See `TreeGrowth`. */
+  growthBytes = 0
   /** What the client sent, kept for the audit log only. */
   frame: Uint8Array | undefined = undefined
   heavy: Weight | undefined = undefined
@@ -37,6 +40,12 @@ export class WriteRequest {
     this.txn = txn
     this.zxid = txn.zxid
     this.receivedAtMs = receivedAtMs
+  }
+
+  /** It is answered. Consensus keeps it for learners, and counts only its `bytes`. */
+  dropParsed(): void {
+    this.txn = { ...this.txn, body: { type: OpCode.multi, txns: [] } }
+    this.frame = undefined
   }
 }
 
@@ -100,6 +109,8 @@ interface DeferredAnswer {
 interface Weight {
   readonly connection: Connection
   readonly weight: number
+  /** Only writes are. */
+  isInLane: boolean
 }
 
 export type Waiting = (

@@ -44,10 +44,10 @@ test('session.holdNotifications=false sends to a silent client', () => {
 test('megabytes of withheld notifications count as unread, and all arrive', () => {
   const paths = Array.from({ length: 30 }, (_, i) => `/${i}${'x'.repeat(100_000)}`)
   const { watcher } = watchedAfter(3000, {}, paths)
-  assert.ok(watcher.connection.unsentBytes > 3_000_000)
+  assert.ok(watcher.connection.queuedBytes() > 3_000_000)
   watcher.ping()
   assert.equal(watcher.events.length, paths.length)
-  assert.equal(watcher.connection.unsentBytes, 0)
+  assert.equal(watcher.connection.queuedBytes(), 0)
 })
 
 test('a late reply is sent without a ping, and restarts the timeout', () => {

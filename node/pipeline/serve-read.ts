@@ -44,13 +44,16 @@ export function serveRead(
     const mark = beginReply(out, xid, zxid)
     const err = run(operation, database, connection, reader, out)
     endReply(out, mark, err)
-    replyBytes = out.length - mark - 4
+    const listedBytes = operation.mayTakeLong ? connection.insertedAfter(mark) : 0
+    replyBytes = out.length - mark - 4 + listedBytes
+    if (listedBytes > 0) out.view.setInt32(mark, replyBytes)
     countReply(pipeline, connection, replyBytes)
     if (err === ErrorCode.ok && isOfNamespace(type)) {
       const { view } = reader
-      const size = contentBytes(out, mark + 4 + REPLY_HEADER_BYTES, type)
+      const size = contentBytes(out, mark + 4 + REPLY_HEADER_BYTES, type) + listedBytes
       pipeline.traffic.read(view, pathAt + 4, view.getInt32(pathAt), size)
     }
+    connection.flushIfLarge()
   }
   // The turn's clock stands still, but a read waits for those that arrived with it.
   const latencyMs = pipeline.ports.clock.monotonicMs() - receivedAtMs

@@ -54,7 +54,7 @@ for (const [at, where] of ['the leader', 'a learner'].entries()) {
     assert.ok(step(ensemble) > 0)
     assert.notEqual(client.replies.at(-1)?.xid, xid)
     finish(ensemble)
-    const closes = ensemble.history.filter(({ txn }) => txn.body.type === OpCode.closeSession)
+    const closes = ensemble.history.filter(({ type }) => type === OpCode.closeSession)
     assert.equal(closes.length, 1)
     assert.deepEqual([client.replies.at(-1)?.xid, client.replies.at(-1)?.err], [xid, ErrorCode.ok])
   })
@@ -68,7 +68,7 @@ test('sessions that expire together end in turns, each in one transaction', () =
   ensemble.advance(20_000)
   assert.equal(ensemble.leader.undelivered, 5)
   finish(ensemble)
-  const types = ensemble.history.slice(from).map(({ txn }) => txn.body.type)
+  const types = ensemble.history.slice(from).map(({ type }) => type)
   assert.deepEqual(types, Array(12).fill(OpCode.closeSession))
 })
 

@@ -1,5 +1,6 @@
 import type { Clock } from '../../lib/base/ports.ts'
 import { Writer } from '../../lib/wire/writer.ts'
+import { giveBack } from '../tree/give-back.ts'
 
 /** The time of a turn: everything in a turn happens at one time, and the clock is read once. */
 export class TurnTime {
@@ -36,7 +37,7 @@ export class TurnTime {
 /** Enough for an ordinary reply or notification. A writer that grew keeps its size. */
 const FIRST_BYTES = 1024
 /** A writer that grew beyond this is not reused. */
-const KEEP_BYTES_MAX = 256 * 1024
+export const REUSED_MAX_BYTES: number = 256 * 1024
 /**
  * Limit for all idle writers together: one notification may go to thousands of connections in a
  * turn.
@@ -51,6 +52,19 @@ export class Outputs<Connection> {
   #toFlush: Connection[] = []
   readonly #free: Writer[] = []
   #freeBytes = 0
+  #borrowers = 0
+  readonly #bufferBytes: number
+
+  /** `bufferBytes`: about this much output may wait for the end of a turn. */
+  constructor(bufferBytes: number) {
+    this.#bufferBytes = bufferBytes
+  }
+
+  /** Whether a connection with this much output should send it before the turn ends. */
+  isLarge({ bytes, length }: Writer): boolean {
+    if (length > REUSED_MAX_BYTES / 2 || bytes.length > REUSED_MAX_BYTES) return true
+    return length > 2 * FIRST_BYTES && length * this.#borrowers > this.#bufferBytes / 2
+  }
 
   /** The connections with output since the last call. */
   take(): readonly Connection[] {
@@ -61,16 +75,24 @@ export class Outputs<Connection> {
 
   borrow(connection: Connection): Writer {
     this.#toFlush.push(connection)
+    this.#borrowers++
     const writer = this.#free.pop()
     if (writer === undefined) return new Writer(FIRST_BYTES)
     this.#freeBytes -= writer.bytes.length
     return writer
   }
 
+  /** A connection has passed its buffer on. */
+  flushed(): void {
+    this.#borrowers--
+  }
+
   /** Call this only when the bytes are no longer used. */
   giveBack(writer: Writer): void {
     const sizeBytes = writer.bytes.length
-    if (sizeBytes > KEEP_BYTES_MAX || this.#freeBytes + sizeBytes > KEEP_ALL_BYTES_MAX) return
+    if (sizeBytes > REUSED_MAX_BYTES) return giveBack(writer.bytes)
+    const maxBytes = Math.min(KEEP_ALL_BYTES_MAX, this.#bufferBytes)
+    if (this.#freeBytes + sizeBytes > maxBytes) return
     writer.clear()
     this.#free.push(writer)
     this.#freeBytes += sizeBytes

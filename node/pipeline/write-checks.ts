@@ -13,7 +13,8 @@ import {
   UNKNOWN_OWNER,
 } from '../sessions/tracker.ts'
 import type { DataTree } from '../tree/data-tree.ts'
-import type { MemoryLimits } from './limits/memory.ts'
+import { TreeGrowth } from './memory/tree-growth.ts'
+import type { TreeLimit } from './memory/tree-limit.ts'
 import { PendingChanges } from './pending-changes.ts'
 import type { Traffic } from './traffic.ts'
 
@@ -39,13 +40,14 @@ export interface Requester {
 
 /** The limits of the member and of its sessions, as far as they refuse writes. */
 interface WriteLimits {
-  readonly memory: MemoryLimits
+  readonly tree: TreeLimit
   readonly sessions: { ephemeralRefusal(checks: WriteChecks, session: SessionId): ErrorCode }
 }
 
 /** What the checks of writes share: the state that they see and the rules that they apply. */
 export class WriteChecks {
   readonly changes: PendingChanges
+  readonly growth: TreeGrowth
   readonly tree: DataTree
   readonly schemes: Schemes
   readonly tracker: SessionTracker
@@ -70,6 +72,7 @@ export class WriteChecks {
   ) {
     this.ensembleState = ensembleState
     this.changes = new PendingChanges(tree)
+    this.growth = new TreeGrowth(tree, this.changes, limits.tree)
     this.tree = tree
     this.schemes = schemes
     this.tracker = tracker
@@ -107,11 +110,6 @@ export class WriteChecks {
 
   may(requester: Requester, acl: readonly Acl[], perm: number): boolean {
     return mayAccess(this.schemes, acl, perm, requester.ids)
-  }
-
-  /** For a write that makes the tree larger. The code is that of a full disk. */
-  checkMemory(): ErrorCode {
-    return this.#limits.memory.admitsGrowth() ? ErrorCode.ok : ErrorCode.notReadOnly
   }
 
   /** Whether the session may create one more ephemeral znode. */

@@ -44,9 +44,17 @@ export class AclTable {
     return this.#footprintBytes
   }
 
-  /** Whether one more user of this list needs no memory. */
-  has(list: readonly Acl[]): boolean {
-    return isOpen(list) || this.#byKey.get(keyOf(list)) !== undefined
+  /** What one more user of this list adds to `footprintBytes`. */
+  addedBytes(list: readonly Acl[]): number {
+    if (isOpen(list)) return 0
+    const key = keyOf(list)
+    return this.#byKey.get(key) === undefined ? footprintOf({ list, key }) : 0
+  }
+
+  /** The memory of a list, divided among the znodes that have it. */
+  bytesPerUser(id: number): number {
+    const entry = this.#byId.get(id)
+    return entry === undefined ? 0 : footprintOf(entry) / Math.max(1, entry.users)
   }
 
   /** The id of a list, which gains a user. */
@@ -132,7 +140,7 @@ export class AclTable {
  * The text is there twice: in the list and in its key. All counts double, because Node.js gives the
  * heap only half of the memory.
  */
-function footprintOf({ list, key }: Entry): number {
+function footprintOf({ list, key }: Pick<Entry, 'list' | 'key'>): number {
   return 2 * (LIST_BYTES + list.length * ENTRY_BYTES + key.length * 2)
 }
 
@@ -150,9 +158,8 @@ function isOpen(list: readonly Acl[]): boolean {
 
 /** Each part follows its length, so that different lists never share a key. */
 function keyOf(list: readonly Acl[]): string {
-  let key = ''
-  for (const { perms, id } of list) {
-    key += `${perms} ${id.scheme.length} ${id.scheme} ${id.id.length} ${id.id} `
-  }
-  return key
+  // A concatenation would keep its parts in memory, which need many times as much.
+  return list
+    .map(({ perms, id }) => `${perms} ${id.scheme.length} ${id.scheme} ${id.id.length} ${id.id} `)
+    .join('')
 }

@@ -88,6 +88,11 @@ export class Columns {
     return this.#touchedCount * this.#words * 4
   }
 
+  /** All ids are below this. */
+  get idLimit(): number {
+    return this.#pages.length * PAGE_RECORDS
+  }
+
   get isScanned(): boolean {
     return this.#scans > 0
   }

@@ -3,6 +3,7 @@ import { STAT_BYTES } from '../../lib/wire/records/data.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import { Field } from './columns.ts'
 import { type DataTree, ROOT } from './data-tree.ts'
+import { Listing, writeName } from './listing.ts'
 import { OwnerKind, ownerKind } from './owner.ts'
 
 /** The Stat as clients see it (client.md "Stored owner of a node" and "Child version"). */
@@ -43,22 +44,54 @@ export function writeNodeData(tree: DataTree, out: Writer, id: number): void {
     out.int(length)
     return
   }
+  // Otherwise the Stat behind a long value would double the buffer.
+  out.reserve(4 + length + STAT_BYTES)
   const ref = tree.columns.get(id, Field.dataRef)
   out.range(tree.slabs.view(ref), tree.slabs.offset(ref), length)
 }
 
-/** The names of the children as a vector of strings. */
-export function writeChildNames(tree: DataTree, out: Writer, id: number): void {
-  const { columns, slabs } = tree
-  const nameAt = columns.get(id, Field.pathLength) + 1
-  out.int(columns.get(id, Field.childCount))
-  for (let child = tree.firstChild(id); child >= 0; child = tree.nextSibling(child)) {
-    const page = columns.page(child)
-    const base = columns.base(child)
-    const ref = page[base + Field.pathRef]!
-    const length = page[base + Field.pathLength]! - nameAt
-    out.range(slabs.view(ref), slabs.offset(ref) + nameAt, length)
+/**
+ * The names of the children as a vector of strings. Writes little more than `mostBytes`, and
+ * returns the remaining names, if there are any.
+ */
+export function writeChildNames(
+  tree: DataTree,
+  out: Writer,
+  id: number,
+  mostBytes: number = Number.POSITIVE_INFINITY,
+): Listing | undefined {
+  const nameAt = tree.columns.get(id, Field.pathLength) + 1
+  const end = out.int(tree.childCount(id)).length + mostBytes
+  let child = tree.firstChild(id)
+  for (; child >= 0 && out.length < end; child = tree.nextSibling(child)) {
+    writeName(tree, out, child, nameAt)
   }
+  if (child < 0) return undefined
+  const rest = new Listing(tree, nameAt)
+  for (; child >= 0; child = tree.nextSibling(child)) rest.add(child)
+  return rest
+}
+
+/** As `writeChildNames`, for the paths of a session's ephemeral znodes that have this prefix. */
+export function writeEphemeralPaths(
+  tree: DataTree,
+  out: Writer,
+  owner: bigint,
+  prefix: string,
+  mostBytes: number,
+): Listing | undefined {
+  const countAt = out.length
+  let count = 0
+  let rest: Listing | undefined
+  out.int(0)
+  for (const id of tree.ephemerals.of(owner)) {
+    if (prefix !== '' && !tree.path(id).startsWith(prefix)) continue
+    count++
+    if (out.length - countAt < mostBytes) writeName(tree, out, id, 0)
+    else (rest ??= new Listing(tree, 0)).add(id)
+  }
+  out.view.setInt32(countAt, count)
+  return rest
 }
 
 /** All descendants, the znode itself not counted (client.md "getAllChildrenNumber"). */

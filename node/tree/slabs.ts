@@ -306,6 +306,11 @@ export class Slabs {
   }
 }
 
+/** The memory of a block for `length` bytes. */
+export function blockBytes(length: number): number {
+  return unitsFor(length) << UNIT_SHIFT
+}
+
 /**
  * Units that a block of `length` bytes occupies: exact up to 1 KiB, then at most an eighth more.
  */

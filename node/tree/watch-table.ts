@@ -10,7 +10,7 @@ import { Columns } from './columns.ts'
 import { compactSlabs } from './compaction.ts'
 import { EncodedPath } from './encoded-path.ts'
 import { firstSlot, hashBytes, mixed, nextSlot, PathIndex } from './path-index.ts'
-import { Slabs } from './slabs.ts'
+import { blockBytes, Slabs } from './slabs.ts'
 
 /** A client connection, as watches see it. */
 export interface Watcher {
@@ -41,6 +41,9 @@ const Watch = {
   words: 7,
 } as const
 
+/** What a watch needs at most beside its path: two records, and their places in the indexes. */
+export const WATCH_BYTES = 112
+
 const NONE = -1
 const REMOVED_PER_STEP = 64
 
@@ -50,6 +53,9 @@ interface Holder {
   readonly slot: number
   first: number
   count: number
+  /** As if no other connection watched its paths. */
+  bytes: number
+  isLeaving: boolean
 }
 
 interface Sized<T> extends Iterable<T> {
@@ -70,6 +76,9 @@ export class WatchTable {
   readonly #encoded = new EncodedPath()
   #watcherCount = 0
   #recursive = 0
+  /** Sums of `Holder.bytes`. */
+  #allBytes = 0
+  #leavingBytes = 0
 
   constructor(hashSeed: number) {
     this.#hashSeed = hashSeed
@@ -92,6 +101,20 @@ export class WatchTable {
   get footprintBytes(): number {
     const records = this.#paths.usedBytes + this.#watches.usedBytes
     return records + this.#slabs.usedBytes + this.#pathIndex.bytes + this.#watchIndex.bytes
+  }
+
+  /** As `footprintBytes`, without the watches that are being removed. */
+  get heldBytes(): number {
+    return this.#share(this.#allBytes - this.#leavingBytes)
+  }
+
+  /** The part of `heldBytes` that one connection causes. */
+  bytesOf(watcher: Watcher): number {
+    return this.#share(this.#holderOf.get(watcher)?.bytes ?? 0)
+  }
+
+  #share(bytes: number): number {
+    return bytes === 0 ? 0 : Math.ceil(bytes * Math.min(1, this.footprintBytes / this.#allBytes))
   }
 
   /** Registrations of one connection. */
@@ -124,11 +147,19 @@ export class WatchTable {
     if (id !== NONE) this.#removeModes(id, modes)
   }
 
-  /** Removes all watches of a connection, and yields after every few of them. */
-  *removeWatcher(watcher: Watcher): Generator<string> {
+  /** The watches of a connection no longer count as held. Returns the steps that remove them. */
+  removeWatcher(watcher: Watcher): Generator<string> {
     const holder = this.#holderOf.get(watcher)
+    if (holder !== undefined) {
+      this.#holderOf.delete(watcher)
+      holder.isLeaving = true
+      this.#leavingBytes += holder.bytes
+    }
+    return this.#removeHolder(holder)
+  }
+
+  *#removeHolder(holder: Holder | undefined): Generator<string> {
     if (holder === undefined) return
-    this.#holderOf.delete(watcher)
     for (let removed = 1; holder.first !== NONE; removed++) {
       this.#removeModes(holder.first, ALL_MODES)
       if (removed % REMOVED_PER_STEP === 0) yield ''
@@ -237,7 +268,7 @@ export class WatchTable {
 
   #addHolder(watcher: Watcher): Holder {
     const slot = this.#freeSlots.pop() ?? this.#holders.length
-    const holder = { watcher, slot, first: NONE, count: 0 }
+    const holder = { watcher, slot, first: NONE, count: 0, bytes: 0, isLeaving: false }
     this.#holders[slot] = holder
     this.#holderOf.set(watcher, holder)
     return holder
@@ -265,6 +296,7 @@ export class WatchTable {
     paths.set(pathId, Path.count, paths.get(pathId, Path.count) + 1)
     this.#link(id, Watch.nextOfHolder, holder.first)
     holder.first = id
+    this.#weigh(holder, pathId, 1)
     if (holder.count++ === 0) this.#watcherCount++
     this.#watchIndex.insert(this.#watchHash(pathId, holder.slot), id)
     return id
@@ -281,6 +313,7 @@ export class WatchTable {
     const holder = this.#holder(id)
     this.#watchIndex.remove(this.#watchHash(pathId, holder.slot), id)
     holder.first = this.#unlink(id, Watch.nextOfHolder, holder.first)
+    this.#weigh(holder, pathId, -1)
     if (--holder.count === 0) this.#watcherCount--
     paths.set(pathId, Path.first, this.#unlink(id, Watch.nextOfPath, paths.get(pathId, Path.first)))
     watches.free(id)
@@ -290,6 +323,13 @@ export class WatchTable {
     this.#pathIndex.remove(paths.get(pathId, Path.hash), pathId)
     this.#slabs.free(paths.get(pathId, Path.ref), paths.get(pathId, Path.length))
     paths.free(pathId)
+  }
+
+  #weigh(holder: Holder, pathId: number, sign: 1 | -1): void {
+    const bytes = sign * (WATCH_BYTES + blockBytes(this.#paths.get(pathId, Path.length)))
+    holder.bytes += bytes
+    this.#allBytes += bytes
+    if (holder.isLeaving) this.#leavingBytes += bytes
   }
 
   /** Puts a watch in front of `first`. The link to the previous watch follows `nextField`. */

@@ -31,14 +31,22 @@ export class Watches {
     return this.data.footprintBytes + this.child.footprintBytes
   }
 
+  get heldBytes(): number {
+    return this.data.heldBytes + this.child.heldBytes
+  }
+
+  bytesOf(watcher: Watcher): number {
+    return this.data.bytesOf(watcher) + this.child.bytesOf(watcher)
+  }
+
   onFired(callback: WatchFired): void {
     this.#onFired = callback
   }
 
   /** The connection has ended. In steps, because a client may have any number of watches. */
   *removeWatcher(watcher: Watcher): Generator<string> {
-    yield* this.data.removeWatcher(watcher)
-    yield* this.child.removeWatcher(watcher)
+    const removals = [this.data.removeWatcher(watcher), this.child.removeWatcher(watcher)]
+    for (const removal of removals) yield* removal
   }
 
   created(

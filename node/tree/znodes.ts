@@ -6,7 +6,7 @@ import { Columns, Field, NO_PARENT, ZNODE_WORDS } from './columns.ts'
 import { compactSlabs } from './compaction.ts'
 import { EncodedPath } from './encoded-path.ts'
 import { firstSlot, hashBytes, nextSlot, PathIndex } from './path-index.ts'
-import { Slabs } from './slabs.ts'
+import { blockBytes, Slabs } from './slabs.ts'
 
 const SLASH = 0x2f
 export const NOT_FOUND = -1
@@ -15,6 +15,12 @@ export const ROOT = 0
 const MOVED_CHILDREN_MAX = 50_000
 /** What a znode needs on average beside its record, path and value: in the index and in lists. */
 const INDEXED_BYTES = 24
+
+/** What a znode adds to `footprintBytes`. A `dataLength` of -1 is null. */
+export function znodeBytes(pathLength: number, dataLength: number): number {
+  const blocksBytes = blockBytes(pathLength) + blockBytes(Math.max(0, dataLength))
+  return ZNODE_WORDS * 4 + INDEXED_BYTES + blocksBytes
+}
 
 /** Is told when compaction gives a znode another id. `hash` is that of its path. */
 export type OnMoved = (id: number, newId: number, hash: number) => void
@@ -27,10 +33,13 @@ export type OnMoved = (id: number, newId: number, hash: number) => void
 export class Znodes {
   readonly columns: Columns = new Columns()
   readonly slabs: Slabs = new Slabs()
+  /** Each is told before a znode loses its id (`listing.ts`). */
+  readonly listings: Set<{ keep(id: number): void }> = new Set()
   readonly #index = new PathIndex()
   readonly #hashSeed: number
   readonly #encoded = new EncodedPath()
   #count = 0
+  #isDiscarded = false
   #approximateBytes = 0
   /** How many more bytes all paths take in UTF-8 than they have characters in Java. */
   #encodingBytes = 0
@@ -62,6 +71,10 @@ export class Znodes {
     return this.#count * (ZNODE_WORDS * 4 + INDEXED_BYTES) + this.slabs.usedBytes
   }
 
+  get isDiscarded(): boolean {
+    return this.#isDiscarded
+  }
+
   get isWasteful(): boolean {
     return this.slabs.isSparse || this.columns.isSparse
   }
@@ -74,9 +87,10 @@ export class Znodes {
     yield* compactSlabs(this.slabs, this.columns, [Field.pathRef, Field.dataRef])
   }
 
-  /** Returns all memory at once, unless a scan still reads it. The tree is unusable afterwards. */
+  /** Returns all memory at once, unless it is still being read. The tree is unusable afterwards. */
   discard(): void {
-    if (this.columns.isScanned) return
+    if (this.columns.isScanned || this.listings.size > 0) return
+    this.#isDiscarded = true
     this.columns.discard()
     this.slabs.discard()
     this.#index.discard()
@@ -227,6 +241,7 @@ export class Znodes {
   /** Unlinks a znode without children, and frees its record and blocks. */
   unlink(id: number): void {
     const { columns } = this
+    if (this.listings.size > 0) for (const listing of this.listings) listing.keep(id)
     this.#index.remove(this.pathHash(id), id)
     const parent = columns.get(id, Field.parent)
     const next = columns.get(id, Field.next)
@@ -271,6 +286,7 @@ export class Znodes {
   /** Gives a znode other than the root a lower id, and returns that. */
   protected relocate(id: number, onMoved: OnMoved): number {
     const { columns } = this
+    for (const listing of this.listings) listing.keep(id)
     const hash = this.pathHash(id)
     const newId = columns.move(id)
     this.#index.replace(hash, id, newId)

@@ -12,6 +12,8 @@ const SCHEME = 'zkcluster'
 export interface PingNotes {
   /** Leader: the size of the tree from which it refuses growth, in bytes. */
   readonly 'tree-limit'?: number
+  /** Leader, after a change: the id of a member, its `tree-room`, and so on. */
+  readonly 'tree-rooms'?: readonly number[]
   /** Leader: this ticket of the learner may write its snapshot now; 0: none may. */
   readonly 'snapshot-turn'?: number
   /** Learner: the size of the tree that it can hold, in bytes. */
@@ -33,7 +35,7 @@ export interface PingNotes {
 }
 
 const NOTE =
-  /^(tree-limit|snapshot-turn|tree-room|snapshot-ticket|lease-end|clock|unlisted-lease|observer-lag|lost-lease|joined)=(\d{1,15})$/
+  /^(tree-limit|snapshot-turn|tree-rooms?|snapshot-ticket|lease-end|clock|unlisted-lease|observer-lag|lost-lease|joined)=(\d{1,15})$/
 
 export function encodePingNotes(notes: PingNotes): Id[] {
   const ids: Id[] = []
@@ -52,11 +54,11 @@ export function withNotes(packet: QuorumPacket, notes: PingNotes): QuorumPacket 
 /** Ignores what it does not know. */
 export function readPingNotes(authinfo: readonly Id[] | null): PingNotes {
   const notes: Record<string, number> = {}
-  const joined: number[] = []
+  const lists: Record<string, number[]> = {}
   for (const { scheme, id } of authinfo ?? []) {
     const [, name, value] = (scheme === SCHEME && NOTE.exec(id)) || []
-    if (name === 'joined') joined.push(Number(value))
+    if (name === 'joined' || name === 'tree-rooms') (lists[name] ??= []).push(Number(value))
     else if (name !== undefined) notes[name] = Number(value)
   }
-  return joined.length === 0 ? notes : { ...notes, joined }
+  return Object.assign(notes, lists)
 }

@@ -43,8 +43,8 @@ class SessionLimitKeys {
 
 export class LimitKeys {
   /**
-   * The memory that the member may use. Near this limit it refuses new data and watches. 0: the
-   * limit of its control group, or else the memory of the machine.
+   * The memory that the member may use, if that is less than the limit of its control groups and
+   * the memory of the machine. 0: the smaller of those.
    */
   memoryBytes: Key<number> = property('memoryLimitInMb', integerValue(0, 'MB'))
   /** Longest request; 0x and octal forms are understood. */

@@ -10,6 +10,7 @@ import type { Config } from '../../config/config.ts'
 import { dynamicConfigPath, rewriteZooCfg } from '../../config/dynamic-files.ts'
 import { parseZooCfg } from '../../config/zoo-cfg.ts'
 import type { ConfigFiles } from '../../member/ports.ts'
+import { fixedMemory } from '../../pipeline/memory/system-memory.ts'
 import { proposeCloseSession } from '../../pipeline/prepare.ts'
 import { Server } from '../../server.ts'
 import type { Disk } from '../../storage/disk.ts'
@@ -21,6 +22,7 @@ import { systemCrc32, systemHash } from '../hash.ts'
 import { PLAINTEXT } from '../links/link-security.ts'
 import { MemberNetwork } from '../links/member-network.ts'
 import { ClientListener } from '../net/client-listener.ts'
+import { maxMemoryBytes } from '../process/process-memory.ts'
 import { systemInfo } from '../process/system-info.ts'
 
 const HOST = '127.0.0.1'
@@ -103,7 +105,8 @@ export class InProcessMember {
       crc32: systemCrc32,
       log,
       audit: NO_AUDIT,
-      system: systemInfo(VERSION, () => {}),
+      // The memory of the process and its collections belong to the program that runs the tests.
+      system: { ...systemInfo(VERSION, () => {}), memory: fixedMemory(maxMemoryBytes()) },
       network: (quorum, memory) => {
         return new MemberNetwork(config, quorum, PLAINTEXT, memory, log)
       },

@@ -238,7 +238,7 @@ test('answers that HTTP clients do not read count towards the limit for all clie
       // The operating system takes the first answers.
       socket.write(get.repeat(50))
     }
-    const cut = /connection closed.* bytes are not being read by \d clients/g
+    const cut = /connection closed.* for unread replies/g
     const cuts = (): number => [...limited.logTail().matchAll(cut)].length
     await poll('the member disconnects two of them', async () => cuts() === 2 || undefined)
     assert.equal((await ask(limited.adminPort, 'GET', '/api/znodes/long')).text.length, 1_000_000)

@@ -5,8 +5,8 @@ import { hex } from '../../../lib/wire/ids.ts'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { OPEN_ACL, type Stat } from '../../../lib/wire/records/data.ts'
 import type { Listener, Remote } from '../../pipeline/connection.ts'
-import type { OutputConnection } from '../../pipeline/limits/unread-replies.ts'
 import type { Server } from '../../server.ts'
+import { countUnread } from './unread-answers.ts'
 import { type Credentials, ReplyError, ZnodeSession } from './znode-session.ts'
 
 const PREFIX = '/api/znodes'
@@ -86,7 +86,7 @@ export class ZnodeRest {
       })
       .then(answer => {
         send(request, response, answer)
-        this.#limitUnread(request, response)
+        countUnread(this.#member.pipeline, this.#callerOf(request).remote, response)
       })
       .catch(() => response.destroy())
   }
@@ -112,29 +112,6 @@ export class ZnodeRest {
       request,
       requestMaxBytes: this.#member.config.limits.maxBufferBytes,
       session: () => this.#sessionOf(request),
-    })
-  }
-
-  /**
-   * Several HTTP clients may share a session, and a slow one must not delay the others. So each
-   * answer counts by itself towards the limit for unread output.
-   */
-  #limitUnread(request: IncomingMessage, response: ServerResponse): void {
-    const { socket } = request
-    if (response.destroyed || socket.writableLength === 0) return
-    const { limits, ports } = this.#member.pipeline
-    const { address, port } = this.#callerOf(request).remote
-    const connection: OutputConnection = {
-      unsentBytes: 0,
-      queuedBytes: () => socket.writableLength,
-      drop: () => void socket.destroy(),
-      refuse: reason =>
-        ports.log.warn('connection closed', { reason, client: `${address}:${port}` }),
-    }
-    response.once('close', () => limits.unread.forget(connection))
-    this.#member.pipeline.turn(() => {
-      limits.unread.count(connection)
-      limits.unread.endDropped()
     })
   }
 

@@ -19,6 +19,8 @@ import type { Server } from '../../server.ts'
 const IDLE_MS = 3000
 /** Time limit for a reply. Without a quorum there may be none for long. */
 const ANSWER_MS = 10_000
+/** A list of names becomes strings, and then JSON. */
+const PARSED_PER_BYTE = 4
 
 export interface Credentials {
   readonly scheme: string
@@ -56,6 +58,8 @@ export class ZnodeSession implements Transport {
   #isAttached = false
   #isEnded = false
   #nextXid = 1
+  /** Received since the last whole reply. */
+  #partialBytes = 0
   #idle: NodeJS.Timeout | undefined = undefined
 
   /**
@@ -92,7 +96,7 @@ export class ZnodeSession implements Transport {
       if (this.#isEnded) throw new ReplyError(ErrorCode.connectionLoss)
       clearTimeout(this.#idle)
       const xid = this.#nextXid++
-      const limit = setTimeout(() => this.#giveUp(), ANSWER_MS)
+      const limit = setTimeout(() => this.#giveUp('no reply in time'), ANSWER_MS)
       this.#waiting.set(xid, (err, body) => {
         clearTimeout(limit)
         if (err === ErrorCode.ok) resolve(OPERATIONS[operation].read(body))
@@ -108,17 +112,24 @@ export class ZnodeSession implements Transport {
     this.#request(0, 'closeSession', {})
   }
 
-  #giveUp(): void {
+  #giveUp(reason: string): void {
     const { pipeline } = this.#member
-    pipeline.turn(() => this.#connection?.close('no reply in time'))
+    pipeline.turn(() => this.#connection?.close(reason))
     this.destroy()
   }
 
   // ----------------------------------------------------------------------------------- Transport
 
   send(bytes: Uint8Array, length: number): boolean {
+    if (this.#isEnded) return true
+    this.#partialBytes += length
     // Replies are read at once. Requests that follow from them are sent in a later turn.
     this.#answers.received(bytes.subarray(0, length))
+    if (this.#partialBytes > this.#member.pipeline.memory.replyMaxBytes / PARSED_PER_BYTE) {
+      this.#fail(ErrorCode.marshallingError)
+      this.destroy()
+      setImmediate(() => this.#giveUp('its reply is too long for an answer in JSON'))
+    }
     return true
   }
 
@@ -164,6 +175,7 @@ export class ZnodeSession implements Transport {
   }
 
   #answered(xid: number, err: number, body: Reader): void {
+    this.#partialBytes = 0
     // The member closes the connection after this reply.
     if (xid === Xid.auth && err !== ErrorCode.ok) this.#fail(ErrorCode.authFailed)
     const take = this.#waiting.get(xid)

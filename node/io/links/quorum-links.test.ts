@@ -47,7 +47,8 @@ function links(me: number, port: number): QuorumLinks {
     isAlwaysPacked: false,
     multiAddress: ONE_ADDRESS,
     newDatabase: () => undefined as never,
-    backlogBytes: 2 ** 30,
+    backlogBytes: () => 2 ** 30,
+    isLogBehind: () => false,
     log: LOG,
   }
   const made = new QuorumLinks(options, leaderAt(port))

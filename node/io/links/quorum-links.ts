@@ -288,7 +288,9 @@ export class QuorumLinks {
     socket.on('data', (chunk: Buffer) => {
       this.#received(link, chunk)
       countRead(chunk.length)
-      if (chunk.length >= FULL_CHUNK_BYTES) rest(socket)
+      const { isLogBehind } = this.#options
+      if (isLogBehind()) pauseWhile(socket, isLogBehind)
+      else if (chunk.length >= FULL_CHUNK_BYTES) rest(socket)
     })
     socket.on('error', error => this.#down(link, error.message))
     socket.on('close', () => this.#down(link, 'closed'))
@@ -331,6 +333,15 @@ export class QuorumLinks {
 function rest(socket: Socket): void {
   socket.pause()
   setImmediate(() => socket.resume())
+}
+
+function pauseWhile(socket: Socket, isSo: () => boolean): void {
+  socket.pause()
+  const poll = setInterval(() => {
+    if (isSo() && !socket.destroyed) return
+    clearInterval(poll)
+    socket.resume()
+  }, 1)
 }
 
 function count(link: Link, packets: readonly QuorumPacket[]): void {

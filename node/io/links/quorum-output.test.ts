@@ -45,7 +45,10 @@ test('a learner that reads gets all packets that waited for its snapshot', async
   const stuck: string[] = []
   let progress = 0
   const events = { onProgress: () => progress++, onStuck: (why: string) => stuck.push(why) }
-  const output = new QuorumOutput(near, events, { isAlwaysPacked: false, backlogBytes: 2 ** 30 })
+  const output = new QuorumOutput(near, events, {
+    isAlwaysPacked: false,
+    backlogBytes: () => 2 ** 30,
+  })
   const tree = treeOf(['tree'])
   output.sendSnapshot(zxid(7n), tree.writer, false)
   const data = new Uint8Array(PACKET_BYTES)
@@ -69,7 +72,10 @@ test('a learner that does not read is disconnected', async t => {
   far.pause()
   const stuck: string[] = []
   const events = { onProgress: () => {}, onStuck: (why: string) => stuck.push(why) }
-  const output = new QuorumOutput(near, events, { isAlwaysPacked: false, backlogBytes: 2 ** 30 })
+  const output = new QuorumOutput(near, events, {
+    isAlwaysPacked: false,
+    backlogBytes: () => 2 ** 30,
+  })
   const data = new Uint8Array(PACKET_BYTES)
   for (let i = 0; i < PACKETS && stuck.length === 0; i++) {
     output.send(proposal(i, data))
@@ -83,7 +89,7 @@ test('a closed link releases the tree that it was sending', async t => {
   const output = new QuorumOutput(
     near,
     { onProgress: () => {}, onStuck: () => {} },
-    { isAlwaysPacked: false, backlogBytes: 2 ** 30 },
+    { isAlwaysPacked: false, backlogBytes: () => 2 ** 30 },
   )
   const tree = treeOf(['first', 'second', 'third'])
   output.sendSnapshot(zxid(7n), tree.writer, true)
@@ -100,7 +106,7 @@ async function historyOf(t: TestContext, isAlwaysPacked: boolean): Promise<numbe
   const output = new QuorumOutput(
     near,
     { onProgress: () => {}, onStuck: () => {} },
-    { isAlwaysPacked, backlogBytes: 2 ** 30 },
+    { isAlwaysPacked, backlogBytes: () => 2 ** 30 },
   )
   const bytes = new Uint8Array(1000)
   const entries = Array.from({ length: 100 }, (_, i) => ({ zxid: zxid(BigInt(i + 1)), bytes }))

@@ -35,7 +35,7 @@ interface OutputOptions {
   /** Histories are compressed on fast links, too. */
   readonly isAlwaysPacked: boolean
   /** See `NetworkMemory`. */
-  readonly backlogBytes: number
+  readonly backlogBytes: () => number
 }
 
 interface OutputEvents {
@@ -58,7 +58,7 @@ export class QuorumOutput {
   readonly #socket: Socket
   readonly #events: OutputEvents
   readonly #isAlwaysPacked: boolean
-  readonly #backlogBytes: number
+  readonly #backlogBytes: () => number
   readonly #speed = new LinkSpeed()
   #out = new Writer(OUTPUT_START_BYTES)
   /** Packets that wait; undefined: packets can be sent directly. */
@@ -123,12 +123,15 @@ export class QuorumOutput {
       out.clear()
       return
     }
-    socket.write(Buffer.from(out.bytes.buffer, 0, out.length))
+    const view = Buffer.from(out.bytes.buffer, 0, out.length)
+    // What has to wait is copied, because the whole buffer may be a hundred times as large.
+    const mustWait = socket.writableLength > 0
+    socket.write(mustWait ? Buffer.from(view) : view)
     // If the queue is empty, the operating system accepted the bytes during the call.
-    const isTaken = socket.writableLength === 0 && out.bytes.length <= OUTPUT_KEEP_BYTES
-    if (isTaken) out.clear()
+    const isTaken = mustWait || socket.writableLength === 0
+    if (isTaken && out.bytes.length <= OUTPUT_KEEP_BYTES) out.clear()
     else this.#out = new Writer(OUTPUT_START_BYTES)
-    if (socket.writableLength > Math.min(UNSENT_MAX_BYTES, this.#backlogBytes)) {
+    if (socket.writableLength > Math.min(UNSENT_MAX_BYTES, this.#backlogBytes())) {
       this.#events.onStuck('the learner does not read')
     }
   }
@@ -148,7 +151,7 @@ export class QuorumOutput {
   #wait(behind: Ring<QuorumPacket | History>, next: QuorumPacket | History): void {
     behind.push(next)
     this.#behindBytes += bytesOf(next)
-    if (this.#behindBytes > Math.min(BEHIND_MAX_BYTES, this.#backlogBytes)) {
+    if (this.#behindBytes > Math.min(BEHIND_MAX_BYTES, this.#backlogBytes())) {
       this.#events.onStuck('more is written than it can be sent behind a snapshot')
     }
   }

@@ -7,7 +7,7 @@ import { makeMetrics } from '../../../lib/base/metrics.ts'
 import { Authority, LOCALHOST } from '../../../tools/certificates.ts'
 import type { Transport } from '../../pipeline/connection.ts'
 import { ConnectionLimits } from '../../pipeline/limits/connection-limits.ts'
-import { NO_LOG } from '../../pipeline/testing/member.ts'
+import { NO_LOG, TestMember } from '../../pipeline/testing/member.ts'
 import type { Server } from '../../server.ts'
 import { systemClock } from '../clock.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
@@ -21,13 +21,15 @@ function makeMember(maxClientConnections: number = 3): Server {
   const metrics = makeMetrics()
   const ports = { clock: systemClock, log: { ...NO_LOG } }
   const limits = { maxClientConnections, maxConnections: 0, outstandingHandshakes: 0 }
-  const connections = new ConnectionLimits(limits, metrics, ports)
+  const { memory } = new TestMember().pipeline
+  const connections = new ConnectionLimits(limits, memory, metrics, ports)
   const member = {
     metrics,
     pipeline: {
       ports,
       turn: (work: () => void) => work(),
-      limits: { connections, unread: { forget: () => {} } },
+      memory,
+      limits: { connections },
     },
     accept: (transport: Transport) => ({
       close: () => {},

@@ -167,7 +167,7 @@ export function serveClient(
   socket.on('error', error => end(member, connection, error.message))
   socket.on('close', () => {
     end(member, connection, 'the connection broke')
-    pipeline.limits.unread.forget(connection)
+    pipeline.memory.forget(connection)
   })
   return true
 }

@@ -12,6 +12,7 @@ const LAST_WORDS_MS = 10_000
 const GATHERED_BYTES = 16 << 10
 
 export class SocketTransport implements Transport {
+  readonly reportsClose = true
   readonly #socket: Duplex
   readonly #tcp: Socket | undefined
   #gathered: Buffer | undefined
@@ -34,7 +35,7 @@ export class SocketTransport implements Transport {
     }
     this.#passOn()
     const view = Buffer.from(bytes.buffer, bytes.byteOffset, length)
-    if (socket.writableLength > 0 && length < GATHERED_BYTES) {
+    if (socket.writableLength > 0 && length < Math.max(GATHERED_BYTES, bytes.length / 2)) {
       // It has to wait, and a copy needs less memory than the whole buffer.
       socket.write(Buffer.from(view))
       return true
@@ -46,6 +47,10 @@ export class SocketTransport implements Transport {
 
   queuedBytes(): number {
     return this.#socket.writableLength + this.#gatheredBytes
+  }
+
+  unreadBytes(): number {
+    return this.#socket.readableLength
   }
 
   pause(): void {
@@ -63,7 +68,7 @@ export class SocketTransport implements Transport {
     // make the kernel reset the connection before the client has read the last replies.
     this.#socket.resume()
     // A client that does not close its side must not keep this socket open.
-    const limit = setTimeout(() => this.#socket.destroy(), LAST_WORDS_MS)
+    const limit = setTimeout(() => this.reset(), LAST_WORDS_MS)
     this.#socket.once('close', () => clearTimeout(limit))
   }
 
@@ -74,7 +79,10 @@ export class SocketTransport implements Transport {
   }
 
   reset(): void {
-    if (this.#tcp?.writable === true) this.#tcp.resetAndDestroy()
+    const { writableEnded, writableFinished, writableLength } = this.#socket
+    // libuv refuses a reset while it shuts a socket down.
+    const isShuttingDown = writableEnded && !writableFinished && writableLength === 0
+    if (this.#tcp?.destroyed === false && !isShuttingDown) this.#tcp.resetAndDestroy()
     this.destroy()
   }
 

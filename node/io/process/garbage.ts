@@ -15,6 +15,11 @@ export function collectYoung(): void {
   collect({ type: 'minor' })
 }
 
+/** Frees all garbage. Takes ten milliseconds and more. */
+export function collectOld(): void {
+  collect({ type: 'major' })
+}
+
 /** Frees all garbage, and returns the spare pages of the heap to the operating system. */
 export function collectAll(): void {
   collect({ type: 'major', flavor: 'last-resort' })
@@ -23,6 +28,16 @@ export function collectAll(): void {
 export function isHeapSmall(): boolean {
   const old = getHeapSpaceStatistics().filter(space => !space.space_name.startsWith('new_'))
   return old.reduce((sum, space) => sum + space.space_used_size, 0) < SMALL_HEAP_BYTES
+}
+
+let mayYoungGrow = true
+
+/** Lets the space of young objects grow only while it is smaller than this. Call it regularly. */
+export function limitYoung(maxBytes: number): void {
+  const young = getHeapSpaceStatistics().find(space => space.space_name === 'new_space')
+  const mayGrow = (young?.space_size ?? 0) < maxBytes
+  if (mayGrow !== mayYoungGrow) setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`)
+  mayYoungGrow = mayGrow
 }
 
 function collect(options: NodeJS.GCOptions): void {

@@ -14,7 +14,7 @@ test('a member warns before its memory is full, and again after it has recovered
     look = callback
     return { cancel: silent }
   }
-  watchMemory({ name: 'heap', limitBytes: 100, usedBytes: () => used }, { every }, log)
+  watchMemory({ name: 'heap', limitBytes: () => 100, usedBytes: () => used }, { every }, log)
   for (used of [50, 85, 91, 95, 85, 92, 70, 93]) look()
   deepEqual(told, [91, 93])
 })

@@ -5,7 +5,7 @@
  */
 import { getHeapStatistics } from 'node:v8'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
-import { maxMemoryBytes } from './system-info.ts'
+import { anonymousBytes, maxMemoryBytes } from './process-memory.ts'
 
 /** At startup, a member may exceed its memory within a second or two. */
 const PERIOD_MS = 1000
@@ -18,7 +18,7 @@ const ROOMY = 0.8
 
 interface Memory {
   readonly name: 'process' | 'heap'
-  readonly limitBytes: number
+  readonly limitBytes: () => number
   readonly usedBytes: () => number
 }
 
@@ -26,30 +26,29 @@ export function memoryOfProcess(): readonly Memory[] {
   return [
     {
       name: 'process',
-      limitBytes: maxMemoryBytes(),
-      usedBytes: () => process.memoryUsage.rss(),
+      limitBytes: maxMemoryBytes,
+      usedBytes: anonymousBytes,
     },
     {
       name: 'heap',
-      limitBytes: getHeapStatistics().heap_size_limit,
+      limitBytes: () => getHeapStatistics().heap_size_limit,
       usedBytes: () => getHeapStatistics().used_heap_size,
     },
   ]
 }
 
-export function watchMemory(
-  { name, limitBytes, usedBytes }: Memory,
-  timers: Pick<Timers, 'every'>,
-  log: Log,
-): void {
+export function watchMemory(memory: Memory, timers: Pick<Timers, 'every'>, log: Log): void {
   let isReported = false
+  let limitBytes = memory.limitBytes()
   timers.every(PERIOD_MS, () => {
-    const used = usedBytes()
+    const used = memory.usedBytes()
+    // The limit may have been raised.
+    if (used >= limitBytes * ROOMY) limitBytes = memory.limitBytes()
     if (used < limitBytes * ROOMY) isReported = false
     if (used < limitBytes * FULL || isReported) return
     isReported = true
     log.warn('memory is nearly full: the kernel may kill the member', {
-      of: name,
+      of: memory.name,
       usedBytes: used,
       limitBytes,
     })

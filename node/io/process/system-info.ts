@@ -2,6 +2,7 @@ import { createReadStream, readdirSync, readFileSync, statSync } from 'node:fs'
 import os from 'node:os'
 import type { LogLevel } from '../../../lib/base/ports.ts'
 import type { SystemInfo } from '../../admin/member-view.ts'
+import { maxMemoryBytes, ProcessMemory } from './process-memory.ts'
 
 const MEGABYTE: number = 1024 * 1024
 
@@ -9,7 +10,7 @@ const MEGABYTE: number = 1024 * 1024
 export function systemInfo(version: string, setLogLevel: (level: LogLevel) => void): SystemInfo {
   return {
     version,
-    memoryBytes: maxMemoryBytes(),
+    memory: new ProcessMemory(),
     environment: () => environment(version),
     fileDescriptors: () => ({ open: openDescriptors(), max: maxDescriptors() }),
     directoryBytes,
@@ -43,12 +44,6 @@ function environment(version: string): readonly (readonly [string, string])[] {
     ['os.memory.max', megabytes(maxMemoryBytes())],
     ['os.memory.total', megabytes(heapTotal)],
   ]
-}
-
-/** The memory limit of the container, or the memory of the machine. */
-export function maxMemoryBytes(): number {
-  // Without a limit, some kernels report one of 16 exabytes.
-  return Math.min(process.constrainedMemory() || Infinity, os.totalmem())
 }
 
 /** A container may run under a user id without a name. */

@@ -1,4 +1,5 @@
 /** client.md "Limits": requests that come too fast wait, without an effect on other clients. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Log } from '../../../lib/base/ports.ts'
@@ -8,6 +9,7 @@ import { Reader } from '../../../lib/wire/reader.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import * as proto from '../../../lib/wire/records/proto.ts'
 import { AUTH_IDS_MAX } from '../auth-requests.ts'
+import { fixedMemory } from '../memory/system-memory.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestEnsemble } from '../testing/ensemble.ts'
 import { type Keys, NO_LOG, TestMember } from '../testing/member.ts'
@@ -325,7 +327,8 @@ class LazyWatchers {
 
 test('unread replies may take an eighth of the memory, unless a key sets another limit', () => {
   const limitWith = (config: Keys): number =>
-    new TestMember({ config, ports: { memoryBytes: 2 ** 32 } }).pipeline.limits.unread.maxBytes
+    new TestMember({ config, ports: { memory: fixedMemory(2 ** 32) } }).pipeline.memory
+      .unreadMaxBytes
   assert.equal(limitWith({}), 2 ** 29)
   assert.equal(limitWith({ 'client.unreadMaxBytes': 5 }), 5)
 })
@@ -348,7 +351,7 @@ test('above the total limit of unread output, the slowest readers are disconnect
   const { left } = lazy
   assert.ok(left.length > 5 && left.length < 19, `${left.length} stay`)
   assert.equal(reasons.length, 20 - left.length)
-  assert.match(String(reasons[0]), /not being read by 20 clients, 1\d{5} of them by this one/)
+  assert.match(String(reasons[0]), /^session 0x\w+ from 127.* held 1\d\d KiB for unread replies/)
   for (const client of left) {
     client.drain()
     assert.equal(client.events.length, 10)

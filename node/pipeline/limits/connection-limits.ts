@@ -3,6 +3,10 @@ import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import type { Config } from '../../config/config.ts'
 import type { Connection, Listener } from '../connection.ts'
+import type { MemoryBudget } from '../memory/budget.ts'
+
+/** The memory of a TLS handshake. Together they get half of the clients' memory. */
+const HANDSHAKE_BYTES: number = 64 << 10
 
 type Limits = Pick<
   Config['limits'],
@@ -12,6 +16,7 @@ type Limits = Pick<
 /** Counts connections per listener and client address (client.md "Limits on connections"). */
 export class ConnectionLimits {
   readonly #limits: Limits
+  readonly #memory: MemoryBudget
   readonly #metrics: Metrics
   readonly #warnings: WarningLimiter
   readonly #total = new Map<Listener, number>()
@@ -22,10 +27,12 @@ export class ConnectionLimits {
 
   constructor(
     limits: Limits,
+    memory: MemoryBudget,
     metrics: Metrics,
     { clock, log }: { readonly clock: Clock; readonly log: Log },
   ) {
     this.#limits = limits
+    this.#memory = memory
     this.#metrics = metrics
     this.#warnings = new WarningLimiter(log, clock)
   }
@@ -50,11 +57,12 @@ export class ConnectionLimits {
     if (maxClientConnections > 0 && own >= maxClientConnections) {
       return `maxClientCnxns=${maxClientConnections} reached by ${address}`
     }
-    return undefined
+    return this.#memory.admitsConnection(address) ? undefined : 'memory is short'
   }
 
   get isBusyShakingHands(): boolean {
     const { outstandingHandshakes } = this.#limits
+    if (this.handshakes * HANDSHAKE_BYTES > this.#memory.clientsMaxBytes / 2) return true
     return outstandingHandshakes > 0 && this.handshakes >= outstandingHandshakes
   }
 

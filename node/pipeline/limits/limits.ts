@@ -2,22 +2,24 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import type { Metrics } from '../../../lib/base/metrics.ts'
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
+import type { Txn } from '../../../lib/wire/records/txn.ts'
 import type { Config } from '../../config/config.ts'
 import { type Connection, Phase } from '../connection.ts'
+import type { MemoryBudget } from '../memory/budget.ts'
 import type { Operation } from '../ops/operation.ts'
 import type { PipelinePorts } from '../ports.ts'
 import type { ForwardedWrite, Waiting, WriteRequest } from '../request.ts'
 import { ConnectionLimits } from './connection-limits.ts'
 import { ConnectionThrottle } from './connection-throttle.ts'
-import type { MemoryLimits } from './memory.ts'
+import { Lanes, UNWEIGHED_BYTES } from './lanes.ts'
 import { SessionLimits } from './session-limits.ts'
 import { Shares } from './shares.ts'
-import { isUnread, UnreadSum } from './unread-replies.ts'
+import { isUnread } from './unread-replies.ts'
 
 /** A request that waits to be taken; a connection has at most one. */
 export type ThrottledRequest =
-  /** The whole frame. */
-  | { readonly bytes: Uint8Array; readonly receivedAtMs: number }
+  /** The whole frame, and its `writeWeight` or 0. */
+  | { readonly bytes: Uint8Array; readonly weight: number; readonly receivedAtMs: number }
   /** A new session, its time-out negotiated already. */
   | { readonly timeoutMs: number; readonly receivedAtMs: number }
 
@@ -28,8 +30,8 @@ export type ThrottledRequest =
  */
 export const FORWARDED_FULL_BYTES: number = 4 << 20
 const LONG_WRITE_BYTES: number = 64 << 10
-/** `globalOutstandingLimit` limits the memory of such requests well enough. */
-const SHORT_WRITE_BYTES: number = 2 << 10
+/** A write that a former leader has lost is never committed. */
+const ORPHAN_MAX_MS = 5000
 
 /** Bytes that may pile up on a connection whose frames are not being taken. */
 export const UNREAD_REQUESTS_PAUSE_BYTES: number = 1 << 20
@@ -40,14 +42,11 @@ const NOT_TIMED = -1
 
 /**
  * The requests that one connection has in flight may weigh this much, because a write of another
- * client waits for all of them. A write weighs its bytes, and a multi more, since each part is
- * applied by itself. A long read behind a write is answered together with that write.
+ * client waits for all of them. A write has its `writeWeight`. A long read behind a write is
+ * answered together with that write.
  */
 export const WEIGHT_MAX: number = 8 << 20
-const MULTI_WEIGHT_PER_BYTE = 16
 const LONG_READ_WEIGHT: number = WEIGHT_MAX / 16
-/** Lighter requests are not weighed: `globalOutstandingLimit` limits them. */
-const LIGHT: number = 16 << 10
 
 /** After its leader has refused a write, a learner forwards no writes for this long. */
 const ASKED_AGAIN_MS = 1000
@@ -59,7 +58,7 @@ const ASKED_AGAIN_MS = 1000
 export class Limits {
   readonly connections: ConnectionLimits
   readonly connectRequests: ConnectionThrottle
-  readonly unread: UnreadSum
+  readonly lanes: Lanes = new Lanes()
   readonly sessions: SessionLimits
   readonly shares: Shares
   /** Requests taken and not answered yet. */
@@ -68,8 +67,6 @@ export class Limits {
   lastWrite: WriteRequest | ForwardedWrite | undefined = undefined
   /** On a learner: bytes of writes that the leader has not answered. */
   forwardedBytes = 0
-  /** On a leader or a standalone member: bytes of transactions that are not committed. */
-  proposedBytes = 0
   /** Bytes of the large requests in flight (largeRequestThreshold). */
   largeBytes = 0
   /** Connections wait above this number of requests; follows the configuration in force. */
@@ -94,7 +91,9 @@ export class Limits {
   /** Larger requests count as large. */
   readonly #largeAboveBytes: number
   readonly #largeMaxBytes: number
-  readonly #inFlightMaxBytes: number
+  readonly #memory: MemoryBudget
+  /** Forwarded writes whose connection has ended. They stay in their lane until their commit. */
+  readonly #orphans = new Map<string, number>()
   /** Sizes of the large requests in flight. */
   readonly #large = new Map<object, number>()
   #isRoundOver = false
@@ -102,7 +101,7 @@ export class Limits {
   constructor(
     { limits, throttle }: Config,
     { clock, log, random, timers }: PipelinePorts,
-    memory: MemoryLimits,
+    memory: MemoryBudget,
     metrics: Metrics,
     onNextRound: () => void,
   ) {
@@ -113,11 +112,10 @@ export class Limits {
     this.outstandingLimit = limits.globalOutstandingLimit
     this.#throttleMax = limitOf(throttle.requests.max)
     this.#largeAboveBytes = limitOf(throttle.largeRequests.thresholdBytes)
-    this.#inFlightMaxBytes = memory.shares.bufferBytes
+    this.#memory = memory
     this.#largeMaxBytes = throttle.largeRequests.maxBytes
-    this.connections = new ConnectionLimits(limits, metrics, { clock, log })
+    this.connections = new ConnectionLimits(limits, memory, metrics, { clock, log })
     this.connectRequests = new ConnectionThrottle(throttle.connections, random, clock.monotonicMs())
-    this.unread = new UnreadSum(limits, memory.shares.limitBytes)
     const ports = { clock, log, timers }
     this.sessions = new SessionLimits(limits.perSession, memory, metrics, ports, onNextRound)
     this.shares = new Shares(clock, timers, onNextRound)
@@ -136,34 +134,66 @@ export class Limits {
     invariant(this.outstanding >= 0, 'no request is answered twice')
     if (this.#large.size > 0) this.endLarge(request)
     if (request.heavy !== undefined) request.heavy.connection.weight -= request.heavy.weight
+    if (request.heavy?.isInLane === true) this.lanes.leave(request.heavy.weight)
     request.heavy = undefined
     if (request.waits === 'forwarded') this.forwardedBytes -= request.sizeBytes
-    else if (request.waits === 'commit') this.proposedBytes -= request.sizeBytes
     if (request.waits === 'commit' || request.waits === 'forwarded') this.lastWrite = request
   }
 
-  /** Counts a request in flight towards `WEIGHT_MAX`, until it is answered. */
-  weigh(connection: Connection, request: Waiting, operation: Operation, sizeBytes: number): void {
-    let weight = sizeBytes
-    if (operation.mayTakeLong) {
-      weight = operation.route === 'write' ? sizeBytes * MULTI_WEIGHT_PER_BYTE : LONG_READ_WEIGHT
+  /** The connection of this request has ended. The leader still holds a forwarded write. */
+  abandoned({ sessionId }: Connection, request: Waiting): void {
+    if (request.waits === 'forwarded' && request.heavy !== undefined) {
+      const key = `${sessionId} ${request.xid}`
+      this.#endOrphan(key)
+      this.#orphans.set(key, request.heavy.weight)
+      request.heavy.isInLane = false
+      this.#timers.after(ORPHAN_MAX_MS, () => {
+        if (this.#endOrphan(key)) this.#onNextRound()
+      })
     }
-    if (weight <= LIGHT) return
-    request.heavy = { connection, weight }
+    this.answered(request)
+  }
+
+  /** A transaction of another member is applied. */
+  committed({ clientId, cxid }: Txn): void {
+    if (this.#orphans.size > 0) this.#endOrphan(`${clientId} ${cxid}`)
+  }
+
+  #endOrphan(key: string): boolean {
+    this.lanes.leave(this.#orphans.get(key) ?? 0)
+    return this.#orphans.delete(key)
+  }
+
+  /**
+   * Counts a request in flight towards `WEIGHT_MAX` and its lane, until it is answered. `bytes`:
+   * the weight of a write, or the size of another request.
+   */
+  weigh(connection: Connection, request: Waiting, operation: Operation, bytes: number): void {
+    const isLongRead = operation.mayTakeLong && operation.route !== 'write'
+    const weight = isLongRead ? Math.max(bytes, LONG_READ_WEIGHT) : bytes
+    if (weight <= UNWEIGHED_BYTES) return
+    const isInLane = request.waits === 'commit' || request.waits === 'forwarded'
+    request.heavy = { connection, weight, isInLane }
     connection.weight += weight
+    if (isInLane) this.lanes.enter(weight)
   }
 
   /** Whether a request has to wait before it is taken. */
-  mustWait({ mayTakeLong }: Operation, sizeBytes: number): boolean {
+  mustWait({ mayTakeLong }: Operation, weight: number): boolean {
     if (this.#isRoundOver && mayTakeLong) return true
-    return this.isLinkFull(sizeBytes) || this.mustQueue()
+    return this.isLaneFull(weight) || this.mustQueue()
   }
 
-  /** Whether a write of this size has to wait until earlier ones are answered. */
-  isLinkFull(sizeBytes: number): boolean {
-    if (sizeBytes <= SHORT_WRITE_BYTES) return false
-    if (this.proposedBytes + this.forwardedBytes >= this.#inFlightMaxBytes) return true
-    return sizeBytes > LONG_WRITE_BYTES && this.forwardedBytes >= FORWARDED_FULL_BYTES
+  /** Whether a write of this weight has to wait until earlier ones are answered. */
+  isLaneFull(weight: number): boolean {
+    if (weight <= UNWEIGHED_BYTES) return false
+    if (this.lanes.isFull(weight, this.#memory.shares.laneBytes)) return true
+    return weight > LONG_WRITE_BYTES && this.forwardedBytes >= FORWARDED_FULL_BYTES
+  }
+
+  throttledBytes(connection: Connection): number {
+    const request = this.throttled.get(connection)
+    return request !== undefined && 'bytes' in request ? request.bytes.length : 0
   }
 
   /**
@@ -239,7 +269,7 @@ export class Limits {
    * its followers. So after a long request the others wait for the next round of the event loop.
    */
   get isRoundOver(): boolean {
-    return this.#isRoundOver
+    return this.#isRoundOver || this.#memory.isFreeing
   }
 
   /** Starts to time a request; pass the result to `endLong`. */
@@ -280,7 +310,7 @@ export class Limits {
     // Requests that wait for nothing else are answered only when the connection is released.
     if (connection.weight > WEIGHT_MAX && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true
-    if (this.#isRoundOver && waiting.peek()?.waits === 'turn') return true
+    if (waiting.peek()?.waits === 'turn' && this.isRoundOver) return true
     // globalOutstandingLimit: only connections that already have a request in flight wait.
     if (this.outstanding > this.outstandingLimit && waiting.length > 0) return true
     return phase === Phase.attaching || isUnread(connection)

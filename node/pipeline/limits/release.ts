@@ -50,7 +50,7 @@ function releaseThrottled(pipeline: Pipeline): void {
   for (const [connection, request] of limits.throttled) {
     if (limits.isFull || limits.isRoundOver) return
     if (connection.isSuspended) continue
-    if ('bytes' in request && limits.isLinkFull(request.bytes.length)) continue
+    if ('bytes' in request && limits.isLaneFull(request.weight)) continue
     limits.unthrottle(connection)
     proceed(pipeline, connection, request)
   }

@@ -7,10 +7,11 @@ import { fromWords, hex, NO_ZXID, type SessionId } from '../../../lib/wire/ids.t
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Config } from '../../config/config.ts'
 import { NOT_FOUND } from '../../tree/data-tree.ts'
+import { WATCH_BYTES } from '../../tree/watch-table.ts'
 import type { Watches } from '../../tree/watches.ts'
 import type { Connection, WantedWatch } from '../connection.ts'
+import type { MemoryBudget } from '../memory/budget.ts'
 import type { WriteChecks } from '../write-checks.ts'
-import type { MemoryLimits } from './memory.ts'
 
 interface Ports {
   readonly clock: Clock
@@ -34,7 +35,7 @@ const FREE: ReadonlySet<number> = new Set([
 export class SessionLimits {
   readonly hasRate: boolean
   readonly #keys: Config['limits']['perSession']
-  readonly #memory: MemoryLimits
+  readonly #memory: MemoryBudget
   readonly #metrics: Metrics
   readonly #ports: Ports
   readonly #warnings: WarningLimiter
@@ -45,7 +46,7 @@ export class SessionLimits {
   /** `onRested`: a connection that waited for its rate may go on. */
   constructor(
     keys: Config['limits']['perSession'],
-    memory: MemoryLimits,
+    memory: MemoryBudget,
     metrics: Metrics,
     ports: Ports,
     onRested: () => void,
@@ -78,7 +79,9 @@ export class SessionLimits {
   ): ErrorCode {
     const { maxWatches } = this.#keys
     const isCounted = maxWatches > 0 && !isRestored
-    const isFull = this.#memory.areWatchesFull
+    const bytes = (WATCH_BYTES + path.length) * (wanted === 'both' ? 2 : 1)
+    const isFull = !this.#memory.admitsWatch(connection, bytes)
+    if (!isFull) this.#memory.charge(bytes)
     if (!isCounted && !isFull) return ErrorCode.ok
     const { data, child } = watches
     let added = 0
@@ -86,7 +89,7 @@ export class SessionLimits {
     if (wanted !== 'data' && child.modes(path, connection) === 0) added++
     if (added === 0) return ErrorCode.ok
     if (isFull) {
-      this.#memory.refusedWatches++
+      this.#memory.offenders.refusedWatch(connection)
       return this.#isOld(connection) ? ErrorCode.badArguments : ErrorCode.quotaExceeded
     }
     if (watchCount(watches, connection) + added <= maxWatches) return ErrorCode.ok

@@ -136,8 +136,6 @@ function prepare(
     const quotaErr = checks.checkQuota(znode.path, 1, Math.max(0, dataLength))
     if (quotaErr !== ErrorCode.ok) return quotaErr
   }
-  const memoryErr = checks.checkMemory()
-  if (memoryErr !== ErrorCode.ok) return memoryErr
   const ephemeral = isEphemeralMode(flags) && !isContainerOrTtl(type)
   const limitErr = ephemeral ? checks.checkEphemerals(requester) : ErrorCode.ok
   if (limitErr !== ErrorCode.ok) return limitErr

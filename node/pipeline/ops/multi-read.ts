@@ -16,7 +16,8 @@ import type { Read } from './operation.ts'
 const REPLY_MAX_BYTES: number = 64 << 20
 
 export const multiRead: Read = (database, connection, reader, out) => {
-  const start = out.length
+  const maxBytes = Math.min(REPLY_MAX_BYTES, connection.replyMaxBytes)
+  const end = out.length + maxBytes
   for (;;) {
     const type = reader.int()
     const done = reader.boolean()
@@ -25,10 +26,8 @@ export const multiRead: Read = (database, connection, reader, out) => {
     if (type !== OpCode.getData && type !== OpCode.getChildren) {
       throw new JuteError(`operation ${type} inside a multiRead`)
     }
-    one(database, connection, type, reader, out)
-    if (out.length - start > REPLY_MAX_BYTES) {
-      throw new JuteError(`a multiRead of more than ${REPLY_MAX_BYTES} bytes`)
-    }
+    one(database, connection, type, reader, out, end)
+    if (out.length >= end) throw new JuteError(`a multiRead of more than ${maxBytes} bytes`)
   }
   writeMultiEnd(out)
   return ErrorCode.ok
@@ -40,6 +39,7 @@ function one(
   type: typeof OpCode.getData | typeof OpCode.getChildren,
   reader: Reader,
   out: Writer,
+  end: number,
 ): void {
   const { tree } = database
   const length = reader.range()
@@ -58,7 +58,7 @@ function one(
   }
   writeMultiHeader(out, type, false, ErrorCode.ok)
   if (type === OpCode.getChildren) {
-    writeChildNames(tree, out, node)
+    writeChildNames(tree, out, node, end - out.length)?.close()
     return
   }
   writeNodeData(tree, out, node)

@@ -134,6 +134,16 @@ export function failureOf(body: TxnBody): ErrorTxn | undefined {
   return body.type === OpCode.error ? body : undefined
 }
 
+/** The transaction that refuses `body`. In a multi, the first part that can add data fails. */
+export function refusedGrowth(body: TxnBody, err: ErrorCode): TxnBody {
+  const error: ErrorTxn = { type: OpCode.error, err }
+  if (body.type !== OpCode.multi) return error
+  const skipped: ErrorTxn = { type: OpCode.error, err: ErrorCode.runtimeInconsistency }
+  const first = body.txns.findIndex(part => 'znode' in part)
+  const txns = body.txns.map((part, i) => (i < first ? part : i === first ? error : skipped))
+  return { type: OpCode.multi, txns }
+}
+
 /** Code of a part's result: all creates with a Stat have that of create2. */
 export function resultType(type: number): number {
   return type === OpCode.createContainer || type === OpCode.createTtl ? OpCode.create2 : type

@@ -14,12 +14,16 @@ import type { Database } from '../../tree/database.ts'
 import {
   countDescendants,
   writeChildNames,
+  writeEphemeralPaths,
   writeNodeData,
   writeNodeStat,
 } from '../../tree/replies.ts'
 import { WatchMode } from '../../tree/watch-table.ts'
 import type { Connection } from '../connection.ts'
 import type { Read } from './operation.ts'
+
+/** Of a longer list of names, the rest is written when the client is ready for it. */
+const LIST_MAX_BYTES = 500_000
 
 /** Sets a one-shot watch, or returns the error that refuses the whole read. */
 function watch(
@@ -90,14 +94,14 @@ export const getData: Read = (database, connection, reader, out) => {
 export const getChildren: Read = (database, connection, reader, out) => {
   const node = askedFor(database, connection, reader, 'child')
   if (node < 0) return node as ErrorCode
-  writeChildNames(database.tree, out, node)
+  connection.insert(writeChildNames(database.tree, out, node, LIST_MAX_BYTES))
   return ErrorCode.ok
 }
 
 export const getChildren2: Read = (database, connection, reader, out) => {
   const node = askedFor(database, connection, reader, 'child')
   if (node < 0) return node as ErrorCode
-  writeChildNames(database.tree, out, node)
+  connection.insert(writeChildNames(database.tree, out, node, LIST_MAX_BYTES))
   writeNodeStat(database.tree, out, node)
   return ErrorCode.ok
 }
@@ -129,14 +133,10 @@ export const getAcl: Read = (database, connection, reader, out) => {
 }
 
 export const getEphemerals: Read = (database, connection, reader, out) => {
-  const prefix = reader.string() ?? ''
-  const all = ['', '/'].includes(prefix.trim())
-  const paths: string[] = []
-  for (const node of database.tree.ephemerals.of(connection.sessionId)) {
-    const path = database.tree.path(node)
-    if (all || path.startsWith(prefix)) paths.push(path)
-  }
-  out.strings(paths)
+  const asked = reader.string() ?? ''
+  const prefix = ['', '/'].includes(asked.trim()) ? '' : asked
+  const { sessionId } = connection
+  connection.insert(writeEphemeralPaths(database.tree, out, sessionId, prefix, LIST_MAX_BYTES))
   return ErrorCode.ok
 }
 

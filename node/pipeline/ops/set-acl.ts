@@ -55,8 +55,6 @@ function prepare(
   if (node === undefined) return ErrorCode.noNode
   if (!checks.may(requester, node.acl, Perms.admin)) return ErrorCode.noAuth
   if (version !== -1 && version !== node.aversion) return ErrorCode.badVersion
-  const memoryErr = checks.tree.acls.has(acl) ? ErrorCode.ok : checks.checkMemory()
-  if (memoryErr !== ErrorCode.ok) return memoryErr
   const next = (node.aversion + 1) | 0
   checks.changes.setAcl(node, acl)
   return { type: OpCode.setAcl, path, acl, version: next }

@@ -46,8 +46,6 @@ function prepare(
     if (quotaErr !== ErrorCode.ok) return quotaErr
   }
   if (version !== -1 && version !== node.version) return ErrorCode.badVersion
-  const memoryErr = difference > 0 ? checks.checkMemory() : ErrorCode.ok
-  if (memoryErr !== ErrorCode.ok) return memoryErr
   const txn = new SetDataRecord(request.type, znode, (node.version + 1) | 0)
   changes.setData(node, txn)
   return txn

@@ -3,6 +3,7 @@
  * durable when the test says so, and its clients keep what they receive. It checks that nothing
  * leaves the member before it is durable.
  */
+
 import { failInvariant, invariant } from '../../../lib/base/invariant.ts'
 import { makeMetrics } from '../../../lib/base/metrics.ts'
 import type { Alarm, Clock, Hash, Log } from '../../../lib/base/ports.ts'
@@ -20,6 +21,7 @@ import { Database } from '../../tree/database.ts'
 import { TREE_OPTIONS } from '../../tree/testing/twin.ts'
 import { deliver } from '../commit.ts'
 import { expireSessions } from '../expiry.ts'
+import { fixedMemory } from '../memory/system-memory.ts'
 import { Pipeline } from '../pipeline.ts'
 import type { PipelinePorts, Proposals } from '../ports.ts'
 import type { WriteRequest } from '../request.ts'
@@ -184,7 +186,7 @@ export class TestMember {
       timers: this.timers,
       random: new TestRandom(settings.seed ?? 1),
       log: NO_LOG,
-      memoryBytes: 2 ** 33,
+      memory: fixedMemory(2 ** 33),
       fourLetterWord: word => (word === 'ruok' ? ['imok'] : undefined),
       slices: new Slices(settings.ports?.clock ?? this.clock, this.timers),
       ...settings.ports,

@@ -9,6 +9,7 @@ import { writeTxn } from '../../../lib/wire/records/txn.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { Schemes } from '../../../node/auth/schemes.ts'
 import { deliver } from '../../../node/pipeline/commit.ts'
+import { fixedMemory } from '../../../node/pipeline/memory/system-memory.ts'
 import { Pipeline } from '../../../node/pipeline/pipeline.ts'
 import { STAGES } from '../../../node/pipeline/stages.ts'
 import { NO_LOG, TestClock, testConfig } from '../../../node/pipeline/testing/member.ts'
@@ -60,7 +61,7 @@ export function requestsTo(value: Uint8Array): Requests {
       timers,
       random: new TestRandom(1),
       log: NO_LOG,
-      memoryBytes: 2 ** 33,
+      memory: fixedMemory(2 ** 33),
       fourLetterWord: () => undefined,
       slices: new Slices(clock, timers),
     },

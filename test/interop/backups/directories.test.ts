@@ -8,9 +8,9 @@ import { connect, op } from '../../../client/io/index.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import { Dialogue } from '../clients/dialogue.ts'
 import { Ensemble, type Member } from '../ensemble/ensemble.ts'
-import { MemoryGroups, whyNoMemoryGroups } from '../faults/memory-groups.ts'
 import { type Server, startServer } from '../harness/server.ts'
 import { until } from '../harness/wait.ts'
+import { MemoryGroups, WITH_GROUPS } from '../memory/groups.ts'
 import { capture } from '../peers/command.ts'
 import { javaProgram } from '../peers/compiled.ts'
 import { curatorClassPath } from '../peers/curator.ts'
@@ -95,9 +95,7 @@ void test("a hole in Apache's log is refused, and Curator stays with a restored 
   }
 })
 
-const NEEDS_GROUPS = { skip: whyNoMemoryGroups() ?? false }
-
-void test('under a memory limit, a subtree is read or refused', NEEDS_GROUPS, async () => {
+void test('under a memory limit, a subtree is read or refused', WITH_GROUPS, async () => {
   const cfg = { standaloneEnabled: false, forceSync: 'no' }
   const ensemble = await Ensemble.start([{ kind: 'ours' }], { cfg })
   const groups = new MemoryGroups([200])

@@ -6,6 +6,8 @@ export { pause }
 
 /** How long a test waits for something that should happen at once. */
 export const WAIT_MS = 10_000
+/** An emulated machine gets so many times as long for everything. */
+const SLOWNESS = Number(process.env['ZKCLUSTER_SLOWNESS'] ?? 1)
 
 /**
  * Resolves like the promise. After `timeoutMs`, rejects with an error that names what did not
@@ -19,7 +21,7 @@ export async function within<T>(
   const { promise: late, reject } = Promise.withResolvers<never>()
   const alarm = setTimeout(
     () => reject(new Error(`${what}: not within ${timeoutMs} ms`)),
-    timeoutMs,
+    timeoutMs * SLOWNESS,
   )
   try {
     return await Promise.race([promise, late])
@@ -38,7 +40,7 @@ export async function poll<T>(
   timeoutMs: number = WAIT_MS,
   intervalMs: number = 20,
 ): Promise<T> {
-  const endMs = performance.now() + timeoutMs
+  const endMs = performance.now() + timeoutMs * SLOWNESS
   for (;;) {
     const answer = await ask()
     if (answer !== undefined) return answer

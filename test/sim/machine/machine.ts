@@ -2,10 +2,12 @@
  * A machine with a disk, a clock and the files of its configuration. It runs the production member,
  * one process after the other: a process that ends is started again, as by a kubelet or systemd.
  */
+
 import { NO_AUDIT } from '../../../lib/base/audit.ts'
 import type { Log, LogValue } from '../../../lib/base/ports.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { QuorumPacket } from '../../../lib/wire/records/quorum.ts'
+import { fixedMemory } from '../../../node/pipeline/memory/system-memory.ts'
 import { Server, type ServerPorts } from '../../../node/server.ts'
 import { RECORD_FILES } from '../../../node/storage/disk-records.ts'
 import { StorageError } from '../../../node/storage/storage-error.ts'
@@ -236,7 +238,7 @@ export class Machine {
         version: '',
         environment: () => [],
         fileDescriptors: () => ({ open: 0, max: 0 }),
-        memoryBytes: 1 << 30,
+        memory: fixedMemory(1 << 30),
         directoryBytes: () => 0,
         readFile: async function* () {},
         setLogLevel: () => undefined,

@@ -6,12 +6,9 @@ import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { APACHE, type Ensemble, type Member, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { assertSameState } from '../ensemble/state.ts'
 import { type Client, type CreateOptions, fails, ok, op } from '../harness/client.ts'
-import { fourLetter } from '../harness/four-letter.ts'
 import { until } from '../harness/wait.ts'
-import { anonymousMib, MemoryGroups, whyNoMemoryGroups } from './memory-groups.ts'
-
-const SLOW_MS = 60_000
-const reason = whyNoMemoryGroups()
+import { figures, SLOW_MS } from './figures.ts'
+import { anonymousMib, MemoryGroups, WITH_GROUPS } from './groups.ts'
 
 function withLimits(limitsMb: number[], work: (ensemble: Ensemble) => Promise<void>) {
   const cfg = { forceSync: 'yes', maxSessionTimeout: SLOW_MS, initLimit: 40, syncLimit: 20 }
@@ -39,21 +36,20 @@ async function createBatch(client: Client, batch: number, size: number, options:
 }
 
 async function figure({ port }: Member, key: string): Promise<number> {
-  const text = await fourLetter(port, 'mntr')
-  return Number(new RegExp(`^zk_${key}\\t(\\d+)`, 'm').exec(text)?.[1])
+  return (await figures(port))(key)
 }
 
 function assertAlive({ members }: Ensemble): void {
   for (const { id, server } of members) assert.ok(server.isRunning, `member ${id} was killed`)
 }
 
-void describe('little memory', reason === undefined ? {} : { skip: reason }, () => {
+void describe('little memory', WITH_GROUPS, () => {
   for (const [valueBytes, size] of [
     [500_000, 1],
     [400, 250],
   ] as const) {
     void test(`values of ${valueBytes} bytes fill 256 MB: all serve, restart and shrink`, async t => {
-      await withLimits([256, 256, 512], async ensemble => {
+      await withLimits([256, 300, 512], async ensemble => {
         const smallest = await figure(ensemble.member(1), 'memory_refusal_bytes')
         const isKnown = async (): Promise<boolean> =>
           (await figure(ensemble.member(3), 'memory_refusal_bytes')) === smallest
@@ -63,7 +59,8 @@ void describe('little memory', reason === undefined ? {} : { skip: reason }, () 
         )
         const data = new Uint8Array(valueBytes)
         const batches = await repeat(30, i => createBatch(writers[i % 3]!, i, size, { data }))
-        for (const writer of writers) fails(await writer.create('/more'), ErrorCode.notReadOnly)
+        for (const writer of writers)
+          fails(await writer.create('/more', { data }), ErrorCode.notReadOnly)
         for (const member of ensemble.members) {
           await until('the log says why', () => member.logged(/memory is short/) !== undefined)
         }
@@ -73,7 +70,10 @@ void describe('little memory', reason === undefined ? {} : { skip: reason }, () 
           `${await figure(ensemble.member(1), 'znode_count')} znodes, ${full.join()} MiB`,
         )
         await ensemble.killAll()
-        for (const { server } of ensemble.members) await server.launch()
+        for (const { server } of ensemble.members.slice(1)) await server.launch()
+        await ensemble.awaitServing(ensemble.members.slice(1), SLOW_MS)
+        assert.ok(await isKnown(), 'the smallest voter counts although it has not been heard')
+        await ensemble.member(1).server.launch()
         await ensemble.awaitServing(ensemble.members, SLOW_MS)
         const client = await ensemble.member(1).connect({ timeOut: SLOW_MS })
         ok(await client.getData('/n0-0'))

@@ -2,13 +2,17 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { QuorumAddress } from '../../../lib/wire/config-string.ts'
+import { readSystemFile } from '../../../node/io/process/control-groups.ts'
 import { loopback, type Place, type Route } from '../ensemble/ensemble.ts'
 import { ALLOCATOR_SETTING } from '../harness/allocator.ts'
 
 const ROOT = '/sys/fs/cgroup'
 const IS_VERSION_1 = existsSync(join(ROOT, 'memory'))
 
-export function whyNoMemoryGroups(): string | undefined {
+/** Options of a test that needs groups. */
+export const WITH_GROUPS: { skip: string | false } = { skip: skipReason() ?? false }
+
+function skipReason(): string | undefined {
   if (process.getuid?.() !== 0 || !existsSync(ROOT)) return 'control groups need Linux and root'
   if (IS_VERSION_1) return undefined
   const controllers = readFileSync(join(ROOT, 'cgroup.subtree_control'), 'utf8')
@@ -27,17 +31,27 @@ function parentGroup(): string {
 export class MemoryGroups implements Route {
   readonly isSameForAll = true
   readonly #limitsMb: readonly number[]
+  readonly #leaf: string
 
-  constructor(limitsMb: readonly number[]) {
+  /** `parent`: the member is in a group without a limit below the limited one, as in a slice. */
+  constructor(limitsMb: readonly number[], limited: 'own' | 'parent' = 'own') {
     this.#limitsMb = limitsMb
+    this.#leaf = limited === 'own' ? '' : 'leaf'
   }
 
   async prepare(): Promise<void> {
     for (const [i, limitMb] of this.#limitsMb.entries()) {
-      mkdirSync(groupOf(i + 1))
-      const file = IS_VERSION_1 ? 'memory.limit_in_bytes' : 'memory.max'
-      writeFileSync(join(groupOf(i + 1), file), String(limitMb * 2 ** 20))
+      const group = groupOf(i + 1)
+      mkdirSync(join(group, this.#leaf), { recursive: true })
+      if (!IS_VERSION_1 && this.#leaf !== '')
+        writeFileSync(join(group, 'cgroup.subtree_control'), '+memory')
+      this.setLimit(i + 1, limitMb)
     }
+  }
+
+  setLimit(id: number, limitMb: number): void {
+    const file = IS_VERSION_1 ? 'memory.limit_in_bytes' : 'memory.max'
+    writeFileSync(join(groupOf(id), file), String(limitMb * 2 ** 20))
   }
 
   addressesOf(_from: number, to: Place): readonly QuorumAddress[] {
@@ -45,12 +59,19 @@ export class MemoryGroups implements Route {
   }
 
   prefixOf(id: number): readonly string[] {
-    const enter = ['sh', '-c', 'echo $$ > "$0" && exec "$@"', join(groupOf(id), 'cgroup.procs')]
+    const enter = [
+      'sh',
+      '-c',
+      'echo $$ > "$0" && exec "$@"',
+      join(groupOf(id), this.#leaf, 'cgroup.procs'),
+    ]
     return ['env', ALLOCATOR_SETTING, ...enter]
   }
 
   stop(): void {
-    for (const i of this.#limitsMb.keys()) rmdirSync(groupOf(i + 1))
+    for (const i of this.#limitsMb.keys()) {
+      for (const leaf of new Set([this.#leaf, ''])) rmdirSync(join(groupOf(i + 1), leaf))
+    }
   }
 }
 
@@ -60,6 +81,6 @@ function groupOf(id: number): string {
 
 /** The memory of a process that is not backed by files, in MiB. */
 export function anonymousMib(pid: number): number {
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
-  return Number(/^RssAnon:\s*(\d+)/m.exec(status)?.[1]) / 1024
+  const status = readSystemFile(`/proc/${pid}/status`)
+  return Number(/^RssAnon:\s*(\d+)/m.exec(status)?.[1] ?? 0) / 1024
 }

@@ -1,0 +1,41 @@
+/**
+ * Several HTTP clients may share a session, and a slow one must not delay the others. So the
+ * answers of each HTTP connection count by themselves towards the memory of clients.
+ */
+import type { ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Remote } from '../../pipeline/connection.ts'
+import type { Holder } from '../../pipeline/memory/holdings.ts'
+import type { Pipeline } from '../../pipeline/pipeline.ts'
+
+const unreadOf = new WeakMap<Socket, Set<ServerResponse>>()
+
+/** Call this when the answer is written. */
+export function countUnread(pipeline: Pipeline, remote: Remote, response: ServerResponse): void {
+  const { socket } = response.req
+  if (socket.destroyed || response.writableLength === 0) return
+  const unread = unreadOf.get(socket) ?? hold(pipeline, remote, socket)
+  unread.add(response)
+  response.once('close', () => unread.delete(response))
+  pipeline.turn(() => pipeline.memory.charge(response.writableLength))
+}
+
+function hold({ memory, ports }: Pipeline, remote: Remote, socket: Socket): Set<ServerResponse> {
+  const unread = new Set<ServerResponse>()
+  const client = `${remote.address}:${remote.port}`
+  const holder: Holder = {
+    client,
+    remote,
+    sessionId: 0n,
+    baseBytes: () => 0,
+    watchBytes: () => 0,
+    requestBytes: () => 0,
+    queuedBytes: () => [...unread].reduce((sum, each) => sum + each.writableLength, 0),
+    drop: () => void socket.destroy(),
+    refuse: reason => ports.log.warn('connection closed', { reason, client }),
+  }
+  memory.add(holder)
+  socket.once('close', () => memory.forget(holder))
+  unreadOf.set(socket, unread)
+  return unread
+}

@@ -1,0 +1,83 @@
+/**
+ * The memory limits of Linux's control groups, version 1 and 2. Node.js reads only the group of the
+ * process itself, but systemd and Kubernetes also set limits on its ancestors.
+ */
+import { readFileSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path/posix'
+
+/** Returns '' for a file that cannot be read. */
+export type ReadFile = (path: string) => string
+
+export const readSystemFile: ReadFile = path => {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch {
+    return ''
+  }
+}
+
+interface Group {
+  readonly version: 1 | 2
+  /** Its folder, then those of its ancestors as far as they are mounted. */
+  readonly folders: readonly string[]
+}
+
+export class ControlGroup {
+  readonly #read: ReadFile
+  /** The text of /proc/self/cgroup from which `#group` was found. */
+  #membership = ''
+  #group: Group | undefined = undefined
+
+  constructor(read: ReadFile = readSystemFile) {
+    this.#read = read
+  }
+
+  /** The smallest limit that applies now; infinite: there is none. */
+  limitBytes(): number {
+    // An administrator may move a running process.
+    const membership = this.#read('/proc/self/cgroup')
+    if (membership !== this.#membership && membership !== '') {
+      this.#group = findGroup(membership, this.#read('/proc/self/mountinfo'))
+      this.#membership = membership
+    }
+    const { version, folders = [] } = this.#group ?? {}
+    const names = version === 1 ? ['memory.limit_in_bytes'] : ['memory.max', 'memory.high']
+    const limits = folders.flatMap(folder =>
+      names.map(name => Number(this.#read(join(folder, name)))),
+    )
+    // Version 1 also tells of ancestors that a container cannot see.
+    if (version === 1) limits.push(this.#statistic('hierarchical_memory_limit'))
+    return Math.min(...limits.filter(bytes => bytes > 0))
+  }
+
+  /** The buffers of the group's sockets. Only version 2 counts them towards the limit. */
+  socketBytes(): number {
+    return this.#group?.version === 2 ? this.#statistic('sock') : 0
+  }
+
+  /** A group without the memory controller has no statistics. Its parent counts for it. */
+  #statistic(key: string): number {
+    for (const folder of this.#group?.folders ?? []) {
+      const text = this.#read(join(folder, 'memory.stat'))
+      if (text !== '') return Number(new RegExp(`^${key} (\\d+)$`, 'm').exec(text)?.[1] ?? 0)
+    }
+    return 0
+  }
+}
+
+/** See cgroups(7) and proc_pid_mountinfo(5). */
+function findGroup(membership: string, mounts: string): Group | undefined {
+  const ofVersion1 = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(membership)?.[1]
+  const path = ofVersion1 ?? /^0::(.*)$/m.exec(membership)?.[1]
+  const version = ofVersion1 === undefined ? 2 : 1
+  const type = version === 1 ? / - cgroup \S+ \S*\bmemory\b/ : / - cgroup2 /
+  const lines = mounts.split('\n').filter(line => type.test(line))
+  const mount = lines.findLast(line => line.includes(' /sys/fs/cgroup')) ?? lines[0]
+  const [, , , root, top] = mount?.split(' ') ?? []
+  if (path === undefined || root === undefined || top === undefined) return undefined
+  const below = relative(root, path)
+  const folders = [below.startsWith('..') ? top : join(top, below)]
+  for (let folder = folders[0]!; folder.length > top.length; )
+    folders.push((folder = dirname(folder)))
+  return { version, folders }
+}

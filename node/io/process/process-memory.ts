@@ -1,0 +1,68 @@
+/** The memory of this process and its limit, as the operating system sees them. */
+import { totalmem } from 'node:os'
+import { getHeapStatistics } from 'node:v8'
+import type { SystemMemory } from '../../pipeline/memory/system-memory.ts'
+import { ControlGroup, readSystemFile } from './control-groups.ts'
+import { collectOld, collectYoung, limitYoung } from './garbage.ts'
+import { socketBytesByPeer } from './socket-table.ts'
+
+/** Garbage is collected from this part of the safe size on. */
+const NEAR: number = 7 / 8
+/** The next collection waits until the process has grown by this part, or for a while. */
+const GROWN: number = 1 / 32
+const AGAIN_MS = 10_000
+/** About the part that V8 gives to young objects if it knows the limit. */
+const YOUNG: number = 1 / 64
+
+const group = new ControlGroup()
+
+/** The smallest limit of the control groups, or the memory of the machine. */
+export function maxMemoryBytes(): number {
+  return Math.min(group.limitBytes(), totalmem())
+}
+
+export class ProcessMemory implements SystemMemory {
+  readonly heapLimitBytes: number = getHeapStatistics().heap_size_limit
+  /** The smallest size since the last full collection. */
+  #leastBytes = 0
+  #collectedAtMs = 0
+
+  limitBytes(): number {
+    return maxMemoryBytes()
+  }
+
+  /** V8 collects by the size of its heap, and knows nothing of the limit beside a large tree. */
+  usedBytes(safeBytes: number): number {
+    // V8 may have sized its heap without knowing this limit.
+    limitYoung(this.heapLimitBytes > safeBytes ? safeBytes * YOUNG : Number.POSITIVE_INFINITY)
+    const bytes = anonymousBytes()
+    this.#leastBytes = Math.min(this.#leastBytes, bytes)
+    if (!this.#isCollectionDue(bytes, safeBytes)) return bytes
+    collectOld()
+    // Dead buffers are freed by another thread, for which the next collection waits.
+    collectYoung()
+    this.#collectedAtMs = performance.now()
+    this.#leastBytes = anonymousBytes()
+    return this.#leastBytes
+  }
+
+  socketBytes(): number {
+    return group.socketBytes()
+  }
+
+  socketBytesByPeer(): ReadonlyMap<string, number> {
+    return socketBytesByPeer()
+  }
+
+  #isCollectionDue(bytes: number, safeBytes: number): boolean {
+    if (bytes < safeBytes * NEAR) return false
+    if (bytes - this.#leastBytes > bytes * GROWN) return true
+    return bytes > safeBytes && performance.now() - this.#collectedAtMs > AGAIN_MS
+  }
+}
+
+/** The kernel can drop the pages of files, so they do not count. */
+export function anonymousBytes(): number {
+  const kibibytes = /^RssAnon:\s*(\d+)/m.exec(readSystemFile('/proc/self/status'))?.[1]
+  return kibibytes === undefined ? process.memoryUsage.rss() : Number(kibibytes) * 1024
+}

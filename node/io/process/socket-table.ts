@@ -1,0 +1,29 @@
+/** The buffers that Linux holds for each TCP connection. Node.js cannot read or limit them. */
+import { endianness } from 'node:os'
+import { javaAddress } from '../../auth/ip.ts'
+import { type ReadFile, readSystemFile } from './control-groups.ts'
+
+/** The peer's address and port, and the bytes to send and to read (proc_net(5)). */
+const BUSY = /^ *\d+: \S+ (\w+):(\w+) \w+ (?!0{8}:0{8})(\w+):(\w+) /gm
+
+/** By the `address:port` of the peer. */
+export function socketBytesByPeer(read: ReadFile = readSystemFile): ReadonlyMap<string, number> {
+  const byPeer = new Map<string, number>()
+  for (const file of ['/proc/self/net/tcp', '/proc/self/net/tcp6']) {
+    for (const [, address = '', ...numbers] of read(file).matchAll(BUSY)) {
+      const [port, toSend = 0, toRead = 0] = numbers.map(text => Number.parseInt(text, 16))
+      const peer = `${addressText(address)}:${port}`
+      byPeer.set(peer, (byPeer.get(peer) ?? 0) + toSend + toRead)
+    }
+  }
+  return byPeer
+}
+
+/** The kernel prints words of 32 bits in the order of the machine. */
+function addressText(hex: string): string {
+  const bytes = Buffer.from(hex, 'hex')
+  if (endianness() === 'LE') bytes.swap32()
+  const digits = bytes.toString('hex')
+  if (/^(0{20}ffff)?.{8}$/.test(digits)) return bytes.subarray(-4).join('.')
+  return javaAddress(digits.replace(/.{4}(?!$)/g, '$&:'))
+}

@@ -1,0 +1,55 @@
+/**
+ * How large a tree each voter can hold. Every member keeps this across roles and restarts: a leader
+ * that forgot an absent voter would let the tree grow until that voter could not start any more.
+ */
+import type { PeerId } from '../../lib/wire/ids.ts'
+import type { VoterLimit } from '../pipeline/memory/tree-limit.ts'
+
+export type TreeLimits = ReadonlyMap<PeerId, number>
+
+export interface TreeLimitStore {
+  load(): TreeLimits
+  /** Returns at once, and never fails. */
+  save(limits: TreeLimits): void
+}
+
+export class VoterLimits {
+  readonly #store: TreeLimitStore | undefined
+  #all: TreeLimits
+
+  constructor(store: TreeLimitStore | undefined) {
+    this.#store = store
+    this.#all = store?.load() ?? new Map()
+  }
+
+  /** Another object after each change. */
+  get all(): TreeLimits {
+    return this.#all
+  }
+
+  /** Undefined: the member states no limit. */
+  set(id: PeerId, bytes: number | undefined): void {
+    if (this.#all.get(id) === bytes) return
+    const all = new Map(this.#all)
+    if (bytes === undefined) all.delete(id)
+    else all.set(id, bytes)
+    this.#all = all
+    this.#store?.save(all)
+  }
+
+  /** Takes over the leader's limits: an id, its bytes, and so on. */
+  replace(pairs: readonly number[]): void {
+    const ids = pairs.filter((_, i) => i % 2 === 0)
+    for (const id of this.#all.keys()) if (!ids.includes(id)) this.set(id, undefined)
+    for (const [i, id] of ids.entries()) this.set(id, pairs[2 * i + 1])
+  }
+
+  smallest(ids: readonly PeerId[]): VoterLimit | undefined {
+    let limit: VoterLimit | undefined
+    for (const member of ids) {
+      const bytes = this.#all.get(member)
+      if (bytes !== undefined && bytes < (limit?.bytes ?? Infinity)) limit = { bytes, member }
+    }
+    return limit
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * Limits the memory of the writes in flight. A write is weighed before it is parsed, and waits if
+ * its lane is full. Heavy writes have a lane of their own, so that the others never wait for them.
+ */
+import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { intAt } from '../../../lib/wire/reader.ts'
+import type { TxnBody } from '../../../lib/wire/records/txn.ts'
+
+/** Lighter writes are in no lane: `globalOutstandingLimit` limits their memory well enough. */
+export const UNWEIGHED_BYTES: number = 2 << 10
+const HEAVY_BYTES: number = 128 << 10
+/** Each part of a multi and each entry of an ACL list becomes several objects. */
+const PARSED_PER_BYTE = 16
+const TXN_BYTES = 256
+/** With a shorter record, the ACL list does not matter. */
+const SHORT_RECORD_BYTES = 256
+
+/**
+ * The memory that a write needs in flight; its record is bytes[start, end). The ids of its client
+ * count, because they travel with it and `auth` in an ACL list stands for them.
+ */
+export function writeWeight(
+  type: number,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  idBytes: number,
+): number {
+  const sizeBytes = end - start + idBytes
+  if (type === OpCode.multi || type === OpCode.setAcl) return sizeBytes * PARSED_PER_BYTE
+  const hasAcl = type !== OpCode.setData && type !== OpCode.delete
+  if (!hasAcl || end - start < SHORT_RECORD_BYTES) return sizeBytes
+  const aclAt = afterField(bytes, afterField(bytes, start, end), end)
+  return sizeBytes + (end - aclAt) * PARSED_PER_BYTE
+}
+
+/** The same for a transaction whose log entry has this size. */
+export function txnWeight(body: TxnBody, sizeBytes: number): number {
+  const hasParts = body.type === OpCode.multi || ('acl' in body && body.acl.length > 1)
+  return TXN_BYTES + sizeBytes * (hasParts ? PARSED_PER_BYTE : 1)
+}
+
+function afterField(bytes: Uint8Array, at: number, end: number): number {
+  return at + 4 > end ? end : Math.min(end, at + 4 + Math.max(0, intAt(bytes, at)))
+}
+
+export class Lanes {
+  #lightBytes = 0
+  #heavyBytes = 0
+
+  get bytes(): number {
+    return this.#lightBytes + this.#heavyBytes
+  }
+
+  isFull(weight: number, maxBytes: number): boolean {
+    return (weight > HEAVY_BYTES ? this.#heavyBytes : this.#lightBytes) >= maxBytes
+  }
+
+  enter(weight: number): void {
+    this.#add(weight, weight)
+  }
+
+  leave(weight: number): void {
+    this.#add(weight, -weight)
+  }
+
+  #add(weight: number, bytes: number): void {
+    if (weight > HEAVY_BYTES) this.#heavyBytes += bytes
+    else this.#lightBytes += bytes
+  }
+}

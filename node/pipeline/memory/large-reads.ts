@@ -1,0 +1,26 @@
+import { OpCode } from '../../../lib/wire/opcodes.ts'
+import type { Reader } from '../../../lib/wire/reader.ts'
+import { Field } from '../../tree/columns.ts'
+import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
+
+export const LARGE_OUTPUT_BYTES: number = 32 << 10
+
+/** An estimate before the reply is written. `reader` stands behind the header, and stays there. */
+export function isLargeRead(tree: DataTree, type: number, reader: Reader): boolean {
+  const { position, remaining, view } = reader
+  const isList = type === OpCode.getChildren || type === OpCode.getChildren2
+  if (!isList && type !== OpCode.getData) {
+    return type === OpCode.multiRead || remaining > LARGE_OUTPUT_BYTES
+  }
+  const length = remaining < 4 ? -1 : view.getInt32(position)
+  if (length < 0 || length > remaining - 4) return false
+  const id = tree.findBytes(view, position + 4, length)
+  if (id === NOT_FOUND) return false
+  if (!isList) return tree.columns.get(id, Field.dataLength) > LARGE_OUTPUT_BYTES
+  let bytes = 0
+  for (let child = tree.firstChild(id); child >= 0; child = tree.nextSibling(child)) {
+    bytes += tree.columns.get(child, Field.pathLength)
+    if (bytes > LARGE_OUTPUT_BYTES) return true
+  }
+  return false
+}

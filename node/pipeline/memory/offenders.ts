@@ -1,0 +1,74 @@
+/** Names the clients that pay when memory is short, in the log and for the status. */
+import type { Clock, Log } from '../../../lib/base/ports.ts'
+import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
+import { hex } from '../../../lib/wire/ids.ts'
+import type { Holder, Holding } from './holdings.ts'
+
+/** The status names a client for this long after it has paid. */
+const SHOWN_MS = 10_000
+
+export class Offenders {
+  /** Counted since the start. */
+  refusedWatches = 0
+  disconnections = 0
+  readonly #clock: Clock
+  readonly #warnings: WarningLimiter
+  #latest = { text: '', atMs: Number.NEGATIVE_INFINITY }
+
+  constructor({ clock, log }: { readonly clock: Clock; readonly log: Log }) {
+    this.#clock = clock
+    this.#warnings = new WarningLimiter(log, clock)
+  }
+
+  /** Which client has paid just now, and for what. */
+  get latest(): string | undefined {
+    const { text, atMs } = this.#latest
+    return this.#clock.monotonicMs() - atMs < SHOWN_MS ? text : undefined
+  }
+
+  refusedWatch(holder: Holder): void {
+    this.refusedWatches++
+    this.#refused(watchesText(holder), holder.client)
+  }
+
+  refusedAddress(address: string, what: 'connections' | 'sessions'): void {
+    const text = `the ${what} of ${address} need too much memory: it gets no new ones`
+    this.#refused(text, text)
+  }
+
+  /** Returns the reason, which the end of the connection logs. */
+  disconnected(holding: Holding, allBytes: number, maxBytes: number): string {
+    this.disconnections++
+    const kinds: [number, string][] = [
+      [holding.baseBytes, 'its connection'],
+      [holding.watchBytes, 'watches'],
+      [holding.requestBytes, 'requests'],
+      [holding.replyBytes, 'unread replies and notifications'],
+      [holding.kernelBytes, 'the buffers of its socket'],
+    ]
+    const [bytes, kind] = kinds.reduce((a, b) => (b[0] > a[0] ? b : a))
+    const text =
+      `${nameOf(holding.holder)} held ${sizeText(bytes)} for ${kind}, and was disconnected: ` +
+      `all clients held ${sizeText(allBytes)}, and the limit is ${sizeText(maxBytes)}`
+    this.#latest = { text, atMs: this.#clock.monotonicMs() }
+    return text
+  }
+
+  #refused(text: string, cause: string): void {
+    this.#latest = { text, atMs: this.#clock.monotonicMs() }
+    this.#warnings.warn('a client needs too much memory', { reason: text }, cause)
+  }
+}
+
+export function watchesText(holder: Holder): string {
+  const size = sizeText(holder.watchBytes())
+  return `the watches of ${nameOf(holder)} need ${size}: its new watches are refused`
+}
+
+function nameOf({ client, sessionId }: Holder): string {
+  return sessionId === 0n ? `client ${client}` : `session ${hex(sessionId)} from ${client}`
+}
+
+export function sizeText(bytes: number): string {
+  return bytes < 2 ** 20 ? `${Math.round(bytes / 1024)} KiB` : `${Math.round(bytes / 2 ** 20)} MiB`
+}

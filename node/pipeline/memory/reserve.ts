@@ -1,0 +1,138 @@
+/**
+ * The part of the tree's memory that only coordination may use: small ephemeral znodes, their
+ * parents, and counters.
+ *
+ * A session may hold a fixed part of what is still free. So each greedy session gets less than the
+ * one before, and a modest one always finds some (Choudhury and Hahne, "Dynamic queue length
+ * thresholds for shared-memory packet switches").
+ */
+import type { SessionId } from '../../../lib/wire/ids.ts'
+import { parentLength } from '../../../lib/wire/path-bytes.ts'
+import { OwnerKind } from '../../tree/owner.ts'
+import type { PendingChanges } from '../pending-changes.ts'
+import type { PendingNode } from '../pending-nodes.ts'
+
+const SESSION_PART: number = 1 / 64
+const EPHEMERAL_VALUE_MAX_BYTES: number = 16 << 10
+/** An epoch or a count, or the address that Curator writes by default. */
+const TINY_VALUE_MAX_BYTES = 40
+const PATH_MAX_BYTES = 1024
+/**
+ * Nothing tells the parent of a lock from any other empty znode until an ephemeral one follows. A
+ * session may create this many before that.
+ */
+const UNPROVEN_MAX = 16
+/** All unproven parents may take half of the reserve. Those with this many siblings, a quarter. */
+const CROWD = 1000
+
+interface Account {
+  readonly session: SessionId
+  bytes: number
+  /** Parents that it has created since its last ephemeral znode. */
+  readonly unproven: Set<Grant>
+}
+
+interface Grant {
+  readonly account: Account
+  bytes: number
+}
+
+type Use = 'ephemeral' | 'parent' | 'existing'
+
+export class Reserve {
+  readonly sizeBytes: number
+  readonly #endBytes: number
+  readonly #accounts = new Map<SessionId, Account>()
+  /** By the path of a znode that was created. Whoever deletes it, its account gets a refund. */
+  readonly #grants = new Map<string, Grant>()
+  #unprovenBytes = 0
+
+  /** `startBytes`: the size of the tree at which the reserve begins. */
+  constructor(startBytes: number, sizeBytes: number) {
+    this.sizeBytes = sizeBytes
+    this.#endBytes = startBytes + sizeBytes
+  }
+
+  /** Whether the current transaction of `changes` may use the reserve. Then it is booked. */
+  grants(session: SessionId, changes: PendingChanges, treeBytes: number): boolean {
+    const account = this.#accounts.get(session) ?? { session, bytes: 0, unproven: new Set<Grant>() }
+    const freeBytes = Math.min(this.sizeBytes, this.#endBytes - treeBytes)
+    if (account.bytes + changes.growthBytes > freeBytes * SESSION_PART) return false
+    const grown = changes.changed().filter(node => node.growthBytes > 0)
+    const byUse = Map.groupBy(grown, node => useOf(changes, node))
+    const [ephemerals = [], parents = []] = [byUse.get('ephemeral'), byUse.get('parent')]
+    if (byUse.has(undefined) || !this.#admitsParents(account, changes, parents)) return false
+    for (const node of parents) {
+      account.unproven.add(this.#book(account, node))
+      this.#unprovenBytes += node.growthBytes
+    }
+    for (const node of ephemerals) this.#book(account, node)
+    if (ephemerals.length > 0) for (const grant of account.unproven) this.#prove(grant)
+    for (const node of byUse.get('existing') ?? []) this.#book(account, node)
+    return true
+  }
+
+  /** The current transaction of `changes` is proposed. */
+  refund(changes: PendingChanges): void {
+    if (this.#grants.size === 0) return
+    for (const node of changes.changed()) {
+      if (node.growthBytes >= 0 || node.length > PATH_MAX_BYTES) continue
+      this.#release(node.path, node.exists ? -node.growthBytes : Number.POSITIVE_INFINITY)
+    }
+  }
+
+  #admitsParents(
+    account: Account,
+    changes: PendingChanges,
+    nodes: readonly PendingNode[],
+  ): boolean {
+    if (nodes.length === 0) return true
+    if (account.unproven.size + nodes.length > UNPROVEN_MAX) return false
+    const isCrowded = nodes.some(({ view, start, length }) => {
+      const parent = changes.lookBytes(view, start, parentLength(view, start, length))
+      return (parent?.childCount ?? 0) > CROWD
+    })
+    return this.#unprovenBytes < this.sizeBytes / (isCrowded ? 4 : 2)
+  }
+
+  /** The session that makes a znode larger takes over what others were granted for it. */
+  #book(account: Account, { growthBytes, path }: PendingNode): Grant {
+    const grant = { account, bytes: growthBytes + this.#release(path, Number.POSITIVE_INFINITY) }
+    account.bytes += grant.bytes
+    this.#accounts.set(account.session, account)
+    this.#grants.set(path, grant)
+    return grant
+  }
+
+  /** Returns the bytes that were released. */
+  #release(path: string, mostBytes: number): number {
+    const grant = this.#grants.get(path)
+    if (grant === undefined) return 0
+    const { account } = grant
+    const bytes = Math.min(grant.bytes, mostBytes)
+    this.#prove(grant)
+    grant.bytes -= bytes
+    account.bytes -= bytes
+    if (grant.bytes === 0) this.#grants.delete(path)
+    if (account.bytes === 0) this.#accounts.delete(account.session)
+    return bytes
+  }
+
+  #prove(grant: Grant): void {
+    if (grant.account.unproven.delete(grant)) this.#unprovenBytes -= grant.bytes
+  }
+}
+
+/** Undefined: the znode holds data. */
+function useOf(changes: PendingChanges, node: PendingNode): Use | undefined {
+  const kind = changes.kindOf(node)
+  const valueBytes = changes.dataLength(node)
+  if (node.length > PATH_MAX_BYTES) return undefined
+  if (kind === OwnerKind.ephemeral) {
+    if (valueBytes > EPHEMERAL_VALUE_MAX_BYTES) return undefined
+    return changes.isNew(node) ? 'ephemeral' : 'existing'
+  }
+  if (valueBytes > TINY_VALUE_MAX_BYTES) return undefined
+  if (!changes.isNew(node)) return node.growthBytes > TINY_VALUE_MAX_BYTES ? undefined : 'existing'
+  return valueBytes === 0 || kind === OwnerKind.container ? 'parent' : undefined
+}

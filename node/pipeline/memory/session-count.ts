@@ -1,0 +1,40 @@
+/**
+ * A session outlives its connection, on every member. So a client that opens sessions and abandons
+ * them fills memory that no disconnection frees, and must be refused beforehand.
+ */
+import type { MemoryShares } from '../../config/memory.ts'
+
+/** On a leader, which needs most. */
+const SESSION_BYTES = 512
+/** An address that has opened no more than these since sessions became many is no offender. */
+const FEW = 100
+/** The other addresses go on up to this multiple of the limit. */
+const FOR_OTHERS = 1.25
+
+export class SessionCount {
+  readonly #budget: { readonly shares: MemoryShares }
+  readonly #owner: { readonly sessionCount: number }
+  readonly #opened = new Map<string, number>()
+
+  constructor(budget: { readonly shares: MemoryShares }, owner: { readonly sessionCount: number }) {
+    this.#budget = budget
+    this.#owner = owner
+  }
+
+  get bytes(): number {
+    return this.#owner.sessionCount * SESSION_BYTES
+  }
+
+  /** Whether this address may open a session. Counts it. */
+  admits(address: string): boolean {
+    const part = this.bytes / (this.#budget.shares.clientBytes / 2)
+    if (part < 1 / 2) {
+      if (this.#opened.size > 0) this.#opened.clear()
+      return true
+    }
+    const opened = this.#opened.get(address) ?? 0
+    if (part >= (opened < FEW ? FOR_OTHERS : 1)) return false
+    this.#opened.set(address, opened + 1)
+    return true
+  }
+}

@@ -1,0 +1,24 @@
+/** What the operating system says about the memory of this process. */
+export interface SystemMemory {
+  /** The smallest limit that applies. It may change while the member runs. */
+  limitBytes(): number
+  /** The limit of the JavaScript heap, which Node.js has fixed at its start. */
+  readonly heapLimitBytes: number
+  /** What the process uses without its sockets. Near `safeBytes` it frees its garbage first. */
+  usedBytes(safeBytes: number): number
+  /** Buffers of all sockets in the kernel, if they count towards the limit. */
+  socketBytes(): number
+  /** The same for each `address:port` of a peer. This takes milliseconds. */
+  socketBytesByPeer(): ReadonlyMap<string, number>
+}
+
+/** For a member that has no process of its own. */
+export function fixedMemory(limitBytes: number): SystemMemory {
+  return {
+    limitBytes: () => limitBytes,
+    heapLimitBytes: limitBytes,
+    usedBytes: () => 0,
+    socketBytes: () => 0,
+    socketBytesByPeer: () => new Map(),
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Decides whether a write may make the tree larger, by its net size and with all writes in flight.
+ * It lasts for one role of the member that decides on writes.
+ */
+import type { SessionId } from '../../../lib/wire/ids.ts'
+import type { DataTree } from '../../tree/data-tree.ts'
+import type { PendingChanges } from '../pending-changes.ts'
+import { Reserve } from './reserve.ts'
+import type { TreeLimit } from './tree-limit.ts'
+
+/** The write that fills the tree may take this part of the reserve. */
+const OVERSHOOT: number = 1 / 4
+
+export class TreeGrowth {
+  readonly #tree: DataTree
+  readonly #changes: PendingChanges
+  readonly #limit: TreeLimit
+  /** Of the transactions that are proposed and not yet applied. */
+  #pendingBytes = 0
+  /** Exists while the tree is full, or nearly so. */
+  #reserve: Reserve | undefined = undefined
+
+  constructor(tree: DataTree, changes: PendingChanges, limit: TreeLimit) {
+    this.#tree = tree
+    this.#changes = changes
+    this.#limit = limit
+  }
+
+  /** Whether the current transaction of `changes` may be proposed. Then it counts as pending. */
+  admits(session: SessionId, isExempt: boolean): boolean {
+    const { growthBytes } = this.#changes
+    if (growthBytes > 0 && !isExempt && !this.#fits(session, growthBytes)) {
+      this.#limit.refusedWrites++
+      return false
+    }
+    this.#reserve?.refund(this.#changes)
+    this.#pendingBytes += growthBytes
+    return true
+  }
+
+  applied(growthBytes: number): void {
+    this.#pendingBytes -= growthBytes
+  }
+
+  #fits(session: SessionId, growthBytes: number): boolean {
+    const sizeBytes = this.#tree.footprintBytes + this.#pendingBytes
+    const limitBytes = this.#limit.bytes
+    if (this.#reserve === undefined && sizeBytes + growthBytes < limitBytes) return true
+    const { reserveBytes } = this.#limit
+    if (sizeBytes < limitBytes) {
+      this.#reserve = undefined
+      return sizeBytes + growthBytes <= limitBytes + reserveBytes * OVERSHOOT
+    }
+    if (this.#reserve?.sizeBytes !== reserveBytes) {
+      // A lowered limit or Apache's leader may have left a larger tree. It needs locks too.
+      const startBytes = sizeBytes > limitBytes + reserveBytes ? sizeBytes : limitBytes
+      this.#reserve = new Reserve(startBytes, reserveBytes)
+    }
+    return this.#reserve.grants(session, this.#changes, sizeBytes)
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * How large the tree may grow. Its size is computed from the data, so it does not depend on the
+ * garbage collector, and all members agree on it.
+ */
+import type { PeerId } from '../../../lib/wire/ids.ts'
+import type { MemoryShares } from '../../config/memory.ts'
+import type { Database } from '../../tree/database.ts'
+
+/** A tree of this part of its limit is nearly full. */
+const NEARLY = 0.9
+/** The tree leaves memory to many small sessions in steps of this part, and at most a quarter. */
+const STEP: number = 1 / 32
+const STEPS_MAX = 8
+
+export interface VoterLimit {
+  readonly bytes: number
+  /** Undefined: this member, or one that the leader has not named. */
+  readonly member?: PeerId
+}
+
+export class TreeLimit {
+  /** On a leader, the smallest limit of the other voters. On a learner, the leader's decision. */
+  ofOthers: VoterLimit | undefined = undefined
+  /** Counted since the start. */
+  refusedWrites = 0
+  readonly #budget: { readonly shares: MemoryShares }
+  readonly #owner: { readonly database: Database }
+  readonly #heapLimitBytes: number
+  #leftPart = 0
+
+  constructor(
+    budget: { readonly shares: MemoryShares },
+    owner: { readonly database: Database },
+    heapLimitBytes: number,
+  ) {
+    this.#budget = budget
+    this.#owner = owner
+    this.#heapLimitBytes = heapLimitBytes
+  }
+
+  /** The tree that this member can hold. */
+  get ownBytes(): number {
+    const { dataBytes, reserveBytes } = this.#budget.shares
+    const bytes = Math.floor((dataBytes - reserveBytes) * (1 - this.#leftPart))
+    // ACL lists are on the heap, which does not grow with a limit that is raised in place.
+    const isHeapFull = this.#owner.database.tree.acls.footprintBytes >= this.#heapLimitBytes
+    return isHeapFull ? Math.min(bytes, this.#heapLimitBytes) : bytes
+  }
+
+  /** From this size on the tree is full. */
+  get bytes(): number {
+    return Math.min(this.ownBytes, this.ofOthers?.bytes ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** Of the voter that sets the limit. */
+  get reserveBytes(): number {
+    const { dataBytes, reserveBytes } = this.#budget.shares
+    return (this.bytes * reserveBytes) / (dataBytes - reserveBytes)
+  }
+
+  get isNearlyFull(): boolean {
+    return this.#owner.database.tree.footprintBytes >= this.bytes * NEARLY
+  }
+
+  /** Small sessions need this much. A client that fills the tree must not crowd them out. */
+  leaveToClients(bytes: number): void {
+    const { clientBytes, dataBytes } = this.#budget.shares
+    const steps = Math.ceil(Math.max(0, bytes - clientBytes) / (dataBytes * STEP))
+    this.#leftPart = Math.min(steps, STEPS_MAX) * STEP
+  }
+}

@@ -1,0 +1,47 @@
+/** Finds the subtree that fills a tree, from samples, so that the search needs little memory. */
+import { Field } from './columns.ts'
+import type { DataTree } from './data-tree.ts'
+import { znodeBytes } from './znodes.ts'
+
+const SAMPLES = 500
+const PATH_LENGTH_MAX = 200
+const ZNODES_PER_STEP = 256
+/** A child with this part of its parent's memory is the more exact answer. */
+const MOST = 0.8
+
+export interface Subtree {
+  readonly path: string
+  /** Its part of the tree's memory, from 0 to 1. */
+  readonly part: number
+}
+
+/** Works in steps. The tree may change between two of them. */
+export function* largestSubtree(tree: DataTree): Generator<string, Subtree> {
+  const { acls, columns } = tree
+  const stepBytes = tree.footprintBytes / SAMPLES
+  const samples: (readonly string[])[] = []
+  let bytes = 0
+  for (let id = columns.nextUsed(0), seen = 1; id !== -1; id = columns.nextUsed(id + 1), seen++) {
+    bytes += znodeBytes(columns.get(id, Field.pathLength), columns.get(id, Field.dataLength))
+    bytes += acls.bytesPerUser(columns.get(id, Field.aclId))
+    for (; bytes >= stepBytes; bytes -= stepBytes) samples.push(namesOf(tree.path(id)))
+    if (seen % ZNODES_PER_STEP === 0) yield ''
+  }
+  let within = samples
+  let path = ''
+  for (let depth = 0; ; depth++) {
+    const children = [...Map.groupBy(within, names => names[depth])]
+    const [name, below = []] = children.sort(([, a], [, b]) => b.length - a.length)[0] ?? []
+    const least = depth === 0 ? samples.length / 10 : within.length * MOST
+    if (name === undefined || below.length < least) break
+    within = below
+    path += `/${name}`
+  }
+  return { path: path || '/', part: within.length / Math.max(1, samples.length) }
+}
+
+/** Joined anew, because a slice would keep the whole path in memory. */
+function namesOf(path: string): readonly string[] {
+  const names = path.slice(1, PATH_LENGTH_MAX).split('').join('').split('/')
+  return path.length > PATH_LENGTH_MAX ? names.slice(0, -1) : names
+}
