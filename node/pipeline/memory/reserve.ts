@@ -41,7 +41,7 @@ type Use = 'ephemeral' | 'parent' | 'existing'
 
 export class Reserve {
   readonly sizeBytes: number
-  readonly #endBytes: number
+  readonly startBytes: number
   readonly #accounts = new Map<SessionId, Account>()
   /** By the path of a znode that was created. Whoever deletes it, its account gets a refund. */
   readonly #grants = new Map<string, Grant>()
@@ -50,13 +50,13 @@ export class Reserve {
   /** `startBytes`: the size of the tree at which the reserve begins. */
   constructor(startBytes: number, sizeBytes: number) {
     this.sizeBytes = sizeBytes
-    this.#endBytes = startBytes + sizeBytes
+    this.startBytes = startBytes
   }
 
   /** Whether the current transaction of `changes` may use the reserve. Then it is booked. */
   grants(session: SessionId, changes: PendingChanges, treeBytes: number): boolean {
     const account = this.#accounts.get(session) ?? { session, bytes: 0, unproven: new Set<Grant>() }
-    const freeBytes = Math.min(this.sizeBytes, this.#endBytes - treeBytes)
+    const freeBytes = this.sizeBytes - Math.max(0, treeBytes - this.startBytes)
     if (account.bytes + changes.growthBytes > freeBytes * SESSION_PART) return false
     const grown = changes.changed().filter(node => node.growthBytes > 0)
     const byUse = Map.groupBy(grown, node => useOf(changes, node))

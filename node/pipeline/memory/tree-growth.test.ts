@@ -126,6 +126,16 @@ test('a tree far above a lowered limit has a reserve too', () => {
   assert.equal(errorOf(client, client.create('/lock', null, ephemeral)), ok)
 })
 
+test('a limit that wavers gives no further reserve', () => {
+  const { member, client } = fullMember()
+  for (let i = 0; i < 300; i++) {
+    member.pipeline.memory.tree.ofOthers = { bytes: (6 + (i % 2)) << 20 }
+    client.create('/e-', new Uint8Array(4000), ephemeralSequential)
+  }
+  member.settle()
+  assert.ok(member.database.tree.footprintBytes < 8 << 20)
+})
+
 test('a learner goes on forwarding after its leader has refused growth', () => {
   const ensemble = new TestEnsemble(2, SMALL)
   const client = ensemble.members[1]!.open()

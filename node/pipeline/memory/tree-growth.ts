@@ -54,7 +54,9 @@ export class TreeGrowth {
     if (this.#reserve?.sizeBytes !== reserveBytes) {
       // A lowered limit or Apache's leader may have left a larger tree. It needs locks too.
       const startBytes = sizeBytes > limitBytes + reserveBytes ? sizeBytes : limitBytes
-      this.#reserve = new Reserve(startBytes, reserveBytes)
+      // A limit that wavers must not add one reserve after the other.
+      const formerBytes = Math.max(limitBytes, this.#reserve?.startBytes ?? startBytes)
+      this.#reserve = new Reserve(Math.min(startBytes, formerBytes), reserveBytes)
     }
     return this.#reserve.grants(session, this.#changes, sizeBytes)
   }
