@@ -1,6 +1,7 @@
 /** Tells administrators when memory is short, and which subtree or client is the cause. */
+import { shownBytes } from '../../lib/base/amounts.ts'
 import type { Log } from '../../lib/base/ports.ts'
-import { sizeText, watchesText } from '../pipeline/memory/offenders.ts'
+import { watchesText } from '../pipeline/memory/offenders.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import { largestSubtree, type Subtree } from '../tree/largest-subtree.ts'
 
@@ -69,14 +70,14 @@ export class MemoryReport {
     const { database, memory, role } = this.#pipeline
     const { bytes, ofOthers, ownBytes } = memory.tree
     const other = ofOthers?.member === undefined ? 'a voter' : `member ${ofOthers.member}`
-    const has = `${bytes === ownBytes ? 'this member' : other} has memory for ${sizeText(bytes)}`
+    const has = `${bytes === ownBytes ? 'this member' : other} has memory for ${shownBytes(bytes)}`
     const { path = '/', part = 1 } = this.#largest ?? {}
     const cause = path === '/' ? '' : ` (about ${Math.round(part * 100)} % for ${path})`
     const { footprintBytes } = database.tree
     const isHeard = role !== 'learner' || (ofOthers?.bytes ?? Infinity) <= bytes
     const refusal = `writes that add data ${footprintBytes < bytes ? 'will soon be' : 'are'} refused`
     const result = isHeard ? refusal : 'it may run out of memory'
-    return `the tree needs ${sizeText(footprintBytes)}${cause}, and ${has}: ${result}`
+    return `the tree needs ${shownBytes(footprintBytes)}${cause}, and ${has}: ${result}`
   }
 
   #watchesText(): string | undefined {

@@ -1,8 +1,8 @@
 /** The memory of this process and its limit, as the operating system sees them. */
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
+import { ControlGroup, readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { SystemMemory } from '../../pipeline/memory/system-memory.ts'
-import { ControlGroup, readSystemFile } from './control-groups.ts'
 import { collectOld, collectYoung, limitYoung } from './garbage.ts'
 import { socketBytesByPeer } from './socket-table.ts'
 

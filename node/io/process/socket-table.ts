@@ -1,7 +1,7 @@
 /** The buffers that Linux holds for each TCP connection. Node.js cannot read or limit them. */
 import { endianness } from 'node:os'
+import { type ReadFile, readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import { javaAddress } from '../../auth/ip.ts'
-import { type ReadFile, readSystemFile } from './control-groups.ts'
 
 /** The peer's address and port, and the bytes to send and to read (proc_net(5)). */
 const BUSY = /^ *\d+: \S+ (\w+):(\w+) \w+ (?!0{8}:0{8})(\w+):(\w+) /gm

@@ -1,4 +1,5 @@
 /** Names the clients that pay when memory is short, in the log and for the status. */
+import { shownBytes } from '../../../lib/base/amounts.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { hex } from '../../../lib/wire/ids.ts'
@@ -48,8 +49,8 @@ export class Offenders {
     ]
     const [bytes, kind] = kinds.reduce((a, b) => (b[0] > a[0] ? b : a))
     const text =
-      `${nameOf(holding.holder)} held ${sizeText(bytes)} for ${kind}, and was disconnected: ` +
-      `all clients held ${sizeText(allBytes)}, and the limit is ${sizeText(maxBytes)}`
+      `${nameOf(holding.holder)} held ${shownBytes(bytes)} for ${kind}, and was disconnected: ` +
+      `all clients held ${shownBytes(allBytes)}, and the limit is ${shownBytes(maxBytes)}`
     this.#latest = { text, atMs: this.#clock.monotonicMs() }
     return text
   }
@@ -61,14 +62,10 @@ export class Offenders {
 }
 
 export function watchesText(holder: Holder): string {
-  const size = sizeText(holder.watchBytes())
+  const size = shownBytes(holder.watchBytes())
   return `the watches of ${nameOf(holder)} need ${size}: its new watches are refused`
 }
 
 function nameOf({ client, sessionId }: Holder): string {
   return sessionId === 0n ? `client ${client}` : `session ${hex(sessionId)} from ${client}`
-}
-
-export function sizeText(bytes: number): string {
-  return bytes < 2 ** 20 ? `${Math.round(bytes / 1024)} KiB` : `${Math.round(bytes / 2 ** 20)} MiB`
 }

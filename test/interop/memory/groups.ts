@@ -1,8 +1,8 @@
 /** A control group with a memory limit for each member. The kernel kills one that exceeds it. */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { QuorumAddress } from '../../../lib/wire/config-string.ts'
-import { readSystemFile } from '../../../node/io/process/control-groups.ts'
 import { loopback, type Place, type Route } from '../ensemble/ensemble.ts'
 import { ALLOCATOR_SETTING } from '../harness/allocator.ts'
 

@@ -16,6 +16,18 @@ export const readSystemFile: ReadFile = path => {
   }
 }
 
+/** The files with limits, and the keys of memory.stat for memory that cannot be dropped. */
+const VERSIONS = {
+  1: { files: ['memory.limit_in_bytes'], used: /^total_(?:rss|shmem) (\d+)$/gm },
+  2: { files: ['memory.max', 'memory.high'], used: /^(?:anon|shmem|sock) (\d+)$/gm },
+} as const
+
+export interface MemoryLimit {
+  readonly bytes: number
+  /** Unlike in `process.availableMemory`, the page cache counts as free. */
+  readonly freeBytes: () => number
+}
+
 interface Group {
   readonly version: 1 | 2
   /** Its folder, then those of its ancestors as far as they are mounted. */
@@ -34,20 +46,31 @@ export class ControlGroup {
 
   /** The smallest limit that applies now; infinite: there is none. */
   limitBytes(): number {
+    const limits = this.limits().map(({ bytes }) => bytes)
+    // Version 1 also tells of ancestors that a container cannot see.
+    const hidden = this.#group?.version === 1 ? this.#statistic('hierarchical_memory_limit') : 0
+    return Math.min(hidden || Number.POSITIVE_INFINITY, ...limits)
+  }
+
+  /** Of the group and of its ancestors. */
+  limits(): readonly MemoryLimit[] {
     // An administrator may move a running process.
     const membership = this.#read('/proc/self/cgroup')
     if (membership !== this.#membership && membership !== '') {
       this.#group = findGroup(membership, this.#read('/proc/self/mountinfo'))
       this.#membership = membership
     }
-    const { version, folders = [] } = this.#group ?? {}
-    const names = version === 1 ? ['memory.limit_in_bytes'] : ['memory.max', 'memory.high']
-    const limits = folders.flatMap(folder =>
-      names.map(name => Number(this.#read(join(folder, name)))),
-    )
-    // Version 1 also tells of ancestors that a container cannot see.
-    if (version === 1) limits.push(this.#statistic('hierarchical_memory_limit'))
-    return Math.min(...limits.filter(bytes => bytes > 0))
+    const { version = 2, folders = [] } = this.#group ?? {}
+    const { files, used } = VERSIONS[version]
+    return folders.flatMap(folder => {
+      const values = files.map(file => Number(this.#read(join(folder, file))))
+      const bytes = Math.min(...values.filter(value => value > 0))
+      const freeBytes = (): number => {
+        const uses = [...this.#read(join(folder, 'memory.stat')).matchAll(used)]
+        return uses.reduce((free, [, each]) => free - Number(each), bytes)
+      }
+      return Number.isSafeInteger(bytes) ? { bytes, freeBytes } : []
+    })
   }
 
   /** The buffers of the group's sockets. Only version 2 counts them towards the limit. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ControlGroup } from './control-groups.ts'
-import { socketBytesByPeer } from './socket-table.ts'
 
 const VERSION_2 = '30 24 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw\n'
 
@@ -18,6 +17,7 @@ function groupOf(membership: string, mounts: string, files: Record<string, strin
 test('version 2: the smallest memory.max or memory.high of all ancestors, as it is now', () => {
   const files = {
     'a.slice/memory.max': '500\n',
+    'a.slice/memory.stat': 'anon 100\nfile 300\nsock 20\n',
     'a.slice/memory.high': 'max\n',
     'a.slice/zk.service/memory.max': 'max\n',
     'a.slice/zk.service/memory.stat': 'anon 9\nsock 4096\n',
@@ -26,6 +26,10 @@ test('version 2: the smallest memory.max or memory.high of all ancestors, as it 
   assert.deepEqual([group.limitBytes(), group.socketBytes()], [500, 4096])
   files['a.slice/memory.high'] = '400\n'
   assert.equal(group.limitBytes(), 400)
+  assert.deepEqual(
+    group.limits().map(({ freeBytes }) => freeBytes()),
+    [280],
+  )
 })
 
 test('a container sees its own group at the top of the mount', () => {
@@ -40,18 +44,4 @@ test('a container sees its own group at the top of the mount', () => {
 
 test('without control groups there is no limit', () => {
   assert.equal(groupOf('', '', {}).limitBytes(), Number.POSITIVE_INFINITY)
-})
-
-test('the buffers of sockets are found under the addresses that connections have', () => {
-  const line = (peer: string, queues: string): string => `   1: 00:0885 ${peer} 01 ${queues} 00:0\n`
-  const tables = [
-    line('0200007F:1000', '00000100:00000001') + line('0200007F:1001', '00000000:00000000'),
-    line('0000000000000000FFFF00000300007F:0010', '00000002:00000000') +
-      line('00000000000000000000000001000000:0010', '00000000:00000003'),
-  ]
-  assert.deepEqual(Object.fromEntries(socketBytesByPeer(() => tables.shift() ?? '')), {
-    '127.0.0.2:4096': 257,
-    '127.0.0.3:16': 2,
-    '0:0:0:0:0:0:0:1:16': 3,
-  })
 })
