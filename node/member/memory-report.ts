@@ -8,7 +8,7 @@ import { largestSubtree, type Subtree } from '../tree/largest-subtree.ts'
 /** Use that wavers at the limit must not fill the log. */
 const RELIEVED = 0.95
 const TREE_REMEDY = 'zk du shows the subtrees; delete znodes, or give the voters more memory'
-const CLIENT_REMEDY = 'correct or restart that client, or give this member more memory'
+const CLIENT_REMEDY = 'correct or restart the client, or give this member more memory'
 
 export class MemoryReport {
   readonly #pipeline: Pipeline
@@ -25,7 +25,7 @@ export class MemoryReport {
 
   /** What is refused, as of the last check. */
   get trouble(): string | undefined {
-    const texts = [this.#isTreeFull ? this.#treeText() : undefined, this.#clientText]
+    const texts = [this.#clientText, this.#isTreeFull ? this.#treeText() : undefined]
     return texts.filter(text => text !== undefined).join('; ') || undefined
   }
 
@@ -38,9 +38,9 @@ export class MemoryReport {
     const [wasTreeFull, hadClient] = [this.#isTreeFull, this.#clientText !== undefined]
     const fullBytes = memory.tree.bytes * (wasTreeFull ? RELIEVED : 1)
     this.#isTreeFull = database.tree.footprintBytes >= fullBytes
-    this.#clientText = this.#watchesText() ?? memory.offenders.latest
-    if (this.#isTreeFull && !wasTreeFull) this.#reportTree()
+    this.#clientText = this.#watchesText() ?? this.#crowdText() ?? memory.offenders.latest
     if (this.#clientText !== undefined && !hadClient) this.#report(this.#clientText, CLIENT_REMEDY)
+    if (this.#isTreeFull && !wasTreeFull) this.#reportTree()
     if ((wasTreeFull || hadClient) && this.trouble === undefined) {
       this.#log.info('there is free memory again')
     }
@@ -71,13 +71,25 @@ export class MemoryReport {
     const { bytes, ofOthers, ownBytes } = memory.tree
     const other = ofOthers?.member === undefined ? 'a voter' : `member ${ofOthers.member}`
     const has = `${bytes === ownBytes ? 'this member' : other} has memory for ${shownBytes(bytes)}`
+    const beside = bytes === ownBytes && memory.tree.isLowered ? ' beside its many clients' : ''
     const { path = '/', part = 1 } = this.#largest ?? {}
     const cause = path === '/' ? '' : ` (about ${Math.round(part * 100)} % for ${path})`
     const { footprintBytes } = database.tree
     const isHeard = role !== 'learner' || (ofOthers?.bytes ?? Infinity) <= bytes
     const refusal = `writes that add data ${footprintBytes < bytes ? 'will soon be' : 'are'} refused`
     const result = isHeard ? refusal : 'it may run out of memory'
-    return `the tree needs ${shownBytes(footprintBytes)}${cause}, and ${has}: ${result}`
+    return `the tree needs ${shownBytes(footprintBytes)}${cause}, and ${has}${beside}: ${result}`
+  }
+
+  #crowdText(): string | undefined {
+    const { connections, memory, watches } = this.#pipeline
+    if (!this.#isTreeFull || !memory.tree.isLowered) return undefined
+    const byAddress = [...Map.groupBy(connections, ({ remote }) => remote.address)]
+    const [address, most = []] = byAddress.sort(([, a], [, b]) => b.length - a.length)[0] ?? []
+    return (
+      `${connections.size} connections (${most.length} from ${address}) with ` +
+      `${shownBytes(watches.heldBytes)} of watches have lowered the limit of the tree`
+    )
   }
 
   #watchesText(): string | undefined {

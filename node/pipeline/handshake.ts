@@ -31,10 +31,8 @@ export function handleConnect(pipeline: Pipeline, connection: Connection, reader
     connection.close(refusal)
     return false
   }
-  const { address } = connection.remote
-  if (request.sessionId === 0n && !pipeline.memory.sessions.admits(address)) {
+  if (!pipeline.memory.admitsSession(connection.remote.address, request.sessionId === 0n)) {
     pipeline.metrics.connection_rejected.value++
-    pipeline.memory.offenders.refusedAddress(address, 'sessions')
     connection.close('memory is short')
     return false
   }

@@ -105,6 +105,11 @@ export class PendingChanges {
     return words[base + CZXID] === this.#zxidHigh && words[base + CZXID + 1] === this.#zxidLow
   }
 
+  /** Whether the current transaction has created the znode or set its value. */
+  hasNewValue({ words, base }: PendingNode): boolean {
+    return words[base + MZXID] === this.#zxidHigh && words[base + MZXID + 1] === this.#zxidLow
+  }
+
   begin(zxid: Zxid, timeMs: number): void {
     invariant(this.#touchedCount === 0, 'one transaction is prepared at a time')
     this.#zxid = zxid

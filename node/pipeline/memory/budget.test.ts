@@ -131,6 +131,25 @@ test('an address that floods the member with connections is refused, and pays fi
   assert.equal(memory.tree.bytes, 7.5 * MIB * 0.75, 'the tree leaves memory to small sessions')
 })
 
+test('an address with too many sessions can still send four-letter words', () => {
+  const { member, memory } = smallMember()
+  for (let i = 0; i < 1200; i++) {
+    member.open().attach()
+    member.settle()
+  }
+  const admitted = [memory.admitsSession('127.0.0.1', true), memory.admitsConnection('127.0.0.1')]
+  assert.deepEqual([...admitted, memory.offenders.disconnections], [false, true, 0])
+})
+
+test('a crowd of small watchers displaces neither a larger cache nor a new client', () => {
+  const { member, memory } = smallMember()
+  const cache = member.connect()
+  watch(cache, 20)
+  for (let i = 0; i < 300; i++) watch(member.connect(), 3)
+  assert.ok(memory.offenders.disconnections > 0)
+  assert.deepEqual([cache.isOpen, watch(member.connect(), 1)], [true, 1])
+})
+
 test('an address that abandons its sessions gets no more, and another one does', () => {
   const { member } = smallMember()
   const opens = (address: string): boolean => {

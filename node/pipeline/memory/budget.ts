@@ -9,7 +9,15 @@ import type { Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
 import { type MemoryShares, memoryShares } from '../../config/memory.ts'
 import type { Database } from '../../tree/database.ts'
-import { byBuffers, byLasting, descending, type Holder, Holding, sum } from './holdings.ts'
+import {
+  addressesAbove,
+  byBuffers,
+  byLasting,
+  descending,
+  type Holder,
+  Holding,
+  sum,
+} from './holdings.ts'
 import { Offenders } from './offenders.ts'
 import { SessionCount } from './session-count.ts'
 import type { SystemMemory } from './system-memory.ts'
@@ -46,8 +54,8 @@ interface Owner {
 
 export class MemoryBudget {
   readonly tree: TreeLimit
-  readonly sessions: SessionCount
   readonly offenders: Offenders
+  readonly #sessions: SessionCount
   readonly #owner: Owner
   readonly #ports: Ports
   #shares: MemoryShares
@@ -64,7 +72,9 @@ export class MemoryBudget {
   #excessBytes = 0
   #baseBytes = 0
   #largestWatchBytes = 0
-  #floodingAddresses: ReadonlySet<string> = new Set()
+  /** Addresses with too many connections, and those with too many that have no session. */
+  #crowded: ReadonlySet<string> = new Set()
+  #flooding: ReadonlySet<string> = new Set()
   #areSocketsLarge = false
 
   constructor(owner: Owner, ports: Ports) {
@@ -74,7 +84,7 @@ export class MemoryBudget {
     this.#maxBytes = this.#shares.clientBytes
     this.offenders = new Offenders(ports)
     this.tree = new TreeLimit(this, owner, ports.memory.heapLimitBytes)
-    this.sessions = new SessionCount(this, owner)
+    this.#sessions = new SessionCount(this, owner)
   }
 
   get shares(): MemoryShares {
@@ -136,7 +146,7 @@ export class MemoryBudget {
     const holding = this.#holdings.get(holder)
     if (holding === undefined || this.#pinnedBytes <= this.#shares.clientBytes) return
     holding.replyBytes += bytes
-    this.#drop(holding, this.#usedBytes + this.#pinnedBytes, this.#maxBytes)
+    this.#drop(holding, this.#usedBytes + this.#pinnedBytes, this.#shares.clientBytes)
   }
 
   add(holder: Holder): void {
@@ -163,10 +173,17 @@ export class MemoryBudget {
     return heldBytes <= this.#smallBytes || heldBytes < this.#largestWatchBytes * AS_LARGE
   }
 
-  /** Whether a client may connect from this address. */
+  /** Four-letter words pass even if sessions do not, so that probes and `zk status` work. */
   admitsConnection(address: string): boolean {
-    if (!this.#floodingAddresses.has(address)) return true
+    if (!this.#flooding.has(address)) return true
     this.offenders.refusedAddress(address, 'connections')
+    return false
+  }
+
+  /** Whether a connection from this address may have a session. */
+  admitsSession(address: string, isNew: boolean): boolean {
+    if (!this.#crowded.has(address) && (!isNew || this.#sessions.admits(address))) return true
+    this.offenders.refusedAddress(address, 'sessions')
     return false
   }
 
@@ -231,7 +248,7 @@ export class MemoryBudget {
       heldBytes += each.lastingBytes + each.bufferBytes
       kernelBytes += each.kernelBytes
     }
-    const othersBytes = this.#owner.database.tree.footprintBytes + this.sessions.bytes
+    const othersBytes = this.#owner.database.tree.footprintBytes + this.#sessions.bytes
     // The sums know nothing of garbage, free blocks and the links between members.
     const processMaxBytes = safeBytes - Math.max(socketBytes, kernelBytes)
     this.#excessBytes = memory.usedBytes(processMaxBytes) - processMaxBytes
@@ -248,10 +265,11 @@ export class MemoryBudget {
     maxBytes: number,
     payers: (all: readonly Holding[]) => readonly Holding[],
   ): number {
-    let bytes = sum(this.#holdings.values(), bytesOf)
+    const allBytes = sum(this.#holdings.values(), bytesOf)
+    let bytes = allBytes
     if (bytes <= maxBytes) return bytes
     for (const payer of payers([...this.#holdings.values()])) {
-      this.#drop(payer, bytes, maxBytes)
+      this.#drop(payer, allBytes, maxBytes)
       bytes -= bytesOf(payer)
       if (bytes <= maxBytes * RELIEVED) break
     }
@@ -271,21 +289,18 @@ export class MemoryBudget {
 
   #findLargest(isFull: boolean): void {
     const smallBytes = this.#smallBytes
-    const ofAddress = new Map<string, number>()
     let ofSmallBytes = 0
     this.#baseBytes = 0
     this.#largestWatchBytes = 0
-    for (const { baseBytes, holder, lastingBytes, watchBytes } of this.#holdings.values()) {
+    for (const { baseBytes, lastingBytes, watchBytes } of this.#holdings.values()) {
       this.#baseBytes += baseBytes
       this.#largestWatchBytes = Math.max(this.#largestWatchBytes, watchBytes)
-      if (watchBytes > smallBytes) continue
-      ofSmallBytes += lastingBytes
-      const { address } = holder.remote
-      if (isFull) ofAddress.set(address, (ofAddress.get(address) ?? 0) + lastingBytes)
+      if (watchBytes <= smallBytes) ofSmallBytes += lastingBytes
     }
-    const leastBytes = Math.max(this.#largestWatchBytes, this.#maxBytes / 8)
-    const flooding = [...ofAddress].filter(([, bytes]) => bytes > leastBytes)
-    this.#floodingAddresses = new Set(flooding.map(([address]) => address))
+    const all = isFull ? [...this.#holdings.values()] : []
+    const withoutSession = all.filter(each => each.holder.sessionId === 0n)
+    this.#crowded = addressesAbove(all, Math.max(this.#largestWatchBytes, this.#maxBytes / 4))
+    this.#flooding = addressesAbove(withoutSession, this.#maxBytes / 16)
     this.tree.leaveToClients(ofSmallBytes / REFUSED_PART)
   }
 }

@@ -27,6 +27,8 @@ const AGE_STEP_MS = 250
 const AGE_WEIGHT_MAX = 16
 /** Among small holders that differ by less, the newest pays first. */
 const ALIKE_BYTES: number = 16 << 10
+/** A large holder pays before small ones, unless one address has so many times as much. */
+const LARGE_WEIGHT = 8
 
 /** The memory of one holder at the last review. */
 export class Holding {
@@ -87,8 +89,8 @@ export function byBuffers(all: readonly Holding[], giantBytes: number, nowMs: nu
 }
 
 /**
- * The order in which holders pay for connections and watches: large ones by their size, then the
- * small ones of the addresses that hold most. `all` is in the order of arrival.
+ * The order in which holders pay for connections and watches. The small ones of an address count
+ * together. `all` is in the order of arrival.
  */
 export function byLasting(all: readonly Holding[], smallBytes: number): Holding[] {
   const small = all.filter(each => each.watchBytes <= smallBytes)
@@ -101,10 +103,14 @@ export function byLasting(all: readonly Holding[], smallBytes: number): Holding[
     ofAddress.set(address, bytes)
     rank.set(each, bytes)
   }
-  return [
-    ...descending(all, each => (rank.has(each) ? 0 : each.lastingBytes)),
-    ...descending(small, each => rank.get(each) ?? 0),
-  ]
+  return descending(all, each => rank.get(each) ?? each.lastingBytes * LARGE_WEIGHT)
+}
+
+/** The addresses whose connections need more than this. */
+export function addressesAbove(all: Iterable<Holding>, bytes: number): ReadonlySet<string> {
+  const byAddress = [...Map.groupBy(all, each => each.holder.remote.address)]
+  const large = byAddress.filter(([, own]) => sum(own, each => each.baseBytes) > bytes)
+  return new Set(large.map(([address]) => address))
 }
 
 /** Without those of rank 0. */

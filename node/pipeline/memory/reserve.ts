@@ -1,6 +1,6 @@
 /**
  * The part of the tree's memory that only coordination may use: small ephemeral znodes, their
- * parents, and counters.
+ * parents, and counters. An administrator can also stop the writer, by a quota or an ACL.
  *
  * A session may hold a fixed part of what is still free. So each greedy session gets less than the
  * one before, and a modest one always finds some (Choudhury and Hahne, "Dynamic queue length
@@ -8,6 +8,7 @@
  */
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import { parentLength } from '../../../lib/wire/path-bytes.ts'
+import { isWithin, QUOTA_PATH } from '../../../lib/wire/paths.ts'
 import { OwnerKind } from '../../tree/owner.ts'
 import type { PendingChanges } from '../pending-changes.ts'
 import type { PendingNode } from '../pending-nodes.ts'
@@ -17,6 +18,8 @@ const EPHEMERAL_VALUE_MAX_BYTES: number = 16 << 10
 /** An epoch or a count, or the address that Curator writes by default. */
 const TINY_VALUE_MAX_BYTES = 40
 const PATH_MAX_BYTES = 1024
+/** For a quota, or for a short ACL list. */
+const RULE_MAX_BYTES: number = 4 << 10
 /**
  * Nothing tells the parent of a lock from any other empty znode until an ephemeral one follows. A
  * session may create this many before that.
@@ -63,8 +66,9 @@ export class Reserve {
     const [ephemerals = [], parents = []] = [byUse.get('ephemeral'), byUse.get('parent')]
     if (byUse.has(undefined) || !this.#admitsParents(account, changes, parents)) return false
     for (const node of parents) {
-      account.unproven.add(this.#book(account, node))
-      this.#unprovenBytes += node.growthBytes
+      const grant = this.#book(account, node)
+      account.unproven.add(grant)
+      this.#unprovenBytes += grant.bytes
     }
     for (const node of ephemerals) this.#book(account, node)
     if (ephemerals.length > 0) for (const grant of account.unproven) this.#prove(grant)
@@ -89,6 +93,7 @@ export class Reserve {
     if (nodes.length === 0) return true
     if (account.unproven.size + nodes.length > UNPROVEN_MAX) return false
     const isCrowded = nodes.some(({ view, start, length }) => {
+      if (length === 0) return false
       const parent = changes.lookBytes(view, start, parentLength(view, start, length))
       return (parent?.childCount ?? 0) > CROWD
     })
@@ -132,7 +137,11 @@ function useOf(changes: PendingChanges, node: PendingNode): Use | undefined {
     if (valueBytes > EPHEMERAL_VALUE_MAX_BYTES) return undefined
     return changes.isNew(node) ? 'ephemeral' : 'existing'
   }
+  if (!changes.hasNewValue(node) || isWithin(node.path, QUOTA_PATH)) {
+    // These are as rare as unproven parents, and last as long.
+    return node.growthBytes > RULE_MAX_BYTES ? undefined : 'parent'
+  }
   if (valueBytes > TINY_VALUE_MAX_BYTES) return undefined
-  if (!changes.isNew(node)) return node.growthBytes > TINY_VALUE_MAX_BYTES ? undefined : 'existing'
+  if (!changes.isNew(node)) return 'existing'
   return valueBytes === 0 || kind === OwnerKind.container ? 'parent' : undefined
 }

@@ -120,6 +120,21 @@ test('empty znodes without an ephemeral one cannot use up the reserve', () => {
   assert.equal(errorOf(client, client.create('/lock/a', null, ephemeral)), ok)
 })
 
+test('an administrator can set a quota and an ACL in a full tree', () => {
+  const { client } = fullMember()
+  const acl = [{ perms: 17, scheme: 'world', id: 'anyone' }]
+  const { type, write } = requestOf('setAcl', { path: '/', acl, version: -1 })
+  const xids = [
+    client.create('/zookeeper/quota/n0'),
+    client.create('/zookeeper/quota/n0/zookeeper_limits', Buffer.from('count=-1,bytes=1000')),
+    client.ask(type, write),
+  ]
+  assert.deepEqual(
+    xids.map(xid => errorOf(client, xid)),
+    [ok, ok, ok],
+  )
+})
+
 test('a tree far above a lowered limit has a reserve too', () => {
   const { member, client } = fullMember()
   member.pipeline.memory.tree.ofOthers = { bytes: 4 << 20 }

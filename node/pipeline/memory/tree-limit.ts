@@ -58,6 +58,11 @@ export class TreeLimit {
     return (this.bytes * reserveBytes) / (dataBytes - reserveBytes)
   }
 
+  /** Whether this member's own limit is lower because of its clients. */
+  get isLowered(): boolean {
+    return this.#leftPart > 0
+  }
+
   get isNearlyFull(): boolean {
     return this.#owner.database.tree.footprintBytes >= this.bytes * NEARLY
   }
