@@ -55,6 +55,20 @@ export function standingText(member: PeerId): string {
   )
 }
 
+/** For a decision that has led to no quorum. Of two with one epoch, neither replaces the other. */
+export function noQuorumText(member: PeerId, disks: readonly MemberDisk[]): string {
+  const own = disks.find(disk => disk.member === member)?.report
+  const rival = disks.find(
+    ({ report: { ensembleId, recovery } }) =>
+      recovery !== undefined &&
+      recovery.epoch === own?.recovery?.epoch &&
+      ensembleId !== own.ensembleId,
+  )
+  if (rival === undefined)
+    return `Member ${member} has no quorum yet. Start its voters, or decide again.`
+  return `Another decision chose member ${rival.member} at the same moment. The members wait until you decide again.`
+}
+
 /** Equal for two looks at the disks if a decision for `member` means the same after both. */
 export function meaningOf(member: PeerId, disks: readonly MemberDisk[]): string {
   const chosen = disks.find(disk => disk.member === member)

@@ -16,6 +16,7 @@ import {
   lossesOf,
   type MemberDisk,
   meaningOf,
+  noQuorumText,
   noticesOf,
   standingText,
   votersText,
@@ -132,7 +133,7 @@ export async function recover(
   const hasQuorum = await serves(chosen)
   const outcome = hasQuorum
     ? `Member ${member} serves with a quorum.`
-    : `Member ${member} has no quorum yet. Start its voters, or decide again.`
+    : noQuorumText(member, (await look().catch(() => view)).disks)
   const left = hasQuorum ? await awaitLosers(chosen.own, view, look) : undefined
   const isSplit = left?.isSplit === true
   return {
