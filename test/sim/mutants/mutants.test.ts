@@ -14,7 +14,8 @@ test('every mistake still has its place in the production code, and can be loade
     const wrong = withMistake(source, mutant)
     assert.notEqual(wrong, source, mutant.name)
     assert.doesNotThrow(() => stripTypeScriptTypes(wrong), mutant.name)
-    const { scene } = mutant
+  }
+  for (const { scene } of MUTANTS) {
     assert.ok(scene === undefined || SCENES.some(({ name }) => name === scene))
   }
   const names = new Set(MUTANTS.map(({ name }) => name))

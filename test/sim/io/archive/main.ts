@@ -11,11 +11,19 @@ import { installRuntime } from './runtime.ts'
 const HELP = `npm run sim:archive -- [options]
   --seed N       the first seed (1)
   --seeds N      how many (100)
+  --episode TEXT plays only the episode whose name contains this text
   --trace        prints episodes and the logs of the archivers
   --mutant NAME  plants this mistake, and stops at the first violation
   --mutants      does so for each mistake; fails if one stays unnoticed
 `
-const options = readOptions(HELP, { seed: 1, seeds: 100, trace: false, mutant: '', mutants: false })
+const options = readOptions(HELP, {
+  seed: 1,
+  seeds: 100,
+  episode: '',
+  trace: false,
+  mutant: '',
+  mutants: false,
+})
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`)
@@ -48,7 +56,7 @@ async function playSeeds(): Promise<boolean> {
   installRuntime()
   let hasHeld = true
   for (let seed = options.seed; seed < options.seed + options.seeds; seed++) {
-    const { world, checker } = await play(seed)
+    const { world, checker } = await play(seed, mutant?.scene ?? options.episode)
     if (options.trace) say(world.recentTrace.join('\n'))
     say(
       `seed ${seed}: ${world.events} events, ${checker.restores} restores, trace ${world.traceHash}`,

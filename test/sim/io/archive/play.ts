@@ -8,11 +8,17 @@ import { DeadEnd, Stage } from './stage.ts'
 
 const RANDOM_EPISODES = 2
 
-/** Seeds take each episode in turn, after some random ones. */
-export async function play(seed: number): Promise<{ world: World; checker: Checker }> {
+/** Seeds take each episode in turn, after some random ones. `only` is a part of one name. */
+export async function play(
+  seed: number,
+  only: string,
+): Promise<{ world: World; checker: Checker }> {
   const world = new World(seed)
   const all = Object.entries(EPISODES)
-  const episodes = Array.from({ length: RANDOM_EPISODES }, () => world.random.pick(all))
+  const random = Array.from({ length: RANDOM_EPISODES }, () => world.random.pick(all))
+  const named = all.filter(([name]) => name.includes(only))
+  if (named.length === 0) throw new Error(`there is no episode "${only}"`)
+  const episodes = only === '' ? [...random, all[seed % all.length]!] : named
   const checker = await simulate(world, async () => {
     const stage = new Stage(world)
     const settle = async (): Promise<void> => {
@@ -24,7 +30,7 @@ export async function play(seed: number): Promise<{ world: World; checker: Check
     try {
       for (let i = world.random.between(1, 2); i > 0; i--) stage.production.startArchiver()
       await settle()
-      for (const [name, episode] of [...episodes, all[seed % all.length]!]) {
+      for (const [name, episode] of episodes) {
         world.trace(`EPISODE ${name}`)
         await episode(stage)
         await settle()
