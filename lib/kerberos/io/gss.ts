@@ -1,4 +1,5 @@
 /** Names, credentials and security contexts of the library. Calls throw KerberosError. */
+import { withoutKeyVersion } from '../key-version.ts'
 import {
   type Acceptor,
   KerberosError,
@@ -115,6 +116,10 @@ abstract class Context implements SecurityContext {
   }
 }
 
+function says(error: unknown, cause: RegExp): boolean {
+  return error instanceof KerberosError && cause.test(error.message)
+}
+
 class ServerContext extends Context {
   readonly #keys: Pointer
 
@@ -124,6 +129,22 @@ class ServerContext extends Context {
   }
 
   step(token: Uint8Array): Uint8Array {
+    try {
+      return this.#accept(token)
+    } catch (first) {
+      const unversioned = says(first, /kvno/) && withoutKeyVersion(token)
+      if (!unversioned) throw first
+      release(this.handles)
+      try {
+        return this.#accept(unversioned)
+      } catch (second) {
+        // If no key fits, the version that the ticket named is the better clue.
+        throw says(second, /kvno|decrypt/i) ? first : second
+      }
+    }
+  }
+
+  #accept(token: Uint8Array): Uint8Array {
     const gss = library()
     const start = [this.handles.context, this.#keys, input(token), null]
     const proof = gss.bytesOf(output => {

@@ -113,6 +113,16 @@ export async function testFaults(t: TestContext, realm: Realm): Promise<void> {
       assert.equal(await idAt(server, alice), `alice@${REALM}`)
     })
 
+    await t.test('the right key counts under any version number, as in Java', async () => {
+      for (const version of ['1', '9', '300']) {
+        await kdc.admin('modprinc', '-kvno', version, SERVICE)
+        const token = await tokenOf('alice', keytab)
+        assert.equal(await answerTo(server, token), ErrorCode.ok)
+        assert.equal(await answerTo(server, token), ErrorCode.authFailed, 'a replay')
+      }
+      assert.match((await whoami(server, { ZK_KERBEROS: `alice:${keytab}` })).stdout, /alice@/)
+    })
+
     await t.test('a silent KDC stops only clients without a ticket', async () => {
       const proxy = await Proxy.start(server.port)
       try {
