@@ -24,7 +24,10 @@ jobs:
   # As root in Debian, whose packages the tests install for their peers.
   interop:
     runs-on: ubuntu-24.04
-    container: node:24-bookworm
+    container:
+      image: node:24-bookworm
+      # For mounts, loop devices, network namespaces and control groups. Without them, tests are skipped.
+      options: --privileged --cgroupns=host --volume /dev:/dev
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
@@ -36,7 +39,6 @@ jobs:
       - run: npm ci
       - run: npm run test:interop
 
-  # The project's own cluster needs control groups of version 1, which these runners lack.
   kubernetes:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

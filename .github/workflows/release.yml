@@ -32,9 +32,11 @@ jobs:
           package-manager-cache: false
       - name: The tag names the version of package.json
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
+      # The image with Kerberos installs packages for each processor.
+      - uses: docker/setup-qemu-action@v3
       - name: Log in
         run: |
           buildah login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
-      - run: npm run release -- --builder buildah --registry "ghcr.io/${GITHUB_REPOSITORY,,}"
+      - run: npm run release -- --kerberos --builder buildah --registry "ghcr.io/${GITHUB_REPOSITORY,,}"
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md build/release/*

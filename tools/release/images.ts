@@ -1,10 +1,12 @@
-/** Builds, saves and pushes the two images with buildah, podman or docker. */
+/** Builds, saves and pushes the images with buildah, podman or docker. */
 import { rmSync } from 'node:fs'
 import { Failure, isInstalled, run, say } from './programs.ts'
 import { packageVersion } from './version.ts'
 
 export const TARGETS = ['node', 'operator'] as const
 export type Target = (typeof TARGETS)[number]
+/** The build of `kerberos` needs the network, and an emulator for another processor. */
+export type ReleaseTarget = Target | 'kerberos'
 
 /** The first installed one is the default. The first two need no daemon. */
 const BUILDERS: readonly string[] = ['buildah', 'podman', 'docker']
@@ -67,12 +69,12 @@ export class Images {
   }
 
   /** Without a registry, the prefix makes all builders and container runtimes use one name. */
-  repositoryOf(target: Target): string {
+  repositoryOf(target: ReleaseTarget): string {
     return `${this.registry ?? 'docker.io/library'}/zkcluster-${target}`
   }
 
   /** The name for all processors. */
-  nameOf(target: Target): string {
+  nameOf(target: ReleaseTarget): string {
     return `${this.repositoryOf(target)}:${this.#tag}`
   }
 
@@ -80,7 +82,7 @@ export class Images {
    * Builds each processor's image from the staged files, and hands it to `use` while it has the
    * name of `nameOf`.
    */
-  build(target: Target, arches: readonly string[], use?: (arch: string) => void): void {
+  build(target: ReleaseTarget, arches: readonly string[], use?: (arch: string) => void): void {
     // The OCI format has no HEALTHCHECK. A provenance record would turn the image into an index.
     const format = this.#isDocker ? ['--provenance=false'] : ['--format=docker', ...this.#tls]
     const values = [`BASE=${this.base}`, `VERSION=${packageVersion()}`, `REVISION=${revision()}`]
@@ -97,7 +99,7 @@ export class Images {
   }
 
   /** Writes the image that was built last, for `docker load`. */
-  save(target: Target, path: string): void {
+  save(target: ReleaseTarget, path: string): void {
     const name = this.nameOf(target)
     rmSync(path, { force: true })
     if (this.#builder === 'buildah') this.#run('push', name, `docker-archive:${path}:${name}`)
@@ -105,7 +107,7 @@ export class Images {
   }
 
   /** Pushes the built images under one name. */
-  push(target: Target, arches: readonly string[]): void {
+  push(target: ReleaseTarget, arches: readonly string[]): void {
     const name = this.nameOf(target)
     const parts = arches.map(arch => `${name}-${arch}`)
     say(`Pushing ${name}`)

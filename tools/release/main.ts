@@ -1,8 +1,10 @@
 /** `npm run release`: everything that a version ships (docs/operations/release.md). */
+
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
+import type { ReleaseTarget } from './images.ts'
 import { IMAGE_OPTIONS, IMAGE_USAGE, Images, TARGETS } from './images.ts'
 import { CHARTS, installYaml, packageChart } from './manifests.ts'
 import { Failure, isInstalled, ROOT, run, runMain, say } from './programs.ts'
@@ -14,32 +16,39 @@ const VERSION = packageVersion()
 
 const USAGE = `npm run release -- [options]: writes version ${VERSION} to build/release/
 ${IMAGE_USAGE}
-  --arch LIST           processors of the images (default: amd64,arm64)`
+  --arch LIST           processors of the images (default: amd64,arm64)
+  --kerberos            also the image with Kerberos; needs the network, and QEMU for other processors`
 
 runMain(USAGE, () => {
   const arch = { type: 'string', default: 'amd64,arm64' } as const
-  const { values } = parseArgs({ options: { ...IMAGE_OPTIONS, arch, help: { type: 'boolean' } } })
+  const flag = { type: 'boolean' } as const
+  const { values } = parseArgs({ options: { ...IMAGE_OPTIONS, arch, kerberos: flag, help: flag } })
   if (values.help) return say(USAGE)
   const images = new Images(values, VERSION)
+  const targets = values.kerberos ? ([...TARGETS, 'kerberos'] as const) : TARGETS
   const arches = values.arch.split(',')
   if (!isInstalled('helm')) throw new Failure('the charts need helm 3 or 4 on the PATH')
   const outdated = filesOfOtherVersions().join(', ')
   if (outdated !== '') {
     throw new Failure(`${outdated}: expected version ${VERSION}; \`npm run version\` writes it`)
   }
-  writeRelease(images, arches)
+  writeRelease(images, targets, arches)
   say(`Version ${VERSION} is in ${relative(ROOT, OUT)}/:\n  ${readdirSync(OUT).join('\n  ')}`)
   // Only now, so that a failed build leaves no part of a version in the registry.
-  if (images.registry !== undefined) push(images, arches, values['plain-http'] === true)
+  if (images.registry !== undefined) push(images, targets, arches, values['plain-http'] === true)
 })
 
-function writeRelease(images: Images, arches: readonly string[]): void {
+function writeRelease(
+  images: Images,
+  targets: readonly ReleaseTarget[],
+  arches: readonly string[],
+): void {
   rmSync(OUT, { recursive: true, force: true })
   mkdirSync(OUT, { recursive: true })
   say('Building the npm package')
   run(['npm', 'pack', '--pack-destination', OUT])
   run(['npm', 'run', 'stage:images'])
-  for (const target of TARGETS) {
+  for (const target of targets) {
     images.build(target, arches, arch => {
       images.save(target, join(OUT, `zkcluster-${target}-${VERSION}-linux-${arch}.tar`))
     })
@@ -47,22 +56,24 @@ function writeRelease(images: Images, arches: readonly string[]): void {
   for (const chart of CHARTS) packageChart(chart, images, OUT)
   const install = installYaml(target => images.nameOf(target))
   writeFileSync(join(OUT, 'install.yaml'), install)
-  const sbom = JSON.stringify(sbomOf(VERSION, artifactsOf(images)), null, 2)
+  const sbom = JSON.stringify(sbomOf(VERSION, artifactsOf(images, targets)), null, 2)
   writeFileSync(join(OUT, `zkcluster-${VERSION}.cdx.json`), `${sbom}\n`)
   const sums = readdirSync(OUT).map(name => `${sha256Of(join(OUT, name))}  ${name}\n`)
   writeFileSync(join(OUT, 'SHA256SUMS'), sums.join(''))
 }
 
-function artifactsOf(images: Images): readonly Artifact[] {
+function artifactsOf(images: Images, targets: readonly ReleaseTarget[]): readonly Artifact[] {
   const { files } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
     files: readonly string[]
   }
   const packed = files.filter(file => file.startsWith('dist/')).map(file => join(ROOT, file))
   return [
-    ...TARGETS.map(target => ({
+    ...targets.map(target => ({
       type: 'container' as const,
       name: images.repositoryOf(target),
-      folders: [join(ROOT, 'build', 'images', target)],
+      folders: (target === 'kerberos' ? ['node', target] : [target]).map(each =>
+        join(ROOT, 'build', 'images', each),
+      ),
       base: images.base,
     })),
     { type: 'library', name: 'zkcluster', folders: packed },
@@ -73,10 +84,15 @@ function sha256Of(path: string): string {
   return createHash('sha256').update(readFileSync(path)).digest('hex')
 }
 
-function push(images: Images, arches: readonly string[], isPlainHttp: boolean): void {
+function push(
+  images: Images,
+  targets: readonly ReleaseTarget[],
+  arches: readonly string[],
+  isPlainHttp: boolean,
+): void {
   const charts = `oci://${images.registry}/charts`
   const flags = isPlainHttp ? ['--plain-http'] : []
-  for (const target of TARGETS) images.push(target, arches)
+  for (const target of targets) images.push(target, arches)
   for (const chart of CHARTS) {
     say(`Pushing ${charts}/${chart}`)
     run(['helm', 'push', join(OUT, `${chart}-${VERSION}.tgz`), charts, ...flags])

@@ -63,15 +63,26 @@ export function sbomOf(version: string, artifacts: readonly Artifact[]): Sbom {
   }
 }
 
-/** Packages in node_modules folders, and those that the notices of bundles name. */
+/** Packages in node_modules folders or in a lock file, and those that the notices of bundles name. */
 function shippedIn(folder: string): readonly ShippedPackage[] {
-  return globSync('**/{package.json,NOTICES.txt}', { cwd: folder })
+  return globSync('**/{package.json,package-lock.json,NOTICES.txt}', { cwd: folder })
     .sort()
     .flatMap(file => {
       const text = readFileSync(join(folder, file), 'utf8')
       if (PACKAGE_FILE.test(file)) return [JSON.parse(text) as ShippedPackage]
+      if (file === 'package-lock.json') return lockedIn(text)
       return file.endsWith('NOTICES.txt') ? packagesIn(text) : []
     })
+}
+
+/** Packages that the build of an image installs. */
+function lockedIn(text: string): readonly ShippedPackage[] {
+  const { packages } = JSON.parse(text) as {
+    packages: Record<string, ShippedPackage & { readonly os?: readonly string[] }>
+  }
+  return Object.entries(packages)
+    .filter(([path, { os = ['linux'] }]) => path !== '' && os.includes('linux'))
+    .map(([path, entry]) => ({ ...entry, name: path.replace('node_modules/', '') }))
 }
 
 function componentOf({ name, version, license }: ShippedPackage): Component {

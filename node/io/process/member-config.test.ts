@@ -1,4 +1,5 @@
 /** Messages of a member about the place where it should find its configuration. */
+
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
 import { type SpawnSyncReturns, spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -6,6 +7,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { whyNoMounts } from '../../../test/interop/harness/capabilities.ts'
 import { freePorts } from '../dev/free-ports.ts'
 import { listen } from '../http/http-listen.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID, EXIT_UNEXPECTED } from './exit-codes.ts'
@@ -115,7 +117,7 @@ test('a member whose metrics port is taken ends before it joins its ensemble', a
 })
 
 /** Only root can mount a file system. */
-const MOUNTS = { skip: process.platform !== 'linux' || process.getuid?.() !== 0 }
+const MOUNTS = { skip: whyNoMounts() ?? false }
 
 /**
  * Runs a shell script in which /conf is a new file system, and `"$@"` makes a zoo.cfg there from

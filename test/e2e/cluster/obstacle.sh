@@ -17,10 +17,16 @@ command -v apt-get > /dev/null || command -v containerd > /dev/null ||
   { echo "containerd is missing, and there is no apt-get to install it"; exit; }
 [ -x "$BIN/kubelet" ] || command -v go > /dev/null ||
   { echo "Kubernetes is not built in $BIN yet, and Go is missing"; exit; }
-# Nodes get a subtree of each cgroup v1 hierarchy (lib.sh). With cgroup v2 the root would have to delegate its controllers,
-# which this process itself may prevent. That is not implemented, because it could not be tested.
+# Nodes get a subtree of each hierarchy of control groups (lib.sh).
 memory=/sys/fs/cgroup/memory
-[ -d "$memory" ] ||
-  { echo "it has only control groups of version 2, and test/e2e/cluster needs version 1; test:e2e can use another cluster (KUBECONFIG)"; exit; }
+if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
+  memory=/sys/fs/cgroup
+  for controller in cpu cpuset memory pids; do
+    grep -qw "$controller" "$memory/cgroup.controllers" || { echo "control groups lack the controller $controller"; exit; }
+  done
+  # In version 2, only the machine's own root may both have processes and pass on controllers. It has no cgroup.type.
+  [ ! -e "$memory/cgroup.type" ] || [ -z "$(< "$memory/cgroup.procs")" ] ||
+    { echo "the control group of this container cannot pass on its controllers; start it with --cgroupns=host"; exit; }
+fi
 mkdir "$memory/obstacle.$$" 2> /dev/null && rmdir "$memory/obstacle.$$" ||
   { echo "no control groups can be created in $memory"; exit; }

@@ -3,6 +3,7 @@
  * directory. It can be filled to the last byte, and the kernel can limit how fast one process
  * writes to it (blk-throttle). Needs root.
  */
+
 import { spawnSync } from 'node:child_process'
 import {
   closeSync,
@@ -19,6 +20,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { whyNoMounts, whyNotWritable } from '../harness/capabilities.ts'
 import { needProgram, run } from '../peers/command.ts'
 
 /** Limit of a member's writes per second. */
@@ -31,7 +33,8 @@ const V2_ROOT = '/sys/fs/cgroup'
 
 /** Why this process cannot create such disks. Undefined if it can. */
 export function whyNoDisks(): string | undefined {
-  return process.getuid?.() === 0 ? undefined : 'separate disks for members need root'
+  const groups = existsSync(V1_ROOT) ? V1_ROOT : V2_ROOT
+  return whyNoMounts() ?? whyNotWritable('/dev/loop-control') ?? whyNotWritable(groups)
 }
 
 export class SmallDisk {

@@ -1,0 +1,19 @@
+/** What this process may do. Root in a container may do much less than root on a machine. */
+import { spawnSync } from 'node:child_process'
+import { accessSync, constants } from 'node:fs'
+
+/** Undefined if this process can mount file systems. The trial leaves no mount behind. */
+export function whyNoMounts(): string | undefined {
+  const { status } = spawnSync('unshare', ['--mount', 'mount', '-t', 'tmpfs', 'none', '/tmp'])
+  return status === 0 ? undefined : 'mounts need Linux and CAP_SYS_ADMIN'
+}
+
+/** Undefined if this process can write a device, or a folder of control groups. */
+export function whyNotWritable(path: string): string | undefined {
+  try {
+    accessSync(path, constants.W_OK)
+    return undefined
+  } catch {
+    return `${path} is missing or not writable`
+  }
+}
