@@ -197,7 +197,6 @@ spec:
         required:
         - spec
         type: object
-        x-kubernetes-validations: []
     served: true
     storage: true
     subresources:
@@ -550,6 +549,26 @@ spec:
                     - Cluster
                     - Local
                     type: string
+                  ipFamilies:
+                    description: Its families. To change the first one, also delete
+                      the Service.
+                    items:
+                      description: A family.
+                      enum:
+                      - IPv4
+                      - IPv6
+                      type: string
+                    maxItems: 2
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  ipFamilyPolicy:
+                    description: 'Whether the Service has addresses of both IP families.
+                      Absent: of one.'
+                    enum:
+                    - SingleStack
+                    - PreferDualStack
+                    - RequireDualStack
+                    type: string
                   loadBalancerSourceRanges:
                     description: Address ranges that may use the load balancer.
                     items:
@@ -668,6 +687,26 @@ spec:
                         - Cluster
                         - Local
                         type: string
+                      ipFamilies:
+                        description: Its families. To change the first one, also delete
+                          the Service.
+                        items:
+                          description: A family.
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        maxItems: 2
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      ipFamilyPolicy:
+                        description: 'Whether the Service has addresses of both IP
+                          families. Absent: of one.'
+                        enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                        type: string
                       loadBalancerSourceRanges:
                         description: Address ranges that may use the load balancer.
                         items:
@@ -717,6 +756,78 @@ spec:
                   be down. A single voter gets none, because it would block every
                   drain.
                 type: boolean
+              extraServices:
+                description: Further Services for clients, such as those of a former
+                  ensemble. An existing one is taken over with its addresses, once
+                  it has the label `zkcluster.dev/cluster` and no controller. Each
+                  is deleted with its entry, and with the ZkCluster.
+                items:
+                  description: A Service in this namespace that leads to the members.
+                  properties:
+                    annotations:
+                      additionalProperties:
+                        maxLength: 4096
+                        type: string
+                      description: Annotations, for external-dns or a cloud.
+                      maxProperties: 64
+                      type: object
+                    ipFamilies:
+                      description: Its families. To change the first one, also delete
+                        the Service.
+                      items:
+                        description: A family.
+                        enum:
+                        - IPv4
+                        - IPv6
+                        type: string
+                      maxItems: 2
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    ipFamilyPolicy:
+                      description: 'Whether the Service has addresses of both IP families.
+                        Absent: of one.'
+                      enum:
+                      - SingleStack
+                      - PreferDualStack
+                      - RequireDualStack
+                      type: string
+                    name:
+                      description: Its name.
+                      maxLength: 63
+                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                      x-kubernetes-validations:
+                      - message: the endings -headless, -dashboard, -observers and
+                          -N-external are reserved
+                        rule: '!self.matches(''-(headless|dashboard|observers|[0-9]+-external)$'')'
+                    port:
+                      description: 'Its port without TLS. Absent: 2181.'
+                      format: int64
+                      maximum: 65535
+                      minimum: 1
+                      type: integer
+                    securePort:
+                      description: 'Its port for TLS. Absent: 2281.'
+                      format: int64
+                      maximum: 65535
+                      minimum: 1
+                      type: integer
+                    type:
+                      description: 'Absent: an existing Service keeps its type, and
+                        a new one is `ClusterIP`.'
+                      enum:
+                      - ClusterIP
+                      - NodePort
+                      - LoadBalancer
+                      type: string
+                  required:
+                  - name
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               firstId:
                 description: 'Id of the voter with the ordinal 0. The others follow.
                   Absent: 1. Cannot be changed.'
@@ -724,6 +835,30 @@ spec:
                 maximum: 246
                 minimum: 0
                 type: integer
+              headlessService:
+                description: The Service that gives the pods their DNS names.
+                properties:
+                  ipFamilies:
+                    description: Its families. To change the first one, also delete
+                      the Service.
+                    items:
+                      description: A family.
+                      enum:
+                      - IPv4
+                      - IPv6
+                      type: string
+                    maxItems: 2
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  ipFamilyPolicy:
+                    description: 'Whether the Service has addresses of both IP families.
+                      Absent: of one.'
+                    enum:
+                    - SingleStack
+                    - PreferDualStack
+                    - RequireDualStack
+                    type: string
+                type: object
               image:
                 description: 'Image of the members. Absent: that of the operator''s
                   chart.'
@@ -834,6 +969,26 @@ spec:
                       it instead of an address.
                     maxLength: 253
                     pattern: ^[-a-z0-9.$()A-Z]+$
+                    type: string
+                  ipFamilies:
+                    description: Its families. To change the first one, also delete
+                      the Service.
+                    items:
+                      description: A family.
+                      enum:
+                      - IPv4
+                      - IPv6
+                      type: string
+                    maxItems: 2
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  ipFamilyPolicy:
+                    description: 'Whether the Service has addresses of both IP families.
+                      Absent: of one.'
+                    enum:
+                    - SingleStack
+                    - PreferDualStack
+                    - RequireDualStack
                     type: string
                   loadBalancerClass:
                     description: 'Class of the load balancers. Absent: the default
@@ -1105,6 +1260,26 @@ spec:
                         maxLength: 253
                         pattern: ^[-a-z0-9.$()A-Z]+$
                         type: string
+                      ipFamilies:
+                        description: Its families. To change the first one, also delete
+                          the Service.
+                        items:
+                          description: A family.
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        maxItems: 2
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      ipFamilyPolicy:
+                        description: 'Whether the Service has addresses of both IP
+                          families. Absent: of one.'
+                        enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                        type: string
                       loadBalancerClass:
                         description: 'Class of the load balancers. Absent: the default
                           one. Cannot be changed.'
@@ -1277,6 +1452,26 @@ spec:
                         enum:
                         - Cluster
                         - Local
+                        type: string
+                      ipFamilies:
+                        description: Its families. To change the first one, also delete
+                          the Service.
+                        items:
+                          description: A family.
+                          enum:
+                          - IPv4
+                          - IPv6
+                          type: string
+                        maxItems: 2
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      ipFamilyPolicy:
+                        description: 'Whether the Service has addresses of both IP
+                          families. Absent: of one.'
+                        enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
                         type: string
                       loadBalancerSourceRanges:
                         description: Address ranges that may use the load balancer.
@@ -2058,6 +2253,29 @@ spec:
                       maxItems: 16
                       type: array
                       x-kubernetes-list-type: atomic
+                    quota:
+                      description: 'The limits of each of its paths. They replace
+                        the quotas of ZkNodes there. Absent: its ZkNodes choose their
+                        own.'
+                      properties:
+                        bytes:
+                          description: Their data, such as `10Mi`.
+                          maxLength: 32
+                          type: string
+                          x-kubernetes-validations:
+                          - message: expected a size such as 8Gi or 500M; units have
+                              no B
+                            rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
+                        znodes:
+                          description: Znodes, including the top.
+                          format: int64
+                          maximum: 2147483647
+                          minimum: 1
+                          type: integer
+                      type: object
+                      x-kubernetes-validations:
+                      - message: expected znodes or bytes
+                        rule: has(self.znodes) || has(self.bytes)
                   required:
                   - namespace
                   type: object
@@ -3351,7 +3569,6 @@ spec:
         required:
         - spec
         type: object
-        x-kubernetes-validations: []
     served: true
     storage: true
     subresources:
@@ -3512,6 +3729,26 @@ spec:
                       it instead of an address.
                     maxLength: 253
                     pattern: ^[-a-z0-9.$()A-Z]+$
+                    type: string
+                  ipFamilies:
+                    description: Its families. To change the first one, also delete
+                      the Service.
+                    items:
+                      description: A family.
+                      enum:
+                      - IPv4
+                      - IPv6
+                      type: string
+                    maxItems: 2
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  ipFamilyPolicy:
+                    description: 'Whether the Service has addresses of both IP families.
+                      Absent: of one.'
+                    enum:
+                    - SingleStack
+                    - PreferDualStack
+                    - RequireDualStack
                     type: string
                   loadBalancerClass:
                     description: 'Class of the load balancers. Absent: the default
@@ -3683,6 +3920,26 @@ spec:
                     enum:
                     - Cluster
                     - Local
+                    type: string
+                  ipFamilies:
+                    description: Its families. To change the first one, also delete
+                      the Service.
+                    items:
+                      description: A family.
+                      enum:
+                      - IPv4
+                      - IPv6
+                      type: string
+                    maxItems: 2
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  ipFamilyPolicy:
+                    description: 'Whether the Service has addresses of both IP families.
+                      Absent: of one.'
+                    enum:
+                    - SingleStack
+                    - PreferDualStack
+                    - RequireDualStack
                     type: string
                   loadBalancerSourceRanges:
                     description: Address ranges that may use the load balancer.
@@ -4385,9 +4642,7 @@ spec:
     spec:
       serviceAccountName: zk-operator
       securityContext:
-        runAsGroup: 1000
         runAsNonRoot: true
-        runAsUser: 1000
         seccompProfile:
           type: RuntimeDefault
       containers:
@@ -4407,13 +4662,11 @@ spec:
               value: "zkcluster-operator"
             - name: ZKCLUSTER_NODE_IMAGE
               value: "zkcluster-node:0.2.0"
-            - name: ZKCLUSTER_NAMESPACES
-              value: ""
             - name: ZKCLUSTER_CLUSTER_DOMAIN
               value: "cluster.local"
             # OpenShift assigns the users of pods.
             - name: ZKCLUSTER_GIVES_USERS
-              value: "false"
+              value: auto
             - name: ZKCLUSTER_GUARDS_PODS
               value: "false"
             - name: ZKCLUSTER_RATE
@@ -4429,18 +4682,23 @@ spec:
             httpGet:
               path: /healthz
               port: health
+            failureThreshold: 150
             periodSeconds: 2
-            failureThreshold: 60
+            timeoutSeconds: 10
           livenessProbe:
             httpGet:
               path: /healthz
               port: health
-            periodSeconds: 10
+            failureThreshold: 6
+            periodSeconds: 20
+            timeoutSeconds: 15
           readinessProbe:
             httpGet:
               path: /readyz
               port: health
+            failureThreshold: 6
             periodSeconds: 5
+            timeoutSeconds: 10
           resources:
             limits:
               memory: 512Mi

@@ -38,6 +38,10 @@ const client = new Client(account, { ...TIMEOUTS, ending: ending.signal })
 /** A client of its own, so that renewals do not queue behind the calls of reconciliations. */
 const leaseClient = new KubeClient(account, { callMs: LEASE.callMs, retryForMs: LEASE.callMs })
 
+const givesUsers = environment.detectsOpenShift
+  ? await client.hasApiGroup('security.openshift.io')
+  : environment.settings.givesUsers === true
+
 const controller: Controller = {
   ports: {
     kube: client,
@@ -46,7 +50,7 @@ const controller: Controller = {
     random: systemRandom,
     hash: systemHash,
   },
-  settings: environment.settings,
+  settings: { ...environment.settings, givesUsers },
   clock: systemClock,
   log,
   refreshed: new Map(),

@@ -25,7 +25,7 @@ function template(helm: string, ...more: readonly string[]): string {
       '--namespace=zk-system',
       `--kube-version=${KUBE_VERSION}`,
       '--skip-tests',
-      '--set=crds.keep=false',
+      '--set=crds.keep=false,detectOpenShift=true',
       ...more,
     ],
     { encoding: 'utf8', maxBuffer: 16 * 1024 * 1024 },

@@ -149,6 +149,8 @@ observers:
       client: ""
     loadBalancerSourceRanges: []
     externalTrafficPolicy: ""
+    ipFamilyPolicy: ""
+    ipFamilies: []
   # A Service for each observer. Its values work as for voters, see below.
   memberServices:
     enabled: false
@@ -159,6 +161,8 @@ observers:
     loadBalancerClass: ""
     loadBalancerSourceRanges: []
     externalTrafficPolicy: Cluster
+    ipFamilyPolicy: ""
+    ipFamilies: []
   autoscaling:
     enabled: false
     minReplicas: 1
@@ -176,8 +180,19 @@ service:
     client: ""
   loadBalancerSourceRanges: []
   externalTrafficPolicy: ""
+  # SingleStack, PreferDualStack or RequireDualStack, and a list of IPv4 and IPv6.
+  ipFamilyPolicy: ""
+  ipFamilies: []
   # With `tls.client`: clients must use TLS, and only the operator may use port 2181.
   disableBaseClientPort: false
+
+headlessService:
+  # For the DNS names of the pods.
+  ipFamilyPolicy: ""
+  ipFamilies: []
+
+# Further Services for clients, such as that of a former ensemble: `[{name: old-zookeeper}]`.
+extraServices: []
 
 memberServices:
   # A Service for each voter, for clients outside Kubernetes that choose a member themselves.
@@ -192,6 +207,9 @@ memberServices:
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
   externalTrafficPolicy: Cluster
+  # SingleStack, PreferDualStack or RequireDualStack, and a list of IPv4 and IPv6.
+  ipFamilyPolicy: ""
+  ipFamilies: []
 
 auth:
   client:
@@ -247,6 +265,8 @@ dashboard:
     nodePort: ""
     loadBalancerSourceRanges: []
     externalTrafficPolicy: ""
+    ipFamilyPolicy: ""
+    ipFamilies: []
 
 networkPolicy:
   enabled: true

@@ -70,6 +70,19 @@ resources:
   limits:
     memory: 512Mi
 
+startupProbe:
+  periodSeconds: 2
+  timeoutSeconds: 10
+  failureThreshold: 150
+livenessProbe:
+  periodSeconds: 20
+  timeoutSeconds: 15
+  failureThreshold: 6
+readinessProbe:
+  periodSeconds: 5
+  timeoutSeconds: 10
+  failureThreshold: 6
+
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
@@ -79,6 +92,10 @@ affinity: {}
 # Replaces the spreading over zones.
 topologySpreadConstraints: []
 priorityClassName: ""
+
+# For manifests that are rendered without a cluster: the operator runs as the user of its image, and finds out at its
+# start whether OpenShift assigns the users of members.
+detectOpenShift: false
 
 podSecurityContext:
   runAsNonRoot: true

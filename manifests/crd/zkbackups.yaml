@@ -154,4 +154,3 @@ spec:
               description: The copy, once it is complete.
               default:
                 observedGeneration: 0
-          x-kubernetes-validations: []

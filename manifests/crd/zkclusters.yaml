@@ -258,6 +258,24 @@ spec:
                             - Cluster
                             - Local
                           description: Whether nodes forward outside traffic to other nodes.
+                        ipFamilyPolicy:
+                          type: string
+                          enum:
+                            - SingleStack
+                            - PreferDualStack
+                            - RequireDualStack
+                          description: "Whether the Service has addresses of both IP families. Absent: of one."
+                        ipFamilies:
+                          type: array
+                          maxItems: 2
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: string
+                            enum:
+                              - IPv4
+                              - IPv6
+                            description: A family.
+                          description: Its families. To change the first one, also delete the Service.
                       description: The Service that clients connect to.
                       default: {}
                       x-kubernetes-validations:
@@ -318,6 +336,24 @@ spec:
                           description: "`Local`: only the member's own node accepts connections, and the member sees the
                             clients' addresses."
                           default: Cluster
+                        ipFamilyPolicy:
+                          type: string
+                          enum:
+                            - SingleStack
+                            - PreferDualStack
+                            - RequireDualStack
+                          description: "Whether the Service has addresses of both IP families. Absent: of one."
+                        ipFamilies:
+                          type: array
+                          maxItems: 2
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: string
+                            enum:
+                              - IPv4
+                              - IPv6
+                            description: A family.
+                          description: Its families. To change the first one, also delete the Service.
                       description: A Service for each member, for clients outside Kubernetes that choose a member
                         themselves. `status` has the addresses. These clients must not follow
                         /zookeeper/config, because its names resolve only inside.
@@ -1124,6 +1160,24 @@ spec:
                         - Cluster
                         - Local
                       description: Whether nodes forward outside traffic to other nodes.
+                    ipFamilyPolicy:
+                      type: string
+                      enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                      description: "Whether the Service has addresses of both IP families. Absent: of one."
+                    ipFamilies:
+                      type: array
+                      maxItems: 2
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: string
+                        enum:
+                          - IPv4
+                          - IPv6
+                        description: A family.
+                      description: Its families. To change the first one, also delete the Service.
                   description: The Service that clients connect to.
                   default: {}
                   x-kubernetes-validations:
@@ -1184,6 +1238,24 @@ spec:
                       description: "`Local`: only the member's own node accepts connections, and the member sees the
                         clients' addresses."
                       default: Cluster
+                    ipFamilyPolicy:
+                      type: string
+                      enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                      description: "Whether the Service has addresses of both IP families. Absent: of one."
+                    ipFamilies:
+                      type: array
+                      maxItems: 2
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: string
+                        enum:
+                          - IPv4
+                          - IPv6
+                        description: A family.
+                      description: Its families. To change the first one, also delete the Service.
                   description: A Service for each member, for clients outside Kubernetes that choose a member
                     themselves. `status` has the addresses. These clients must not follow
                     /zookeeper/config, because its names resolve only inside.
@@ -1197,6 +1269,95 @@ spec:
                         self.loadBalancerClass == oldSelf.loadBalancerClass))
                       message: "loadBalancerClass: cannot be changed; remove memberServices first, and add it again when
                         the Services are deleted"
+                headlessService:
+                  type: object
+                  properties:
+                    ipFamilyPolicy:
+                      type: string
+                      enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                      description: "Whether the Service has addresses of both IP families. Absent: of one."
+                    ipFamilies:
+                      type: array
+                      maxItems: 2
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: string
+                        enum:
+                          - IPv4
+                          - IPv6
+                        description: A family.
+                      description: Its families. To change the first one, also delete the Service.
+                  description: The Service that gives the pods their DNS names.
+                extraServices:
+                  type: array
+                  maxItems: 16
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                  items:
+                    type: object
+                    required:
+                      - name
+                    properties:
+                      name:
+                        type: string
+                        pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                        maxLength: 63
+                        description: Its name.
+                        x-kubernetes-validations:
+                          - rule: "!self.matches('-(headless|dashboard|observers|[0-9]+-external)$')"
+                            message: the endings -headless, -dashboard, -observers and -N-external are reserved
+                      type:
+                        type: string
+                        enum:
+                          - ClusterIP
+                          - NodePort
+                          - LoadBalancer
+                        description: "Absent: an existing Service keeps its type, and a new one is `ClusterIP`."
+                      port:
+                        type: integer
+                        format: int64
+                        minimum: 1
+                        maximum: 65535
+                        description: "Its port without TLS. Absent: 2181."
+                      securePort:
+                        type: integer
+                        format: int64
+                        minimum: 1
+                        maximum: 65535
+                        description: "Its port for TLS. Absent: 2281."
+                      annotations:
+                        type: object
+                        maxProperties: 64
+                        additionalProperties:
+                          type: string
+                          maxLength: 4096
+                        description: Annotations, for external-dns or a cloud.
+                      ipFamilyPolicy:
+                        type: string
+                        enum:
+                          - SingleStack
+                          - PreferDualStack
+                          - RequireDualStack
+                        description: "Whether the Service has addresses of both IP families. Absent: of one."
+                      ipFamilies:
+                        type: array
+                        maxItems: 2
+                        x-kubernetes-list-type: atomic
+                        items:
+                          type: string
+                          enum:
+                            - IPv4
+                            - IPv6
+                          description: A family.
+                        description: Its families. To change the first one, also delete the Service.
+                    description: A Service in this namespace that leads to the members.
+                  description: Further Services for clients, such as those of a former ensemble. An existing one is
+                    taken over with its addresses, once it has the label `zkcluster.dev/cluster` and
+                    no controller. Each is deleted with its entry, and with the ZkCluster.
                 disruptionBudget:
                   type: boolean
                   description: Create a PodDisruptionBudget that allows one voter to be down. A single voter gets
@@ -1428,6 +1589,27 @@ spec:
                               message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
                         description: "Its ZkNodes may have these paths and those below them, and take over the data there.
                           Absent: `/tenants/<namespace>`."
+                      quota:
+                        type: object
+                        properties:
+                          znodes:
+                            type: integer
+                            format: int64
+                            minimum: 1
+                            maximum: 2147483647
+                            description: Znodes, including the top.
+                          bytes:
+                            type: string
+                            maxLength: 32
+                            description: Their data, such as `10Mi`.
+                            x-kubernetes-validations:
+                              - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
+                                message: expected a size such as 8Gi or 500M; units have no B
+                        description: "The limits of each of its paths. They replace the quotas of ZkNodes there. Absent: its
+                          ZkNodes choose their own."
+                        x-kubernetes-validations:
+                          - rule: has(self.znodes) || has(self.bytes)
+                            message: expected znodes or bytes
                     description: A namespace and its part of the tree.
                   description: Other namespaces whose ZkUsers and ZkNodes may use this cluster. The cluster's own
                     namespace always may, with every path.
@@ -1573,6 +1755,24 @@ spec:
                             - Cluster
                             - Local
                           description: Whether nodes forward outside traffic to other nodes.
+                        ipFamilyPolicy:
+                          type: string
+                          enum:
+                            - SingleStack
+                            - PreferDualStack
+                            - RequireDualStack
+                          description: "Whether the Service has addresses of both IP families. Absent: of one."
+                        ipFamilies:
+                          type: array
+                          maxItems: 2
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: string
+                            enum:
+                              - IPv4
+                              - IPv6
+                            description: A family.
+                          description: Its families. To change the first one, also delete the Service.
                       description: The Service of the page, on port 80.
                       default: {}
                       x-kubernetes-validations:

@@ -242,4 +242,3 @@ spec:
               description: The subtree.
               default:
                 observedGeneration: 0
-          x-kubernetes-validations: []

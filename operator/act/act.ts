@@ -1,4 +1,5 @@
 /** Turns a step into API calls. Every step can be repeated, and fails if its object has changed. */
+
 import { unreachable } from '../../lib/base/invariant.ts'
 import type { Hash, Random } from '../../lib/base/ports.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -20,7 +21,13 @@ import {
   unless,
 } from '../ports/kube-api.ts'
 import { applyAll } from './apply.ts'
-import { credentialsManifest, newPassword, passwordOf, readCredentials } from './credentials.ts'
+import {
+  credentialsManifest,
+  newPassword,
+  passwordOf,
+  readCredentials,
+  reportNewPassword,
+} from './credentials.ts'
 
 export interface ActPorts {
   readonly kube: KubeApi
@@ -53,7 +60,7 @@ async function carryOut(ports: ActPorts, step: Change, cluster: ObjectMeta): Pro
   const { namespace } = cluster
   switch (step.step) {
     case 'createCredentials':
-      return createCredentials(ports, cluster)
+      return createCredentials(ports, cluster, step.hasMembers)
     case 'apply':
       return applyAll(kube, step)
     case 'remove':
@@ -215,10 +222,17 @@ async function recover(
 }
 
 /** Keeps the password of an earlier cluster's Secret, because running members know it. */
-async function createCredentials(ports: ActPorts, cluster: ObjectMeta): Promise<void> {
+async function createCredentials(
+  ports: ActPorts,
+  cluster: ObjectMeta,
+  hasMembers: boolean,
+): Promise<void> {
   const known = readCredentials(await ports.kube.get(secretKey(cluster)))
   const password = known === undefined ? newPassword(ports.random) : passwordOf(known)
   await ports.kube.apply(credentialsManifest(cluster, password, ports.hash))
+  if (known !== undefined || !hasMembers) return
+  const effect = 'members learn it when they restart'
+  await reportNewPassword(ports.kube, KINDS.cluster, cluster, names.secret(cluster.name), effect)
 }
 
 function secretKey({ name, namespace }: ObjectMeta): ObjectKey {

@@ -2,9 +2,11 @@
  * The operator's credentials in an ensemble. Reconfigurations need the super user. Its random
  * password is created once and kept in a Secret beside the cluster. Members get only its digest.
  */
+
 import type { Hash, Random } from '../../lib/base/ports.ts'
 import { base64, digestId } from '../../lib/wire/digest-id.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
+import type { Kind } from '../api/kinds.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Manifest } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
@@ -13,7 +15,7 @@ import { commonLabels } from '../desired/labels.ts'
 import { ownerOf } from '../desired/manifest.ts'
 import { names } from '../desired/names.ts'
 import type { Credentials } from '../ports/ensemble-api.ts'
-import type { LiveObject } from '../ports/kube-api.ts'
+import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 
 const USER = 'super'
 const ALPHABET = 'ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789'
@@ -70,4 +72,17 @@ export function textOfBase64(text: string): string {
     out += String.fromCharCode((bits >> count) & 0xff)
   }
   return out
+}
+
+/** Reports that a generated Secret was deleted or emptied, and has another password now. */
+export function reportNewPassword(
+  kube: KubeApi,
+  kind: Kind,
+  { name, namespace, uid }: ObjectMeta,
+  secret: string,
+  effect: string,
+): Promise<void> {
+  const about = { ...kind, namespace, name, uid }
+  const message = `the password in Secret ${secret} was missing, and a new one replaces it: ${effect}`
+  return kube.record({ about, type: 'Warning', reason: 'PasswordReplaced', message })
 }

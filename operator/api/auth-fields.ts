@@ -106,6 +106,17 @@ export const AUTH_RULE: Rule = {
   message: 'auth.members: not together with kerberos; use kerberos.members',
 }
 
+export const QUOTA: ObjectSchema = {
+  kind: 'object',
+  name: 'NodeQuota',
+  description: 'Members refuse writes above these limits. Absent: the subtree has none.',
+  fields: {
+    znodes: { ...integer(1, 2 ** 31 - 1), description: 'Znodes, including the top.' },
+    bytes: { kind: 'quantity', description: 'Their data, such as `10Mi`.' },
+  },
+  rules: [{ rule: 'has(self.znodes) || has(self.bytes)', message: 'expected znodes or bytes' }],
+}
+
 export const TENANTS: Field = {
   kind: 'list',
   listType: 'map',
@@ -134,6 +145,13 @@ export const TENANTS: Field = {
         description:
           'Its ZkNodes may have these paths and those below them, and take over the data ' +
           'there. Absent: `/tenants/<namespace>`.',
+      },
+      quota: {
+        ...QUOTA,
+        name: 'TenantQuota',
+        description:
+          'The limits of each of its paths. They replace the quotas of ZkNodes there. Absent: ' +
+          'its ZkNodes choose their own.',
       },
     },
   },

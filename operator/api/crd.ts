@@ -96,10 +96,13 @@ function root(resource: Resource): JsonObject {
       spec: openApi(resource.spec),
       status: { ...openApi(resource.status), default: UNSEEN },
     },
-    'x-kubernetes-validations': [...resource.rules, ...lateRulesOf(resource.spec)].map(rule => ({
-      ...rule,
-    })),
+    ...validations([...resource.rules, ...lateRulesOf(resource.spec)]),
   }
+}
+
+/** The API server drops an empty list, and Argo CD would then show a difference for ever. */
+function validations(rules: readonly Rule[]): JsonObject {
+  return rules.length === 0 ? {} : { 'x-kubernetes-validations': rules.map(rule => ({ ...rule })) }
 }
 
 /** A structural schema. */
@@ -110,7 +113,7 @@ export function openApi(schema: Schema): JsonObject {
     ...typeOf(schema),
     description,
     ...('default' in schema && schema.default !== undefined ? { default: schema.default } : {}),
-    ...(rules.length === 0 ? {} : { 'x-kubernetes-validations': rules.map(rule => ({ ...rule })) }),
+    ...validations(rules),
   }
 }
 

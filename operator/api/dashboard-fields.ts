@@ -1,6 +1,7 @@
 /** The dashboard part of the ZkCluster spec. */
-import { SERVICE } from './fields.ts'
+
 import { type Field, OBJECT_NAME } from './schema.ts'
+import { SERVICE } from './service-fields.ts'
 
 export const DASHBOARD: Field = {
   kind: 'object',

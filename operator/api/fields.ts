@@ -1,6 +1,8 @@
 /** Parts of the schema that several places share. */
+
 import { MEMBER_RESOURCES } from './resource-fields.ts'
 import { type Field, integer, type ListSchema, type ObjectSchema } from './schema.ts'
+import { MEMBER_SERVICES, SERVICE } from './service-fields.ts'
 
 export const STORAGE_CLASS: Field = {
   kind: 'string',
@@ -62,136 +64,6 @@ export const PLACEMENT: ObjectSchema = {
       description: 'PriorityClass of the pods.',
     },
   },
-}
-
-export const SERVICE: ObjectSchema = {
-  kind: 'object',
-  name: 'ClientService',
-  description: 'The Service that clients connect to.',
-  default: {},
-  fields: {
-    type: {
-      kind: 'string',
-      enum: ['ClusterIP', 'NodePort', 'LoadBalancer'],
-      default: 'ClusterIP',
-      description:
-        'Type of the Service. Clients outside Kubernetes must not follow ' +
-        '/zookeeper/config, because its names resolve only inside.',
-    },
-    annotations: {
-      kind: 'map',
-      maxProperties: 64,
-      maxLength: 4096,
-      description: 'Annotations, for external-dns or a cloud.',
-    },
-    nodePort: {
-      ...integer(1, 65535),
-      description: 'Port on the nodes. Absent: Kubernetes chooses one.',
-    },
-    loadBalancerSourceRanges: {
-      kind: 'list',
-      items: { kind: 'string', maxLength: 64, description: 'A range such as 10.0.0.0/8.' },
-      maxItems: 64,
-      listType: 'set',
-      description: 'Address ranges that may use the load balancer.',
-    },
-    externalTrafficPolicy: {
-      kind: 'string',
-      enum: ['Cluster', 'Local'],
-      description: 'Whether nodes forward outside traffic to other nodes.',
-    },
-  },
-  rules: [
-    {
-      rule: "!has(self.nodePort) || self.type != 'ClusterIP'",
-      message: 'nodePort: only with type NodePort or LoadBalancer',
-    },
-    {
-      rule: "!has(self.loadBalancerSourceRanges) || self.type == 'LoadBalancer'",
-      message: 'loadBalancerSourceRanges: only with type LoadBalancer',
-    },
-    {
-      rule: "!has(self.externalTrafficPolicy) || self.type != 'ClusterIP'",
-      message: 'externalTrafficPolicy: only with type NodePort or LoadBalancer',
-    },
-  ],
-}
-
-export const MEMBER_SERVICES: ObjectSchema = {
-  kind: 'object',
-  name: 'MemberServices',
-  description:
-    'A Service for each member, for clients outside Kubernetes that choose a member ' +
-    'themselves. `status` has the addresses. These clients must not follow ' +
-    '/zookeeper/config, because its names resolve only inside.',
-  fields: {
-    type: {
-      kind: 'string',
-      enum: ['LoadBalancer', 'NodePort'],
-      default: 'LoadBalancer',
-      description: 'Type of the Services.',
-    },
-    host: {
-      kind: 'string',
-      maxLength: 253,
-      pattern: '^[-a-z0-9.$()A-Z]+$',
-      description:
-        'Host name of a member for clients, such as `$(POD).zk.example.com`. $(POD) is ' +
-        'the name of the pod, $(ID) the id. `status` shows it instead of an address.',
-    },
-    annotations: {
-      kind: 'map',
-      maxProperties: 64,
-      maxLength: 4096,
-      description: 'Annotations, for external-dns or a cloud, with $(POD) and $(ID) as in `host`.',
-    },
-    firstNodePort: {
-      ...integer(1, 65_535),
-      description:
-        'Port on the nodes for the first member. The next members have the next ports. ' +
-        'Absent: Kubernetes chooses them.',
-    },
-    loadBalancerClass: {
-      kind: 'string',
-      maxLength: 253,
-      description: 'Class of the load balancers. Absent: the default one. Cannot be changed.',
-    },
-    loadBalancerSourceRanges: {
-      kind: 'list',
-      items: { kind: 'string', maxLength: 64, description: 'A range such as 10.0.0.0/8.' },
-      maxItems: 64,
-      listType: 'set',
-      description: 'Address ranges that may use the load balancers.',
-    },
-    externalTrafficPolicy: {
-      kind: 'string',
-      enum: ['Cluster', 'Local'],
-      default: 'Cluster',
-      description:
-        "`Local`: only the member's own node accepts connections, and the member sees " +
-        "the clients' addresses.",
-    },
-  },
-  rules: [
-    {
-      rule: "!has(self.loadBalancerSourceRanges) || self.type == 'LoadBalancer'",
-      message: 'loadBalancerSourceRanges: only with type LoadBalancer',
-    },
-    {
-      rule: "!has(self.loadBalancerClass) || self.type == 'LoadBalancer'",
-      message: 'loadBalancerClass: only with type LoadBalancer',
-    },
-    {
-      // Kubernetes does not allow this change while the type is LoadBalancer.
-      rule:
-        "self.type != 'LoadBalancer' || oldSelf.type != 'LoadBalancer' || " +
-        '(has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass) && ' +
-        '(!has(self.loadBalancerClass) || self.loadBalancerClass == oldSelf.loadBalancerClass))',
-      message:
-        'loadBalancerClass: cannot be changed; remove memberServices first, and add it ' +
-        'again when the Services are deleted',
-    },
-  ],
 }
 
 export const EXTERNAL_ENDPOINT: Field = {

@@ -34,6 +34,10 @@ export interface ClientService {
   readonly loadBalancerSourceRanges?: readonly string[]
   /** Whether nodes forward outside traffic to other nodes. */
   readonly externalTrafficPolicy?: 'Cluster' | 'Local'
+  /** Whether the Service has addresses of both IP families. */
+  readonly ipFamilyPolicy?: 'SingleStack' | 'PreferDualStack' | 'RequireDualStack'
+  /** Its families. */
+  readonly ipFamilies?: readonly string[]
 }
 
 /**
@@ -58,6 +62,10 @@ export interface MemberServices {
    * clients' addresses.
    */
   readonly externalTrafficPolicy: 'Cluster' | 'Local'
+  /** Whether the Service has addresses of both IP families. */
+  readonly ipFamilyPolicy?: 'SingleStack' | 'PreferDualStack' | 'RequireDualStack'
+  /** Its families. */
+  readonly ipFamilies?: readonly string[]
 }
 
 /** The operator sets `replicas` according to connections and read latency. */
@@ -278,6 +286,32 @@ export interface MigrateFrom {
   readonly accept?: readonly string[]
 }
 
+/** The Service that gives the pods their DNS names. */
+export interface HeadlessService {
+  /** Whether the Service has addresses of both IP families. */
+  readonly ipFamilyPolicy?: 'SingleStack' | 'PreferDualStack' | 'RequireDualStack'
+  /** Its families. */
+  readonly ipFamilies?: readonly string[]
+}
+
+/** A Service in this namespace that leads to the members. */
+export interface ExtraService {
+  /** Its name. */
+  readonly name: string
+  /** Absent: an existing Service keeps its type, and a new one is `ClusterIP`. */
+  readonly type?: 'ClusterIP' | 'NodePort' | 'LoadBalancer'
+  /** Its port without TLS. */
+  readonly port?: number
+  /** Its port for TLS. */
+  readonly securePort?: number
+  /** Annotations, for external-dns or a cloud. */
+  readonly annotations?: Readonly<Record<string, string>>
+  /** Whether the Service has addresses of both IP families. */
+  readonly ipFamilyPolicy?: 'SingleStack' | 'PreferDualStack' | 'RequireDualStack'
+  /** Its families. */
+  readonly ipFamilies?: readonly string[]
+}
+
 /** Access to the members' ports. */
 export interface NetworkPolicy {
   /** Only members can reach the quorum ports. */
@@ -376,6 +410,14 @@ export interface Auth {
   readonly members?: MemberAuth
 }
 
+/** The limits of each of its paths. */
+export interface TenantQuota {
+  /** Znodes, including the top. */
+  readonly znodes?: number
+  /** Their data, such as `10Mi`. */
+  readonly bytes?: string
+}
+
 /** A namespace and its part of the tree. */
 export interface Tenant {
   /** Its name, or `*` for all namespaces without an entry of their own. */
@@ -384,6 +426,8 @@ export interface Tenant {
    * Its ZkNodes may have these paths and those below them, and take over the data there.
    */
   readonly paths?: readonly string[]
+  /** The limits of each of its paths. */
+  readonly quota?: TenantQuota
 }
 
 /** Allows time to load a large snapshot. */
@@ -523,6 +567,10 @@ export interface ZkClusterSpec {
    * themselves.
    */
   readonly memberServices?: MemberServices
+  /** The Service that gives the pods their DNS names. */
+  readonly headlessService?: HeadlessService
+  /** Further Services for clients, such as those of a former ensemble. */
+  readonly extraServices?: readonly ExtraService[]
   /** Create a PodDisruptionBudget that allows one voter to be down. */
   readonly disruptionBudget: boolean
   /** Access to the members' ports. */

@@ -8,11 +8,9 @@ import { DASHBOARD } from './dashboard-fields.ts'
 import {
   CONDITIONS,
   EXTERNAL_ENDPOINT,
-  MEMBER_SERVICES,
   OBSERVED_GENERATION,
   PLACEMENT,
   POOL_FIELDS,
-  SERVICE,
 } from './fields.ts'
 import { KERBEROS } from './kerberos-fields.ts'
 import {
@@ -34,6 +32,7 @@ import {
   type Resource,
   type Rule,
 } from './schema.ts'
+import { EXTRA_SERVICES, HEADLESS_SERVICE, MEMBER_SERVICES, SERVICE } from './service-fields.ts'
 import { SIZE_RULES, STORAGE } from './storage-fields.ts'
 import { TLS } from './tls-fields.ts'
 
@@ -200,6 +199,8 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
     placement: PLACEMENT,
     clientService: SERVICE,
     memberServices: MEMBER_SERVICES,
+    headlessService: HEADLESS_SERVICE,
+    extraServices: EXTRA_SERVICES,
     disruptionBudget: {
       kind: 'boolean',
       default: true,

@@ -1,5 +1,5 @@
 /** The kind ZkNode. */
-import { CLUSTER_FIELDS, columnsAround, PATH, unchanged } from './auth-fields.ts'
+import { CLUSTER_FIELDS, columnsAround, PATH, QUOTA, unchanged } from './auth-fields.ts'
 import { CONDITIONS, OBSERVED_GENERATION } from './fields.ts'
 import { column, integer, OBJECT_NAME, type ObjectSchema, type Resource } from './schema.ts'
 
@@ -64,18 +64,7 @@ export const ZK_NODE: Resource = {
         items: ACL_ENTRY,
         description: 'The ACL of the top. Znodes below it have the ACLs that clients give them.',
       },
-      quota: {
-        kind: 'object',
-        name: 'NodeQuota',
-        description: 'Members refuse writes above these limits. Absent: the subtree has none.',
-        fields: {
-          znodes: { ...integer(1, 2 ** 31 - 1), description: 'Znodes, including the top.' },
-          bytes: { kind: 'quantity', description: 'Their data, such as `10Mi`.' },
-        },
-        rules: [
-          { rule: 'has(self.znodes) || has(self.bytes)', message: 'expected znodes or bytes' },
-        ],
-      },
+      quota: QUOTA,
       whenDeleted: {
         kind: 'string',
         enum: ['Retain', 'Delete'],

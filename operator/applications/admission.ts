@@ -2,7 +2,9 @@
  * Which objects a cluster accepts. A tenant's names and paths follow from its namespace and from
  * the cluster's spec, so it cannot take over what another tenant has, or has left behind.
  */
+
 import type { ZkCluster } from '../api/objects.ts'
+import type { Tenant } from '../api/types.ts'
 import { anySaslUser } from '../desired/auth.ts'
 import type { Finding } from '../plan/finding.ts'
 import { no } from '../plan/finding.ts'
@@ -14,15 +16,23 @@ export const USERS_MAX = 500
 /** Why objects are refused, by uid. */
 export type Refusals = ReadonlyMap<string, Finding>
 
-/** The subtrees of a namespace; undefined: it may not use the cluster. */
-function pathsOf({ meta, spec }: ZkCluster, namespace: string): readonly string[] | undefined {
-  if (namespace === meta.namespace) return ['']
+/** Undefined for the cluster's own namespace, and for one that may not use the cluster. */
+export function findTenant(
+  { meta, spec }: ZkCluster,
+  namespace: string,
+): (Tenant & { readonly paths: readonly string[] }) | undefined {
+  if (namespace === meta.namespace) return undefined
   const entry = (name: string) => spec.tenants?.find(each => each.namespace === name)
   const tenant = entry(namespace) ?? entry('*')
-  return tenant && (tenant.paths ?? [`/tenants/${namespace}`])
+  return tenant && { paths: [`/tenants/${namespace}`], ...tenant }
 }
 
-function isWithin(path: string, top: string): boolean {
+/** The subtrees of a namespace; undefined: it may not use the cluster. */
+function pathsOf(cluster: ZkCluster, namespace: string): readonly string[] | undefined {
+  return namespace === cluster.meta.namespace ? [''] : findTenant(cluster, namespace)?.paths
+}
+
+export function isWithin(path: string, top: string): boolean {
   return path === top || path.startsWith(`${top}/`)
 }
 

@@ -16,7 +16,9 @@ async function run(world: TestWorld, rounds: number): Promise<boolean> {
   const clock = { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs }
   const tree = {
     open: () => ({
-      keep: async () => undefined,
+      ensure: async () => {},
+      setQuota: async () => undefined,
+      setTenantQuota: async () => undefined,
       remove: async () => true,
       setRootAcl: async () => {},
       close: () => {},

@@ -1,11 +1,14 @@
 /** What `spec.auth` asks for besides pods: the Secret for members, and the ACL of the root. */
+
 import { Perms } from '../../lib/wire/opcodes.ts'
+import { reportNewPassword } from '../act/credentials.ts'
+import { KINDS } from '../api/kinds.ts'
 import { contentHash, type Manifest } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { annotationOf, controllerUid } from '../api/read.ts'
 import { anySaslUser } from '../desired/auth.ts'
 import { Annotation, Label } from '../desired/labels.ts'
-import { FIELD_MANAGER } from '../desired/names.ts'
+import { FIELD_MANAGER, names } from '../desired/names.ts'
 import { type Grant, TreeError, type TreeSession } from '../ports/tree-api.ts'
 import { changed, type Login, type Logins, loginsSecret } from './logins.ts'
 import { behind, type MemberPod, refreshMounts } from './members.ts'
@@ -63,6 +66,11 @@ export async function keepAuth(
   // Recorded before the root is closed, so that it is opened again also after a crash.
   const mayBeClosed = closes || mark(Annotation.rootClosed) === 'true'
   await write(mark(Annotation.authApplied), mark(Annotation.authTrouble), mayBeClosed)
+  if (secret === undefined && members.some(each => each.auth !== undefined)) {
+    const { meta } = cluster
+    const effect = 'members read it without a restart, and ZkUsers keep their present passwords'
+    await reportNewPassword(ports.kube, KINDS.cluster, meta, names.logins(meta.name), effect)
+  }
   await refreshMounts(ports.kube, members, logins.revision, nowMs)
   const root = mayBeClosed ? await setRoot(state, closes) : true
   const isDone = root === true && behind(members, logins.revision).length === 0

@@ -1,20 +1,21 @@
 /** Turns ZkNodes into znodes and ConfigMaps. */
+
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
-import { parseQuantity } from '../api/quantity.ts'
 import { textAt } from '../api/read.ts'
-import type { NodeQuota, ZkNodeStatus } from '../api/types.ts'
+import type { ZkNodeStatus } from '../api/types.ts'
 import type { Finding } from '../plan/finding.ts'
 import { no, yes } from '../plan/finding.ts'
 import { listed } from '../plan/world.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
-import { type Grant, type Limits, TreeError, type TreeSession } from '../ports/tree-api.ts'
+import { type Grant, TreeError, type TreeSession } from '../ports/tree-api.ts'
 import type { MemberPod } from './members.ts'
 import { findingOf } from './not-ready.ts'
 import { wasReady, type ZkNode } from './objects.ts'
 import { applyChanged, getOwned, ownedBy } from './owned.ts'
+import { limitsOf, overlappingQuota, type TenantQuotas } from './quotas.ts'
 import type { JudgedUser } from './users.ts'
 
 export interface NodeState {
@@ -24,6 +25,7 @@ export interface NodeState {
   readonly users: readonly JudgedUser[]
   /** Undefined: no leader serves. */
   readonly tree: TreeSession | undefined
+  readonly quotas: TenantQuotas
   /** The data of the cluster's ConfigMap for clients. */
   readonly discovery: JsonObject
 }
@@ -34,6 +36,11 @@ const LETTERS = { c: Perms.create, d: Perms.delete, r: Perms.read, w: Perms.writ
 const CLOSED: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: 0 }]
 
 const MATCHES = yes('Applied', 'the znode and the ConfigMap match the spec')
+
+function limitedBy(top: string): Finding {
+  const quota = `the quota that the ZkCluster sets for ${top} counts instead of spec.quota`
+  return yes('Applied', `${MATCHES.message}; ${quota}`)
+}
 
 /** For a ZkNode that holds its path. */
 export async function keepNode(
@@ -53,14 +60,21 @@ export async function keepNode(
   const { acl, unknown } = aclOf(state, node)
   if (isStarting(state) && acl.some(({ scheme }) => scheme === 'sasl')) return [RESTARTING, before]
   try {
-    const usage = await tree.keep(path, acl, quota && limitsOf(quota))
+    const top = overlappingQuota(state.quotas, path)
+    const shared = top === undefined ? undefined : state.quotas.get(top)
+    if (shared instanceof TreeError) throw shared
+    await tree.ensure(path, acl)
+    const usage = top === undefined ? await tree.setQuota(path, quota && limitsOf(quota)) : shared
     const connectString = hosts + path
     const data = { ...discovery, ZOOKEEPER: connectString, ZOOKEEPER_CHROOT: path }
     const found = await getOwned(kube, KINDS.configMap, node)
     await applyChanged(kube, { ...KINDS.configMap, metadata: ownedBy(node), data }, found)
     const lack = `no ZkUser of this cluster is accepted as ${listed(unknown)}: the ACL lacks it`
-    const problem = unknown.length > 0 ? no('UserNotFound', lack) : quota && whyNotEnforced(state)
-    return [problem ?? MATCHES, { path, connectString, ...usage }]
+    const problem = unknown.length > 0 ? no('UserNotFound', lack) : usage && whyNotEnforced(state)
+    return [
+      problem ?? (top === undefined ? MATCHES : limitedBy(top)),
+      { path, connectString, ...usage },
+    ]
   } catch (error) {
     if (!(error instanceof TreeError)) return [findingOf(error), before]
     return error.isUnanswered ? unheard(error.message) : [no('ZnodeRefused', error.message), before]
@@ -86,11 +100,6 @@ function aclOf(
     return name === undefined ? [] : [{ scheme: 'sasl', id: name, perms }]
   })
   return { acl: acl.length === 0 ? CLOSED : acl, unknown }
-}
-
-function limitsOf({ znodes = -1, bytes }: NodeQuota): Limits {
-  const size = parseQuantity(bytes) ?? -1
-  return { znodes, bytes: Math.min(Math.floor(size), Number.MAX_SAFE_INTEGER) }
 }
 
 const RESTARTING = no('RestartNeeded', 'waiting until all members run with spec.auth')

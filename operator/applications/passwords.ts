@@ -3,7 +3,7 @@
 import type { Random } from '../../lib/base/ports.ts'
 import { base64 } from '../../lib/wire/digest-id.ts'
 import { decodeUtf8, hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
-import { newPassword, textOfBase64 } from '../act/credentials.ts'
+import { newPassword, reportNewPassword, textOfBase64 } from '../act/credentials.ts'
 import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Labels } from '../api/manifest.ts'
@@ -101,5 +101,9 @@ export async function generatedPassword(
     data: secretData({ ...login, 'jaas.conf': jaasSection('Client', Object.entries(login)) }),
   }
   await applyChanged(kube, wanted, found)
+  const { kind, meta, status } = user
+  if (status.secretName === meta.name && secretText(found, 'password') === undefined) {
+    await reportNewPassword(kube, kind, meta, meta.name, 'clients must read the Secret again')
+  }
   return password
 }

@@ -2,6 +2,7 @@
  * One pass over the ZkUsers and ZkNodes of a cluster. It has a queue of its own, so it neither
  * waits for a rolling restart nor delays a repair.
  */
+
 import type { Clock } from '../../lib/base/ports.ts'
 import { readCredentials } from '../act/credentials.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -32,6 +33,7 @@ import {
   type ZkNode,
 } from './objects.ts'
 import type { PasswordPorts } from './passwords.ts'
+import { applyTenantQuotas, type TenantQuotas } from './quotas.ts'
 import { judgeUsers, userStatus } from './users.ts'
 
 export interface ApplicationPorts extends PasswordPorts {
@@ -84,7 +86,8 @@ export async function reconcileApplications(
   }
   const secret = await kube.get({ ...KINDS.secret, namespace, name: names.logins(name) })
   const isClosed = secret !== undefined && annotationOf(secret, Annotation.rootClosed) === 'true'
-  const isUsed = objects.users.length + objects.nodes.length > 0
+  const isUsed =
+    objects.users.length + objects.nodes.length > 0 || cluster.spec.tenants !== undefined
   if (!isUsed && cluster.spec.auth === undefined && !isClosed) {
     return { againMs: undefined, failed: false }
   }
@@ -182,9 +185,21 @@ async function serve(
     } else done.push(cluster.spec.auth === undefined)
     const heard = isWritable ? members : []
     done.push(await each(users, one => report(ports, one.user, ...userStatus(one, heard))))
+    const namespaces = [...objects.users, ...objects.nodes].map(({ meta }) => meta.namespace)
+    const quotas: TenantQuotas = tree
+      ? await applyTenantQuotas(tree, cluster, namespaces)
+      : new Map()
     if (objects.nodes.length > 0) {
       const map = await kube.get({ ...KINDS.configMap, namespace, name: names.discovery(name) })
-      const state = { kube, cluster, members, users, tree, discovery: objectAt(map, 'data') }
+      const state = {
+        kube,
+        cluster,
+        members,
+        users,
+        tree,
+        quotas,
+        discovery: objectAt(map, 'data'),
+      }
       const refusals = refusedNodes(cluster, objects.nodes)
       const work = (node: ZkNode) => serveNode(ports, state, node, refusals.get(node.meta.uid))
       done.push(await each(objects.nodes, work))
@@ -218,7 +233,7 @@ async function serveNode(
 ): Promise<boolean> {
   const { kube, clock } = ports
   if (seen.meta.isDeleting) {
-    const tree = state.tree ?? 'the ZkCluster has no leader'
+    const tree = state.tree ?? 'no leader of the ZkCluster answers'
     if (refusal === undefined) return await deleteData(kube, tree, seen, clock.wallMs())
     await release(kube, seen, refusal.message)
     return true

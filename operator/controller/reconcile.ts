@@ -1,7 +1,9 @@
 /** One reconciliation: observe, plan, act, write the status. No state is kept in between. */
+
 import type { Log } from '../../lib/base/ports.ts'
 import { type ActPorts, act, StepError } from '../act/act.ts'
 import { applyAll } from '../act/apply.ts'
+import { keyOf } from '../api/manifest.ts'
 import type { Condition, ZkClusterStatus } from '../api/types.ts'
 import { type Desired, desire } from '../desired/desired.ts'
 import type { OperatorSettings } from '../desired/settings.ts'
@@ -17,6 +19,7 @@ import { applicable, outdated, setGenerations } from '../plan/world.ts'
 import { BudgetError, hasReason, KubeError, REFUSALS } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 import { refuseRequests, serveRequests } from './backup-requests.ts'
+import { markEvictable } from './evictable.ts'
 import { NUDGE_MS, nudge } from './nudge.ts'
 import { stopOrphans } from './orphans.ts'
 import type { Result } from './queue.ts'
@@ -76,7 +79,8 @@ export async function reconcile(
     return { againMs: isOver ? undefined : AGAIN_MS.rest, failed: false }
   }
   const desired = desire(desiredInput(seen, settings))
-  const observed = await readNamesakes(ports.kube, seen, neededKeys(seen, desired))
+  const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(keyOf)]
+  const observed = await readNamesakes(ports.kube, seen, keys)
   let { decided, trouble, failed } = await decideAndAct(controller, observed, desired, beganMs)
   // After a refusal, applying everything would only be refused again.
   const isIdle = !isChange(decided.step) && trouble === undefined
@@ -92,6 +96,7 @@ export async function reconcile(
       await writeAllStatuses(controller, observed, decided, status)
     isRefused = await nudge(ports.kube, observed)
   })
+  await markEvictable(ports.kube, observed)
   const isDone = isCurrent && isStatusWritten
   const pauseMs = isDone ? againMs(decided, trouble) : AGAIN_MS.change
   const isCopying = await serveRequests(ports, observed)
@@ -242,7 +247,7 @@ async function refresh(
   const before = controller.refreshed.get(key)
   controller.refreshed.set(key, before ?? nowMs)
   if (before === undefined || nowMs - before < REFRESH_MS) return undefined
-  const objects = applicable(observed, allObjects(observed, desired))
+  const objects = applicable(observed, [...allObjects(observed, desired), ...desired.extraServices])
   // Missing or outdated objects are up to the rules.
   if (spec.paused || meta.isDeleting || outdated(observed, objects).length > 0) return undefined
   try {

@@ -1,4 +1,5 @@
 /** All objects that should exist, computed from the spec and a few facts. */
+
 import { KINDS } from '../api/kinds.ts'
 import type { Manifest, ObjectKey } from '../api/manifest.ts'
 import { archiverObjects, type DesiredRestore, restoreObjects } from './backup.ts'
@@ -11,6 +12,7 @@ import { networkPolicy } from './network-policy.ts'
 import {
   adoptedServices,
   clientService,
+  extraServices,
   headlessService,
   observerServices,
   poolService,
@@ -38,6 +40,7 @@ export interface Desired {
   readonly extras: readonly Manifest[]
   /** Objects that wait until the ensemble exists. */
   readonly later: readonly Manifest[]
+  readonly extraServices: readonly Manifest[]
   /** The archiver, which also waits. */
   readonly archiver: readonly Manifest[]
   readonly restore: DesiredRestore | undefined
@@ -75,6 +78,7 @@ export function desire(input: DesiredInput): Desired {
       discoveryMap(input),
       shortFormPool(input) ?? [],
     ].flat(),
+    extraServices: extraServices(input),
     archiver: archiverObjects(input),
     restore: restoreObjects(input),
     unwanted: extras.filter(({ object }) => object === undefined),

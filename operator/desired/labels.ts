@@ -74,6 +74,8 @@ export const Annotation = {
   rootClosed: 'zkcluster.dev/root-closed',
   /** On the Secret of a ZkUser: the `rotatedAt` for which its password was generated. */
   rotatedAt: 'zkcluster.dev/rotated-at',
+  /** On the pod of an observer: local volumes that do not keep the autoscaler from its node. */
+  disposableVolumes: 'cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes',
   /** On a StatefulSet of observers: id of its first member. */
   firstId: 'zkcluster.dev/first-id',
   /** On a ZkCluster: the annotation that `kubectl rollout restart` writes on other kinds. */
@@ -92,6 +94,7 @@ export const Role = {
   observer: 'observer',
   archiver: 'archiver',
   restore: 'restore',
+  extraService: 'extra-service',
 } as const
 
 /** Selects all pods of a cluster. */

@@ -1,10 +1,11 @@
 /** Services: one for DNS names, one for clients of the whole cluster, one for each pool. */
+
 import { defined } from '../api/defined.ts'
 import { KINDS } from '../api/kinds.ts'
 import { PORTS } from '../api/limits.ts'
 import type { Labels, Manifest, OwnerReference, Part } from '../api/manifest.ts'
-import type { ClientService, MemberServices, ZkClusterSpec } from '../api/types.ts'
-import { clusterSelector, poolSelector, SERVES_ALL } from './labels.ts'
+import type { ClientService, HeadlessService, MemberServices, ZkClusterSpec } from '../api/types.ts'
+import { clusterSelector, Label, poolSelector, Role, SERVES_ALL } from './labels.ts'
 import { manifest, ownerOf } from './manifest.ts'
 import { names, podName, voterId } from './names.ts'
 import { portsOf } from './pod.ts'
@@ -15,12 +16,17 @@ function port(name: keyof typeof PORTS): Part {
   return { name, port: PORTS[name], targetPort: name, protocol: 'TCP' }
 }
 
+function families({ ipFamilyPolicy, ipFamilies }: HeadlessService): Part {
+  return defined({ ipFamilyPolicy, ipFamilies })
+}
+
 /** It includes unready pods, since members must find each other before they can be ready. */
 export function headlessService(input: DesiredInput): Manifest {
   const { cluster } = input
   return manifest(input, KINDS.service, names.headless(cluster.meta.name), {
     spec: {
       clusterIP: 'None',
+      ...cluster.spec.headlessService,
       publishNotReadyAddresses: true,
       selector: clusterSelector(cluster.meta.name),
       ports: portsOf(cluster.spec).map(port),
@@ -50,6 +56,22 @@ export function adoptedServices(input: DesiredInput): readonly Manifest[] {
   )
 }
 
+/** Those of `spec.extraServices`, except names that the cluster has anyway. */
+export function extraServices(input: DesiredInput): readonly Manifest[] {
+  const { meta, spec } = input.cluster
+  const taken = [names.client(meta.name), ...adoptedServices(input).map(each => each.metadata.name)]
+  const wanted = (spec.extraServices ?? []).filter(({ name }) => !taken.includes(name))
+  return wanted.map(({ name, type, annotations, ...service }) => {
+    const ports = clientPorts(spec).map(each => ({
+      ...port(each),
+      ...defined({ port: each === 'secure' ? service.securePort : service.port }),
+    }))
+    const body = { ...defined({ type }), ...families(service), selector: servingPods(input), ports }
+    const labels = { [Label.role]: Role.extraService }
+    return manifest(input, KINDS.service, name, { spec: body }, { annotations, labels })
+  })
+}
+
 export function poolService(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
   const selector = poolSelector(spec.cluster, meta.name)
@@ -69,6 +91,7 @@ function serviceFor(
     type,
     selector,
     ...defined({ externalTrafficPolicy, loadBalancerSourceRanges }),
+    ...families(service),
     ports: servicePorts(input.cluster.spec, nodePort),
   }
   return manifest(input, KINDS.service, name, { spec }, { annotations, owner })
@@ -130,6 +153,7 @@ function memberServices(
         'statefulset.kubernetes.io/pod-name': pod,
       },
       ...defined({ loadBalancerClass, loadBalancerSourceRanges }),
+      ...families(service),
       ports: servicePorts(input.cluster.spec, nodePort),
     }
     return manifest(input, KINDS.service, names.member(pod), { spec }, { annotations, owner })

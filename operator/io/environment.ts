@@ -15,6 +15,8 @@ export interface Environment {
   readonly ratePerSecond: number
   /** Pods get no access to the node, no root, and no Secrets of others (desired/pod-guard.ts). */
   readonly guardsPods: boolean
+  /** The API server shows whether this is OpenShift, which decides `settings.givesUsers`. */
+  readonly detectsOpenShift: boolean
 }
 
 /** Throws an Error that names the variable, its value and what is expected. */
@@ -40,6 +42,7 @@ export function readEnvironment(env: Readonly<Record<string, string | undefined>
     metricsPort: port('ZKCLUSTER_METRICS_PORT', text('ZKCLUSTER_METRICS_PORT', '8080')),
     logLevel: text('LOG_LEVEL', 'info'),
     guardsPods: text('ZKCLUSTER_GUARDS_PODS', 'false') === 'true',
+    detectsOpenShift: env['ZKCLUSTER_GIVES_USERS'] === 'auto',
     ratePerSecond: rate('ZKCLUSTER_RATE', text('ZKCLUSTER_RATE', '10')),
   }
 }

@@ -109,6 +109,14 @@ export class KubeClient implements KubeApi {
     )
   }
 
+  /** Every account may ask this. */
+  async hasApiGroup(name: string): Promise<boolean> {
+    const { groups = [] } = parsed(await this.#call('GET', '/apis')) as {
+      groups?: readonly { readonly name: string }[]
+    }
+    return groups.some(group => group.name === name)
+  }
+
   async list(kind: Kind, namespace: string, selector: string): Promise<readonly LiveObject[]> {
     return (await this.#list(kind, namespace, selector)).items
   }

@@ -54,7 +54,9 @@ export class TreeClient implements TreeApi {
       }
     }
     return {
-      keep: (path, acl, limits) => run(zk => keep(zk, path, acl, limits)),
+      ensure: (path, acl) => run(zk => ensure(zk, path, acl)),
+      setQuota: (path, limits) => run(zk => setQuota(zk, path, limits)),
+      setTenantQuota: (path, limits) => run(zk => setTenantQuota(zk, path, limits)),
       remove: path => run(zk => remove(zk, path)),
       setRootAcl: acl =>
         run(async zk => {
@@ -66,13 +68,33 @@ export class TreeClient implements TreeApi {
   }
 }
 
-async function keep(
+/** The data of a quota's folder. It tells a tenant's quota from that of a deleted ZkNode. */
+const OF_TENANT = 'tenant'
+
+async function setTenantQuota(
   zk: ZkClient,
   path: string,
-  acl: readonly Grant[],
   limits: Limits | undefined,
 ): Promise<Usage | undefined> {
-  await ensure(zk, path, acl)
+  const folder = QUOTA_PATH + path
+  const isMarked = (await unless('noNode', zk.getData(folder)))?.text === OF_TENANT
+  if (limits === undefined) {
+    if (isMarked) await zk.delete(folder, { recursive: true })
+    return undefined
+  }
+  if ((await zk.exists(path)) === undefined) await create(zk, path, READ_ONLY)
+  if (!isMarked) {
+    await ensure(zk, folder, READ_ONLY)
+    await zk.setData(folder, OF_TENANT)
+  }
+  return await setQuota(zk, path, limits)
+}
+
+async function setQuota(
+  zk: ZkClient,
+  path: string,
+  limits: Limits | undefined,
+): Promise<Usage | undefined> {
   const folder = QUOTA_PATH + path
   if (limits === undefined) {
     // A quota that an administrator has set by hand has another ACL, and stays.

@@ -42,8 +42,21 @@ export function readPod(
     credentialsUid: metadata.annotations?.[Annotation.credentials],
     trouble: troubleOf(object),
     crashedMs: crashedMs(object),
+    isBeingRestored: isBeingRestored(object),
+    namesDisposableVolumes: metadata.annotations?.[Annotation.disposableVolumes] !== undefined,
     ...readSetup(object),
   }
+}
+
+/** The init container of Velero's file-system restore, and its former name. */
+const RESTORE_HELPERS: ReadonlySet<unknown> = new Set(['restore-wait', 'restic-wait'])
+
+function isBeingRestored(pod: LiveObject): boolean {
+  const isHelper = (container: Json): boolean => RESTORE_HELPERS.has(textAt(container, 'name'))
+  if (!listAt(pod, 'spec', 'initContainers').some(isHelper)) return false
+  const status = listAt(pod, 'status', 'initContainerStatuses').find(isHelper)
+  const isOver = numberAt(status, 'state', 'terminated', 'exitCode') === 0
+  return !isOver && textAt(pod, 'status', 'phase') !== 'Running'
 }
 
 /** While a StatefulSet is recreated, its pods have no owner. Their names still show the set. */

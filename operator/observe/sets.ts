@@ -1,11 +1,12 @@
 /** Converts StatefulSets, claims and other objects to the planner's view. */
+
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import { type Labels, shortKey } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import { annotationOf, conditionOf, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
-import { Annotation, COUNTED_KINDS, Label } from '../desired/labels.ts'
+import { Annotation, COUNTED_KINDS, Label, Role } from '../desired/labels.ts'
 import { FIELD_MANAGER, ordinalOf, volumeName, voterId } from '../desired/names.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type {
@@ -78,6 +79,9 @@ export function readService(object: LiveObject): ObservedService {
   const [port] = listAt(object, 'spec', 'ports')
   const [ingress] = listAt(object, 'status', 'loadBalancer', 'ingress')
   return {
+    selector: objectAt(object, 'spec', 'selector'),
+    isHeadless: textAt(object, 'spec', 'clusterIP') === 'None',
+    isExtra: object.metadata.labels?.[Label.role] === Role.extraService,
     port: numberAt(port, 'port'),
     nodePort: numberAt(port, 'nodePort'),
     address: textAt(ingress, 'hostname') ?? textAt(ingress, 'ip'),

@@ -12,7 +12,14 @@ import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { backupHealth } from './backups.ts'
 import { ageMs, lastCondition } from './clocks.ts'
 import { type Finding, no, unknown, yes } from './finding.ts'
-import { quorumOf, servingLeader, syncedFollowers, troubleText, whyUnreachable } from './gate.ts'
+import {
+  quorumOf,
+  servingLeader,
+  syncedFollowers,
+  troubleText,
+  whyLeaderUnknown,
+  whyUnreachable,
+} from './gate.ts'
 import { lackOfRoom } from './head-room.ts'
 import type { Plan } from './plan.ts'
 import { neededDecision, splitDecision } from './recover.ts'
@@ -80,7 +87,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     if (leader !== undefined) return yes('LeaderServes', `${leader.name} leads`)
     const split = splitDecision(observed)
     if (split !== undefined) return no('TwoEnsembles', split)
-    const unreachable = whyUnreachable(observed)
+    const unreachable = whyLeaderUnknown(observed)
     if (unreachable !== undefined) return unknown('MembersUnheard', unreachable)
     if (!isInitialized(observed)) return unknown('Creating', 'the ensemble does not exist yet')
     return noLeader(observed)

@@ -36,7 +36,11 @@ export const paused: Rule = ({ observed }) =>
 export const credentials: Rule = ({ observed }) =>
   observed.credentialsUid !== undefined
     ? undefined
-    : { step: 'createCredentials', why: 'creating the credentials for reconfigurations' }
+    : {
+        step: 'createCredentials',
+        hasMembers: hasMembers(observed),
+        why: 'creating the credentials for reconfigurations',
+      }
 
 /** The extras exist before the first member starts. Later, the rule `extras` updates them. */
 export const foundation: Rule = ({ observed, desired }) => {
@@ -191,7 +195,7 @@ export const firstQuorum: Rule = ({ observed }) => {
   const set = voterSetOf(observed)
   if (set === undefined) return undefined
   const broken = voterPods(observed).find(
-    pod => !pod.isReady && !pod.isTerminating && isStale(observed, pod),
+    pod => !pod.isReady && !pod.isTerminating && !pod.isBeingRestored && isStale(observed, pod),
   )
   if (broken !== undefined) {
     const why = `${broken.name} is not ready and older than the spec`

@@ -111,11 +111,24 @@ export function whyUnreachable({ pods }: Observed): string | undefined {
   if (!isClosed) return undefined
   const ports = `${PORTS.admin} and ${PORTS.client}`
   const who = 'members are ready, but none answers the operator'
-  return `${who}: a NetworkPolicy or a service mesh may block the ports ${ports}`
+  return `${who}: a NetworkPolicy or a service mesh may block the ports ${ports}, or nodes lack CPU`
+}
+
+/** No member says that it leads, but one that did not answer may. Undefined if none can. */
+export function whyLeaderUnknown(observed: Observed): string | undefined {
+  const voters = allMembers(observed).filter(each => each.old !== undefined || each.isVoter)
+  if (voters.some(({ answer }) => answer?.role === 'leader')) return undefined
+  const silent = voters.filter(({ answer }) => answer === undefined)
+  const isFollowed = voters.some(({ answer }) => answer?.role === 'follower' && answer.isServing)
+  const areQuorum = silent.filter(each => each.isReady).length >= quorumOf(voters.length)
+  const names = silent.map(each => each.name).join(', ')
+  const mayLead = silent.length > 0 && (isFollowed || areQuorum)
+  const unknown = mayLead ? `the leader is unknown: ${names} did not answer in time` : undefined
+  return whyUnreachable(observed) ?? unknown
 }
 
 function whyNoLeader(observed: Observed): string {
-  const unreachable = whyUnreachable(observed)
+  const unreachable = whyLeaderUnknown(observed)
   if (unreachable !== undefined) return unreachable
   const leaders = allMembers(observed).filter(pod => pod.answer?.role === 'leader')
   return leaders.length > 1

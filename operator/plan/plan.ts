@@ -1,4 +1,5 @@
 /** Decides the next step. Read this file first. */
+
 import type { Desired } from '../desired/desired.ts'
 import { beginMigration, migrate, reportLateMigration, reportMigration } from '../migration/plan.ts'
 import type { Observed } from '../ports/observed.ts'
@@ -20,6 +21,7 @@ import {
   refuseMovedLog,
   voterSet,
 } from './create.ts'
+import { extraServices, reportForeignServices } from './extra-services.ts'
 import { type Gate, gate } from './gate.ts'
 import { grow, join } from './grow.ts'
 import { reportLittleRoom } from './head-room.ts'
@@ -42,6 +44,7 @@ import {
   waitUntilSettled,
 } from './repair.ts'
 import { restore } from './restore.ts'
+import { awaitRestoredPods, awaitRestoredVoters } from './restored-pods.ts'
 import { awaitTemplate, drain, roll } from './roll.ts'
 import { cleanUpRemovedVoter, removeDemoted, shrink, shrinkDead } from './shrink.ts'
 import { SETTLED, type Step } from './steps.ts'
@@ -120,6 +123,7 @@ const CREATE: Rules = {
 const SERVE: Rules = {
   admitClients: always(admitClients, { skippable: hasVoterSet }),
   memberServices: always(memberServices, { skippable: hasVoterSet }),
+  extraServices: always(extraServices, { skippable: hasVoterSet }),
   autoscale: outsideMigration(autoscale, { skippable: hasVoterSet }),
   pools: outsideMigration(pools, { skippable: hasVoterSet }),
   archiver: outsideMigration(archiver, { skippable: hasVoterSet }),
@@ -127,6 +131,7 @@ const SERVE: Rules = {
 
 /** Steps that an ensemble needs to become settled, so they cannot wait until it is. */
 const REPAIR: Rules = {
+  awaitRestoredVoters: always(awaitRestoredVoters),
   recover: always(recover),
   holdSplit: always(holdSplit),
   cleanUpRemovedVoter: always(cleanUpRemovedVoter),
@@ -160,6 +165,7 @@ const CHANGE: Rules = {
   grow: outsideMigration(whenPodsCanStart(grow)),
   dynamicObservers: outsideMigration(whenPasswordKnown(dynamicObservers)),
   recreateSet: always(recreateSet, { skippable: hasVoterSet }),
+  awaitRestoredPods: always(awaitRestoredPods),
   roll: always(whenPodsCanStart(roll)),
   awaitTemplate: always(awaitTemplate),
   beginMove: outsideMigration(whenPasswordKnown(whenPodsCanStart(beginMove))),
@@ -173,6 +179,7 @@ const REPORT: Rules = {
   secretMissing: always(secretMissing),
   passwordUnknown: always(passwordUnknown),
   otherNameTaken: always(otherNameTaken),
+  reportForeignServices: outsideMigration(reportForeignServices),
   reportOldObservers: always(reportOldObservers),
   reportObserversWithoutKerberos: always(reportObserversWithoutKerberos),
   downgrade: always(downgrade),

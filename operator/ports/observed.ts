@@ -1,10 +1,12 @@
 /** One observation: a cluster in Kubernetes, and the answers of its members. */
+
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { AuthStage } from '../api/auth-fields.ts'
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
+import type { JsonObject } from '../api/manifest.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkBackup, ZkCluster, ZkObservers } from '../api/objects.ts'
 import type { ClientTls, MigrationRecord, RestoreStatus } from '../api/types.ts'
@@ -98,6 +100,10 @@ export interface ObservedPod extends PodSetup {
   readonly trouble: string | undefined
   /** When one of its containers last ended; undefined: none is in a crash loop. */
   readonly crashedMs?: number | undefined
+  /** A backup tool fills its volumes, and would not fill those of another pod. */
+  readonly isBeingRestored?: boolean
+  /** It tells the cluster autoscaler which of its local volumes may be lost. */
+  readonly namesDisposableVolumes?: boolean
   /** The member's answer; undefined: it does not answer. */
   readonly answer: MemberAnswer | undefined
   /** Asked only of voters, and only without a leader, in a split, or while a member stays out. */
@@ -148,6 +154,10 @@ export interface ObservedClaim extends ClaimSettings {
 
 /** The first port is the one for connect strings. */
 export interface ObservedService {
+  readonly selector: JsonObject
+  readonly isHeadless: boolean
+  /** The operator has applied it for `spec.extraServices`. */
+  readonly isExtra: boolean
   readonly port: number | undefined
   readonly nodePort: number | undefined
   /** Host name or address that the load balancer assigned. */

@@ -32,8 +32,12 @@ export class TreeError extends Error {
 
 /** Every call can be repeated, writes only what differs, and rejects with TreeError. */
 export interface TreeSession {
-  /** Creates the znode if necessary, and gives it this ACL and quota. Returns the quota's usage. */
-  keep(path: string, acl: readonly Grant[], limits: Limits | undefined): Promise<Usage | undefined>
+  /** Creates the znode if necessary, and gives it this ACL. */
+  ensure(path: string, acl: readonly Grant[]): Promise<void>
+  /** Returns the usage. Without limits, it removes a quota that the operator has set. */
+  setQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
+  /** The same for the top of a tenant. It creates that znode, and removes no quota of a ZkNode. */
+  setTenantQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
   /** Deletes a subtree and its quotas. False if a part is left for the next call. */
   remove(path: string): Promise<boolean>
   /** For `/`, `/zookeeper` and `/zookeeper/quota`. */

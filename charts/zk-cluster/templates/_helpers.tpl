@@ -147,9 +147,19 @@ priorityClassName: {{ . | quote }}
 {{- end }}
 {{- end -}}
 
+{{- define "zk-cluster.ipFamilies" -}}
+{{- with .ipFamilyPolicy }}
+ipFamilyPolicy: {{ . }}
+{{- end }}
+{{- with .ipFamilies }}
+ipFamilies: {{ toJson . }}
+{{- end }}
+{{- end -}}
+
 {{/* The Service for clients. */}}
 {{- define "zk-cluster.service" -}}
 type: {{ .type }}
+{{- include "zk-cluster.ipFamilies" . }}
 {{- with .annotations }}
 annotations:
   {{- toYaml . | nindent 2 }}
@@ -189,6 +199,7 @@ failureThreshold: {{ .failureThreshold }}
 {{/* A Service for each member. */}}
 {{- define "zk-cluster.memberServices" -}}
 type: {{ .type }}
+{{- include "zk-cluster.ipFamilies" . }}
 {{- with .host }}
 host: {{ . | quote }}
 {{- end }}

@@ -154,6 +154,14 @@ spec:
   memberServices:
     {{- include "zk-cluster.memberServices" .Values.memberServices | nindent 4 }}
   {{- end }}
+  {{- with include "zk-cluster.ipFamilies" (default dict .Values.headlessService) | trim }}
+  headlessService:
+    {{- . | nindent 4 }}
+  {{- end }}
+  {{- with .Values.extraServices }}
+  extraServices:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   disruptionBudget: {{ .Values.pdb.create }}
   networkPolicy:
     enabled: {{ .Values.networkPolicy.enabled }}

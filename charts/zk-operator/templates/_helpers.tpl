@@ -44,7 +44,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 
 {{/* OpenShift assigns the users of pods, and refuses pods that set another. */}}
 {{- define "zk-operator.podSecurityContext" -}}
-{{- $isOpenShift := .Capabilities.APIVersions.Has "security.openshift.io/v1" -}}
+{{- $isOpenShift := or .Values.detectOpenShift (.Capabilities.APIVersions.Has "security.openshift.io/v1") -}}
 {{- $context := .Values.podSecurityContext -}}
 {{- toYaml (ternary (omit $context "runAsUser" "runAsGroup") $context $isOpenShift) -}}
 {{- end -}}

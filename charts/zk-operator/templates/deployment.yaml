@@ -48,13 +48,15 @@ spec:
               value: {{ include "zk-operator.lease" . | quote }}
             - name: ZKCLUSTER_NODE_IMAGE
               value: {{ include "zk-operator.image" (dict "image" .Values.nodeImage "version" .Chart.AppVersion) | quote }}
+            {{- with .Values.watchNamespaces }}
             - name: ZKCLUSTER_NAMESPACES
-              value: {{ join "," .Values.watchNamespaces | quote }}
+              value: {{ join "," . | quote }}
+            {{- end }}
             - name: ZKCLUSTER_CLUSTER_DOMAIN
               value: {{ .Values.clusterDomain | quote }}
             # OpenShift assigns the users of pods.
             - name: ZKCLUSTER_GIVES_USERS
-              value: {{ .Capabilities.APIVersions.Has "security.openshift.io/v1" | quote }}
+              value: {{ if .Values.detectOpenShift }}auto{{ else }}{{ .Capabilities.APIVersions.Has "security.openshift.io/v1" | quote }}{{ end }}
             - name: ZKCLUSTER_GUARDS_PODS
               value: {{ .Values.guardPods | quote }}
             - name: ZKCLUSTER_RATE
@@ -67,22 +69,22 @@ spec:
               containerPort: 8080
             - name: health
               containerPort: 8081
+          {{- /* The defaults are for `helm upgrade --reuse-values` from a chart without these values. */}}
           startupProbe:
             httpGet:
               path: /healthz
               port: health
-            periodSeconds: 2
-            failureThreshold: 60
+            {{- .Values.startupProbe | default (dict "periodSeconds" 2 "timeoutSeconds" 10 "failureThreshold" 150) | toYaml | nindent 12 }}
           livenessProbe:
             httpGet:
               path: /healthz
               port: health
-            periodSeconds: 10
+            {{- .Values.livenessProbe | default (dict "periodSeconds" 20 "timeoutSeconds" 15 "failureThreshold" 6) | toYaml | nindent 12 }}
           readinessProbe:
             httpGet:
               path: /readyz
               port: health
-            periodSeconds: 5
+            {{- .Values.readinessProbe | default (dict "periodSeconds" 5 "timeoutSeconds" 10 "failureThreshold" 6) | toYaml | nindent 12 }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           securityContext:

@@ -275,6 +275,8 @@ export class TestWorld {
   }
 
   #startPod(pod: Mutable): void {
+    const initializing = listAt(pod, 'status', 'initContainerStatuses')
+    if (initializing.some(each => 'running' in objectAt(each, 'state'))) return
     if (!this.#hasSecrets(pod) || !hasMemory(pod)) return
     if (!this.kube.claimsOf(pod).every(claim => this.kube.volumes.canMount(claim))) return
     const stage = textAt(pod, 'metadata', 'annotations', Annotation.memberTls)

@@ -247,6 +247,57 @@ void describe('applications', () => {
     ok(await admin.exists('/b/stuck'))
   })
 
+  void test('with guardPods, the password for a cluster goes to no namesake elsewhere', async t => {
+    scene.kube.isGuarded = true
+    t.after(() => (scene.kube.isGuarded = false))
+    const { metadata } = scene.secret('a/zk-operator', { password: 'of-the-namesake' })
+    metadata.labels = { 'zkcluster.dev/cluster': 'zk' }
+    const user = scene.user('a/copy', { password: { secretName: 'zk-operator' } })
+    await scene.settle()
+    equal(reasonOf(user), 'SecretNotAllowed')
+    ok(!secretText(scene.find(KINDS.secret, 'apps/zk-logins'), 'jaas.conf')!.includes('namesake'))
+    metadata.labels = { ...metadata.labels, 'zkcluster.dev/cluster-namespace': 'apps' }
+    await scene.settle()
+    equal(reasonOf(user), 'Accepted')
+  })
+
+  void test('the new password of a deleted Secret causes one warning', async () => {
+    scene.user('a/careless')
+    await scene.settle()
+    scene.kube.delete(scene.find(KINDS.secret, 'a/careless')!)
+    await scene.settle()
+    const events = scene.kube.events.filter(({ reason }) => reason === 'PasswordReplaced')
+    deepEqual(
+      events.map(({ type, about }) => [type, about.name]),
+      [['Warning', 'careless']],
+    )
+  })
+
+  void test("a tenant's quota counts for all its ZkNodes, also for deleted ones", async () => {
+    const admit = async (more: object): Promise<void> => {
+      scene.kube.editSpec(scene.cluster, { tenants: [{ namespace: '*', ...more }] })
+      await scene.settle()
+    }
+    const spec = { acl: [{ user: 'app' }], quota: { znodes: 1000 } }
+    scene.user('c/app')
+    const first = scene.node('c/first', '/tenants/c/first', spec)
+    await admit({})
+    await accepted(scene.loginOf('c/app'))
+    await using zk = await logIn(scene.loginOf('c/app'))
+    await zk.create('/tenants/c/first/a')
+    scene.kube.delete(first)
+    const second = scene.node('c/second', '/tenants/c/second', spec)
+    await admit({ quota: { znodes: 5 } })
+    deepEqual([reasonOf(second), second.status?.['znodes']], ['Applied', 4])
+    await zk.create('/tenants/c/second/a')
+    for (const top of ['first', 'second']) {
+      await rejects(zk.create(`/tenants/c/${top}/b`), { code: 'quotaExceeded' })
+    }
+    await admit({})
+    await zk.create('/tenants/c/first/b')
+    equal(second.status?.['znodes'], 2)
+  })
+
   void test('the root opens again without spec.auth, and is then left alone', async () => {
     equal(await aclOf('/zookeeper/quota'), 'sasl:authenticated:1,sasl:boss:31')
     scene.kube.editSpec(scene.cluster, { auth: null })

@@ -235,6 +235,24 @@ spec:
                         - Cluster
                         - Local
                       description: Whether nodes forward outside traffic to other nodes.
+                    ipFamilyPolicy:
+                      type: string
+                      enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                      description: "Whether the Service has addresses of both IP families. Absent: of one."
+                    ipFamilies:
+                      type: array
+                      maxItems: 2
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: string
+                        enum:
+                          - IPv4
+                          - IPv6
+                        description: A family.
+                      description: Its families. To change the first one, also delete the Service.
                   description: The Service that clients connect to.
                   default: {}
                   x-kubernetes-validations:
@@ -295,6 +313,24 @@ spec:
                       description: "`Local`: only the member's own node accepts connections, and the member sees the
                         clients' addresses."
                       default: Cluster
+                    ipFamilyPolicy:
+                      type: string
+                      enum:
+                        - SingleStack
+                        - PreferDualStack
+                        - RequireDualStack
+                      description: "Whether the Service has addresses of both IP families. Absent: of one."
+                    ipFamilies:
+                      type: array
+                      maxItems: 2
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: string
+                        enum:
+                          - IPv4
+                          - IPv6
+                        description: A family.
+                      description: Its families. To change the first one, also delete the Service.
                   description: A Service for each member, for clients outside Kubernetes that choose a member
                     themselves. `status` has the addresses. These clients must not follow
                     /zookeeper/config, because its names resolve only inside.

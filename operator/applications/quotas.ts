@@ -1,0 +1,50 @@
+/**
+ * The quotas with which a cluster limits its tenants. ZooKeeper applies only the nearest quota
+ * above a znode, so no ZkNode may have one of its own there.
+ */
+
+import type { ZkCluster } from '../api/objects.ts'
+import { parseQuantity } from '../api/quantity.ts'
+import type { NodeQuota } from '../api/types.ts'
+import type { Usage } from '../ports/tree-api.ts'
+import { type Limits, TreeError, type TreeSession } from '../ports/tree-api.ts'
+import { findTenant, isWithin } from './admission.ts'
+
+/** By path: the usage, or why the quota could not be set. */
+export type TenantQuotas = ReadonlyMap<string, Usage | TreeError | undefined>
+
+/** `namespaces`: those with ZkUsers or ZkNodes, which the entry `*` may stand for. */
+export async function applyTenantQuotas(
+  tree: TreeSession,
+  cluster: ZkCluster,
+  namespaces: readonly string[],
+): Promise<TenantQuotas> {
+  const named = (cluster.spec.tenants ?? []).map(({ namespace }) => namespace)
+  const subtrees = [...new Set([...named.filter(name => name !== '*'), ...namespaces])]
+    .flatMap(namespace => findTenant(cluster, namespace) ?? [])
+    .flatMap(({ paths, quota }) => paths.map(path => ({ path, quota })))
+    // Where tenants share a subtree, the outermost quota counts.
+    .sort((a, b) => Number(!a.quota) - Number(!b.quota) || a.path.length - b.path.length)
+  const quotas = new Map<string, Usage | TreeError | undefined>()
+  for (const { path, quota } of subtrees) {
+    if ([...quotas.keys()].some(top => isWithin(path, top))) continue
+    const result = await tree.setTenantQuota(path, quota && limitsOf(quota)).catch(asTreeError)
+    if (quota !== undefined) quotas.set(path, result)
+  }
+  return quotas
+}
+
+function asTreeError(error: unknown): TreeError {
+  if (error instanceof TreeError) return error
+  throw error
+}
+
+/** The path of a tenant's quota that a quota on `path` would hide or replace. */
+export function overlappingQuota(quotas: TenantQuotas, path: string): string | undefined {
+  return [...quotas.keys()].find(top => isWithin(path, top) || isWithin(top, path))
+}
+
+export function limitsOf({ znodes = -1, bytes }: NodeQuota): Limits {
+  const size = parseQuantity(bytes) ?? -1
+  return { znodes, bytes: Math.min(Math.floor(size), Number.MAX_SAFE_INTEGER) }
+}

@@ -1,0 +1,25 @@
+/**
+ * The cluster autoscaler keeps the node of a pod with an emptyDir, unless an annotation names that
+ * volume. Observers get it on their pods, because a change of the template would restart them.
+ */
+import { KINDS } from '../api/kinds.ts'
+import { Annotation } from '../desired/labels.ts'
+import { volumeName } from '../desired/names.ts'
+import { annotate, type KubeApi, KubeError } from '../ports/kube-api.ts'
+import type { Observed } from '../ports/observed.ts'
+
+/** A failure only delays a scale-down, and the next reconciliation tries again. */
+export async function markEvictable(kube: KubeApi, { cluster, pods }: Observed): Promise<void> {
+  const { meta, spec } = cluster
+  if (spec.paused || meta.isDeleting) return
+  const marks = { [Annotation.disposableVolumes]: `data,${volumeName(spec, 'log')}` }
+  for (const { name, uid, isVoter, namesDisposableVolumes } of pods) {
+    if (isVoter || namesDisposableVolumes === true) continue
+    try {
+      await annotate(kube, { ...KINDS.pod, namespace: meta.namespace, name, uid }, marks)
+    } catch (error) {
+      if (!(error instanceof KubeError)) throw error
+      return
+    }
+  }
+}

@@ -1,0 +1,42 @@
+/** The Services of `spec.extraServices`, which another tool may have created and may edit. */
+import { canonical, keyOf, type Manifest, shortKey } from '../api/manifest.ts'
+import { objectAt } from '../api/read.ts'
+import { Label } from '../desired/labels.ts'
+import type { Observed } from '../ports/observed.ts'
+import { applyOutdated, holderOf, type Rule, refused } from './world.ts'
+
+export const extraServices: Rule = ({ observed, desired }) => {
+  const wanted = desired.extraServices
+  const objects = wanted.filter(service => needsTakeover(observed, service))
+  if (objects.length > 0) {
+    const names = objects.map(({ metadata }) => `Service ${metadata.name}`).join(', ')
+    return { step: 'apply', objects, why: `leading ${names} to the members` }
+  }
+  for (const [name, { isExtra }] of observed.services) {
+    if (!isExtra || wanted.some(({ metadata }) => metadata.name === name)) continue
+    const object = observed.objects.get(`Service/${name}`)
+    if (object?.controllerUid !== observed.cluster.meta.uid) continue
+    return { step: 'remove', object, why: `the spec no longer asks for Service ${name}` }
+  }
+  return applyOutdated(observed, wanted)
+}
+
+/** A user has labelled the Service for this cluster, or an upgrade of its chart has changed it. */
+function needsTakeover({ cluster, objects, services, pods }: Observed, wanted: Manifest): boolean {
+  const found = services.get(wanted.metadata.name)
+  // Old members find each other through their headless Service.
+  if (found === undefined || found.isHeadless) return false
+  const owner = objects.get(shortKey(keyOf(wanted)))?.controllerUid
+  if (owner === undefined) return pods.some(pod => pod.isReady)
+  const isSame = canonical(found.selector) === canonical(objectAt(wanted, 'spec', 'selector'))
+  return owner === cluster.meta.uid && !isSame
+}
+
+/** During a migration, the status names the takeover as one of the next steps instead. */
+export const reportForeignServices: Rule = ({ observed, desired }) => {
+  const foreign = desired.extraServices.map(keyOf).find(key => holderOf(observed, key) === 'other')
+  if (foreign === undefined) return undefined
+  const label = `${Label.cluster}=${observed.cluster.meta.name}`
+  const expected = `expected the label ${label}, a cluster IP and no ownerReferences`
+  return refused('NameTaken', `${shortKey(foreign)} exists and is not taken over; ${expected}`)
+}

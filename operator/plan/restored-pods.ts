@@ -1,0 +1,18 @@
+/**
+ * Velero fills a volume through the pod that it has restored. Such a pod looks outdated and broken,
+ * but its replacement would start with a part of the files.
+ */
+import type { ObservedPod } from '../ports/observed.ts'
+import { listed, type Rule, voterPods, wait } from './world.ts'
+
+export const awaitRestoredVoters: Rule = ({ observed }) => awaitRestore(voterPods(observed))
+
+/** Observers delay restarts, but no repair of a voter. */
+export const awaitRestoredPods: Rule = ({ observed }) => awaitRestore(observed.pods)
+
+function awaitRestore(pods: readonly ObservedPod[]): ReturnType<Rule> {
+  const names = pods.filter(pod => pod.isBeingRestored === true).map(pod => pod.name)
+  if (names.length === 0) return undefined
+  const remedy = 'if that has failed, see docs/operations/gitops.md#velero'
+  return wait('VolumeRestoring', `Velero restores the volumes of ${listed(names)}; ${remedy}`)
+}

@@ -1,0 +1,126 @@
+/** What we ship and write, against the API server of the oldest Kubernetes that we support. */
+import { deepEqual, equal, ok } from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { after, before, describe, test } from 'node:test'
+import { parseAllDocuments } from 'yaml'
+import type { Manifest } from '../../../operator/api/manifest.ts'
+import { listAt, objectAt, textAt } from '../../../operator/api/read.ts'
+import { desire } from '../../../operator/desired/desired.ts'
+import { testCluster, testInput } from '../../../operator/desired/testing/input.ts'
+import { type Rendered, render } from '../charts/render.ts'
+import { ApiServer } from './api-server.ts'
+
+function objectsIn(pattern: string): readonly Manifest[] {
+  return globSync(pattern)
+    .flatMap(file => parseAllDocuments(readFileSync(file, 'utf8')))
+    .flatMap(document => (document.toJSON() as Manifest | null) ?? [])
+    .filter(({ apiVersion }) => !apiVersion.startsWith('monitoring.coreos.com'))
+    .filter(({ apiVersion }) => !/^(cert-manager|snapshot\.storage\.k8s)\.io/.test(apiVersion))
+}
+
+/** The fields that the server has dropped or changed. Tools for GitOps show them as drift. */
+function differences(sent: unknown, stored: unknown, path: string): readonly string[] {
+  if (typeof sent !== 'object' || sent === null) return sent === stored ? [] : [path]
+  if (typeof stored !== 'object' || stored === null) return [path]
+  return Object.entries(sent)
+    .filter(([key]) => key !== 'stringData')
+    .flatMap(([key, value]) => differences(value, Reflect.get(stored, key), `${path}.${key}`))
+}
+
+void describe('Kubernetes 1.29', () => {
+  const server = new ApiServer()
+  const apply = async (items: readonly (Manifest | Rendered)[], flag: string): Promise<void> => {
+    const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
+    const line = `apply --server-side --force-conflicts -o json -f - ${flag}`
+    const answer: unknown = JSON.parse(await server.kubectl(line, list))
+    const stored = items.length === 1 ? [answer] : listAt(answer, 'items')
+    ok(items.length > 0)
+    const drift = items.flatMap((sent, i) =>
+      differences(sent, stored[i], `${sent.kind}/${sent.metadata.name}`),
+    )
+    deepEqual(drift, [])
+  }
+  const get = async (what: string): Promise<unknown> =>
+    JSON.parse(await server.retry(`get -o json ${what}`))
+
+  before(async () => {
+    await server.start()
+    await server.kubectl('create namespace apps')
+  })
+  after(() => server.stop())
+
+  void test('stores install.yaml unchanged', async () => {
+    await apply(objectsIn('manifests/install.yaml'), '--warnings-as-errors')
+    await server.retry('wait --for=condition=Established crd --all')
+  })
+
+  void test('stores the examples and both charts unchanged', async () => {
+    const values = [
+      'observers.enabled=true,memberServices.enabled=true,extraServices[0].name=old',
+      'auth.client.enabled=true,auth.client.serverUsers=kafka,auth.quorum.enabled=true',
+      'service.ipFamilies={IPv6},headlessService.ipFamilyPolicy=PreferDualStack',
+    ]
+    const objects = [
+      ...objectsIn('manifests/examples/*.yaml'),
+      ...(await render('zk', 'zk-cluster', values)),
+      ...(await render('op', 'zk-operator', ['replicaCount=2,crds.install=false'])),
+    ]
+    await apply(objects, '--dry-run=server')
+  })
+
+  void test('stores what the operator writes unchanged', () =>
+    apply(objectsIn('operator/desired/testdata/*.yaml'), '--dry-run=server'))
+
+  void test('a Service that is taken over keeps its type, address and ports', async () => {
+    await server.kubectl('-n apps create service loadbalancer old --tcp=2181:1,2888:2')
+    const parts = async (): Promise<readonly unknown[]> => {
+      const spec = objectAt(await get('-n apps service old'), 'spec')
+      const ports = listAt(spec, 'ports').map(port => objectAt(port)['nodePort'])
+      return [spec['selector'], spec['type'], spec['clusterIP'], ports]
+    }
+    const [, ...kept] = await parts()
+    const cluster = testCluster({ extraServices: [{ name: 'old' }] })
+    await apply(desire(testInput(cluster)).extraServices, '--field-manager=operator')
+    deepEqual(await parts(), [{ 'zkcluster.dev/cluster': 'zk' }, ...kept])
+  })
+
+  void test("install.yaml and its operator set no user if the API is OpenShift's", async () => {
+    const [group, plural] = ['security.openshift.io', 'securitycontextconstraints']
+    const schema = { openAPIV3Schema: { type: 'object' } }
+    const constraints = {
+      apiVersion: 'apiextensions.k8s.io/v1',
+      kind: 'CustomResourceDefinition',
+      metadata: { name: `${plural}.${group}` },
+      spec: {
+        group,
+        scope: 'Cluster',
+        names: { plural, kind: 'SecurityContextConstraints' },
+        versions: [{ name: 'v1', served: true, storage: true, schema }],
+      },
+    }
+    const cluster = {
+      apiVersion: 'zkcluster.dev/v1alpha1',
+      kind: 'ZkCluster',
+      metadata: { name: 'zk' },
+      spec: { headlessService: { ipFamilyPolicy: 'RequireDualStack' } },
+    }
+    await apply([constraints, cluster], '--namespace=apps')
+    await server.retry(`get ${plural}`)
+    const podOf = async (what: string) => objectAt(await get(what), 'spec', 'template', 'spec')
+    const operator = await podOf('-n zk-system deployment zk-operator')
+    const variables = listAt(listAt(operator, 'containers')[0], 'env')
+    const token = await server.kubectl('-n zk-system create token zk-operator')
+    server.spawn(process.execPath, ['operator/main.ts'], {
+      ...Object.fromEntries(variables.map(each => [textAt(each, 'name'), textAt(each, 'value')])),
+      KUBECONFIG: server.kubeconfigWith(token.trim()),
+      POD_NAMESPACE: 'zk-system',
+      ZKCLUSTER_HEALTH_PORT: '0',
+      ZKCLUSTER_METRICS_PORT: '0',
+    })
+    const pods = JSON.stringify([operator, await podOf('-n apps statefulset zk')])
+    equal(pods.match(/"(runAsUser|runAsGroup|fsGroup)"/g), null)
+    const headless = await get('-n apps service zk-headless')
+    deepEqual(listAt(headless, 'spec', 'ipFamilies'), ['IPv4', 'IPv6'])
+    await server.kubectl('-n apps wait zkcluster/zk --for=condition=Ready=false')
+  })
+})
