@@ -294,6 +294,10 @@ spec:
                       SASL users may read them, and only `rootUsers` may change them.
                       Setting it back opens them to all clients.'
                     type: boolean
+                  keepExistingAcls:
+                    description: '`closeRoot` applies only if the operator has closed
+                      the root before. The chart sets it for the data of another ensemble.'
+                    type: boolean
                   members:
                     description: Members authenticate each other with a password.
                       In a running ensemble it is enabled and disabled in three rounds
@@ -1034,25 +1038,12 @@ spec:
                 properties:
                   accept:
                     description: Obstacles that you have dealt with, or whose consequence
-                      you accept.
+                      you accept. `MemberDown:2` says that old member 2 is gone. Without
+                      an id it counts only while one member is down, or all are.
                     items:
                       description: The name of an obstacle.
-                      enum:
-                      - ClientSasl
-                      - ClientTls
-                      - ClientsLeft
-                      - DigestsDiffered
-                      - MemberDown
-                      - MemberSasl
-                      - MemberTls
-                      - PlugIns
-                      - PodsUnreachable
-                      - PravegaProbe
-                      - SessionTimeouts
-                      - Settings
-                      - SettingsUnknown
-                      - SkipAcl
-                      - Ticks
+                      maxLength: 32
+                      pattern: ^(ClientSasl|ClientTls|ClientsLeft|DigestsDiffered|MemberDown|MemberSasl|MemberTls|PlugIns|PodsUnreachable|PravegaProbe|SessionTimeouts|Settings|SettingsUnknown|SkipAcl|StaticServers|Ticks|MemberDown:[0-9]+)$
                       type: string
                     maxItems: 32
                     type: array
@@ -2627,6 +2618,21 @@ spec:
               migration:
                 description: The state of `spec.migrateFrom`.
                 properties:
+                  afterFinish:
+                    description: How to delete the old ensemble after Finish.
+                    properties:
+                      command:
+                        description: 'A shell command that does it. Absent: wait,
+                          or decide yourself.'
+                        maxLength: 8192
+                        type: string
+                      description:
+                        description: What to do, and why.
+                        maxLength: 4096
+                        type: string
+                    required:
+                    - description
+                    type: object
                   digests:
                     description: 'Whether the new members'' trees have had the leader''s
                       digest all the time. `Unknown`: the leader has sent no digest
@@ -2655,6 +2661,22 @@ spec:
                     - message: expected a size such as 8Gi or 500M; units have no
                         B
                       rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
+                  next:
+                    description: 'What you have to do next. Absent: the operator is
+                      working.'
+                    properties:
+                      command:
+                        description: 'A shell command that does it. Absent: wait,
+                          or decide yourself.'
+                        maxLength: 8192
+                        type: string
+                      description:
+                        description: What to do, and why.
+                        maxLength: 4096
+                        type: string
+                    required:
+                    - description
+                    type: object
                   obstacles:
                     description: What is in the way of later stages, and is not accepted.
                     items:
@@ -4467,6 +4489,10 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [nodes]
+    verbs: [get]
+  # Shows before an adoption whether a volume ignores fsGroup.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
     verbs: [get]
   # No voter gives up its disk for a StorageClass that does not exist.
   - apiGroups: [storage.k8s.io]

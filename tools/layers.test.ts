@@ -227,6 +227,7 @@ const MIGRATION_LAYERS: Readonly<Record<string, string>> = {
   'obstacles.ts': 'operator/ports',
   'desired.ts': 'operator/desired',
   'observe.ts': 'operator/observe',
+  'workload.ts': 'operator/observe',
   io: 'operator/io',
 }
 

@@ -228,7 +228,8 @@ auth:
     # Refuse clients that have not logged in.
     required: false
     # Only `serverUsers` may change `/`, `/zookeeper` and `/zookeeper/quota`, and only users may read them.
-    closeRoot: true
+    # `auto`: true, but with `adoptFrom` the ACLs stay as they are.
+    closeRoot: auto
   quorum:
     # Members authenticate each other. In a running ensemble, three rounds of restarts enable or disable it.
     enabled: false

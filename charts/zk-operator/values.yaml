@@ -52,7 +52,8 @@ crds:
 
 rbac:
   create: true
-  # Permission to read nodes and StorageClasses, with which the operator detects drains and mistyped classes.
+  # Permission to read nodes, volumes and StorageClasses, with which the operator detects drains, host paths and mistyped
+  # classes.
   readNodes: true
   # Add the kinds to the standard roles `view`, `edit` and `admin`. Only with `crds.install`.
   aggregate: true

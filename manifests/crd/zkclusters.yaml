@@ -998,24 +998,12 @@ spec:
                       x-kubernetes-list-type: set
                       items:
                         type: string
-                        enum:
-                          - ClientSasl
-                          - ClientTls
-                          - ClientsLeft
-                          - DigestsDiffered
-                          - MemberDown
-                          - MemberSasl
-                          - MemberTls
-                          - PlugIns
-                          - PodsUnreachable
-                          - PravegaProbe
-                          - SessionTimeouts
-                          - Settings
-                          - SettingsUnknown
-                          - SkipAcl
-                          - Ticks
+                        pattern: ^(ClientSasl|ClientTls|ClientsLeft|DigestsDiffered|MemberDown|MemberSasl|MemberTls|PlugIns|PodsUnreachable|PravegaProbe|SessionTimeouts|Settings|SettingsUnknown|SkipAcl|StaticServers|Ticks|MemberDown:[0-9]+)$
+                        maxLength: 32
                         description: The name of an obstacle.
-                      description: Obstacles that you have dealt with, or whose consequence you accept.
+                      description: Obstacles that you have dealt with, or whose consequence you accept. `MemberDown:2`
+                        says that old member 2 is gone. Without an id it counts only while one
+                        member is down, or all are.
                   description: A new cluster takes over a running ensemble, whose clients keep their sessions. If the
                     field is removed before the end, no vote moves until it is back. After the end
                     it has no effect.
@@ -1511,6 +1499,10 @@ spec:
                         them, and only `rootUsers` may change them. Setting it back opens them to
                         all clients."
                       default: false
+                    keepExistingAcls:
+                      type: boolean
+                      description: "`closeRoot` applies only if the operator has closed the root before. The chart sets it
+                        for the data of another ensemble."
                     rootUsers:
                       type: array
                       maxItems: 100
@@ -2415,6 +2407,34 @@ spec:
                         - Finish
                         - Switching
                       description: "The stage that is reached. `Switching`: both kinds of members vote."
+                    next:
+                      type: object
+                      required:
+                        - description
+                      properties:
+                        description:
+                          type: string
+                          maxLength: 4096
+                          description: What to do, and why.
+                        command:
+                          type: string
+                          maxLength: 8192
+                          description: "A shell command that does it. Absent: wait, or decide yourself."
+                      description: "What you have to do next. Absent: the operator is working."
+                    afterFinish:
+                      type: object
+                      required:
+                        - description
+                      properties:
+                        description:
+                          type: string
+                          maxLength: 4096
+                          description: What to do, and why.
+                        command:
+                          type: string
+                          maxLength: 8192
+                          description: "A shell command that does it. Absent: wait, or decide yourself."
+                      description: How to delete the old ensemble after Finish.
                     obstacles:
                       type: array
                       maxItems: 256

@@ -80,6 +80,12 @@ export const AUTH: Field = {
         'Replace the ACLs of `/`, `/zookeeper` and `/zookeeper/quota`: SASL users may read ' +
         'them, and only `rootUsers` may change them. Setting it back opens them to all clients.',
     },
+    keepExistingAcls: {
+      kind: 'boolean',
+      description:
+        '`closeRoot` applies only if the operator has closed the root before. The chart sets it ' +
+        'for the data of another ensemble.',
+    },
     rootUsers: {
       kind: 'list',
       listType: 'set',

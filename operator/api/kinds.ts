@@ -24,6 +24,7 @@ type KindName =
   | 'networkPolicy'
   | 'node'
   | 'storageClass'
+  | 'volume'
   | 'lease'
   | 'event'
 
@@ -47,6 +48,7 @@ export const KINDS: Readonly<Record<KindName, Kind>> = {
   networkPolicy: { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' },
   node: { apiVersion: 'v1', kind: 'Node' },
   storageClass: { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass' },
+  volume: { apiVersion: 'v1', kind: 'PersistentVolume' },
   lease: { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease' },
   event: { apiVersion: 'v1', kind: 'Event' },
 }

@@ -404,6 +404,8 @@ export interface Auth {
    * and only `rootUsers` may change them.
    */
   readonly closeRoot: boolean
+  /** `closeRoot` applies only if the operator has closed the root before. */
+  readonly keepExistingAcls?: boolean
   /** SASL users that keep all permissions on the znodes of `closeRoot`. */
   readonly rootUsers?: readonly string[]
   /** Members authenticate each other with a password. */
@@ -716,6 +718,14 @@ export interface RestoreStatus {
   readonly digest?: string
 }
 
+/** What you have to do next. */
+export interface NextStep {
+  /** What to do, and why. */
+  readonly description: string
+  /** A shell command that does it. */
+  readonly command?: string
+}
+
 /** Something that is in the way. */
 export interface ObstacleStatus {
   /** One word, also for `accept`. */
@@ -785,6 +795,10 @@ export interface MigrationRecord {
 export interface MigrationStatus {
   /** The stage that is reached. */
   readonly stage: 'Check' | 'Shadow' | 'Switch' | 'Finish' | 'Switching'
+  /** What you have to do next. */
+  readonly next?: NextStep
+  /** How to delete the old ensemble after Finish. */
+  readonly afterFinish?: NextStep
   /** What is in the way of later stages, and is not accepted. */
   readonly obstacles?: readonly ObstacleStatus[]
   /** The old members in the configuration. */

@@ -62,9 +62,10 @@ export async function keepAuth(
   }
   // Until a migration is finished, the way back must find the root as it was.
   const isMoving = (cluster.status.migration?.stage ?? 'Finish') !== 'Finish'
-  const closes = auth?.closeRoot === true && !isMoving
+  const wasClosed = mark(Annotation.rootClosed) === 'true'
+  const closes = auth?.closeRoot === true && !isMoving && (wasClosed || !auth.keepExistingAcls)
   // Recorded before the root is closed, so that it is opened again also after a crash.
-  const mayBeClosed = closes || mark(Annotation.rootClosed) === 'true'
+  const mayBeClosed = closes || wasClosed
   await write(mark(Annotation.authApplied), mark(Annotation.authTrouble), mayBeClosed)
   if (secret === undefined && members.some(each => each.auth !== undefined)) {
     const { meta } = cluster

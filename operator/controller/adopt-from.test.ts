@@ -1,6 +1,8 @@
 /** spec.adoptFrom: the checks before the old ensemble stops, and the names that stay. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { KINDS, type Kind } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, textAt } from '../api/read.ts'
 import { assertHealthy, SEED, settled, voters } from './testing/story.ts'
@@ -78,6 +80,33 @@ for (const [what, world, message] of [
     match(said, message)
   })
 }
+
+test('five claims of a plain StatefulSet are refused for three voters', async () => {
+  for (const labels of [{}, LABEL]) {
+    const world = beside({}, THREE)
+    const metadata = { name: 'data-zk-4', namespace: 'apps', labels }
+    world.kube.create({ ...KINDS.claim, metadata, spec: { volumeName: 'fifth' } })
+    match(await verdict(world), /^ClaimInTheWay: claim data-zk-4 exists, but voters is 3/)
+  }
+})
+
+test('owners of files, variables and quotas are checked before the stop', async () => {
+  const world = beside({ ...BITNAMI, auth: {} }, THREE)
+  const create = (kind: Kind, name: string, body: object, namespace = 'apps'): unknown =>
+    world.kube.create({ ...kind, metadata: { name, namespace }, ...body })
+  const env = [{ name: 'ZOO_CFG_audit_enable' }, { name: 'ZOO_CFG_admin_serverPort' }]
+  const containers = [{ env, envFrom: [{ configMapRef: { name: 'more' } }] }]
+  create(KINDS.set, 'zk', { spec: { template: { spec: { containers } } } })
+  create(KINDS.configMap, 'more', { data: { ZOO_CFG_maxCnxns: '9' } })
+  create(KINDS.volume, 'data-zk-1', { spec: { hostPath: { path: '/zk' } } }, '')
+  match(await verdict(world), /^ClaimInTheWay: .* data-zk-1 ignores fsGroup.* 1001, not 1000/)
+  world.edit({ pod: { securityContext: { runAsUser: 1001 } } })
+  match(await verdict(world), /^SettingsDiffer: .* set audit.enable and maxCnxns by/)
+  world.edit({ config: { 'audit.enable': 'true', maxCnxns: '9' } })
+  match(await verdict(world), /^SettingsDiffer: .* config.enforceQuota/)
+  world.edit({ config: { enforceQuota: 'false' } })
+  match(await verdict(world), /^OldEnsembleExists/)
+})
 
 test('members start only when the objects and pods of the old ensemble are gone', async () => {
   const world = beside(BITNAMI, THREE)

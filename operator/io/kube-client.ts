@@ -50,6 +50,7 @@ const PLURALS: Readonly<Record<string, string>> = {
   NetworkPolicy: 'networkpolicies',
   Node: 'nodes',
   StorageClass: 'storageclasses',
+  PersistentVolume: 'persistentvolumes',
   Lease: 'leases',
   Event: 'events',
 }

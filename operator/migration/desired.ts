@@ -76,3 +76,8 @@ export function memberSettings(spec: ZkClusterSpec): ReadonlyMap<string, string>
     ...parseProperties(zooCfg(spec, undefined, undefined, spec.auth && 'clients')).entries,
   ])
 }
+
+/** The NetworkPolicy that the status suggests for the old members. */
+export function oldPolicyName(set: string, cluster: string): string {
+  return `${set}-from-${cluster}`
+}

@@ -21,6 +21,7 @@ export const ACCEPTABLE = [
   'Settings',
   'SettingsUnknown',
   'SkipAcl',
+  'StaticServers',
   'Ticks',
 ] as const
 
@@ -86,8 +87,16 @@ export const MIGRATE_FROM: Field = {
       kind: 'list',
       listType: 'set',
       maxItems: 32,
-      items: { kind: 'string', enum: ACCEPTABLE, description: 'The name of an obstacle.' },
-      description: 'Obstacles that you have dealt with, or whose consequence you accept.',
+      items: {
+        kind: 'string',
+        maxLength: 32,
+        pattern: `^(${ACCEPTABLE.join('|')}|MemberDown:[0-9]+)$`,
+        description: 'The name of an obstacle.',
+      },
+      description:
+        'Obstacles that you have dealt with, or whose consequence you accept. ' +
+        '`MemberDown:2` says that old member 2 is gone. Without an id it counts only while one ' +
+        'member is down, or all are.',
     },
   },
 }
@@ -159,6 +168,16 @@ const OLD_MEMBER: Field = {
   },
 }
 
+const NEXT_STEP: Field = {
+  kind: 'object',
+  name: 'NextStep',
+  description: 'What you have to do next. Absent: the operator is working.',
+  fields: {
+    description: { ...text(4096, 'What to do, and why.'), required: true },
+    command: text(8192, 'A shell command that does it. Absent: wait, or decide yourself.'),
+  },
+}
+
 export const MIGRATION_STATUS: Field = {
   kind: 'object',
   name: 'MigrationStatus',
@@ -170,6 +189,8 @@ export const MIGRATION_STATUS: Field = {
       enum: [...STAGES, 'Switching'],
       description: 'The stage that is reached. `Switching`: both kinds of members vote.',
     },
+    next: NEXT_STEP,
+    afterFinish: { ...NEXT_STEP, description: 'How to delete the old ensemble after Finish.' },
     obstacles: list(OBSTACLE, 'What is in the way of later stages, and is not accepted.'),
     oldMembers: list(OLD_MEMBER, 'The old members in the configuration.'),
     lag: { ...integer(0), description: 'Transactions that the slowest new member lacks.' },

@@ -1,20 +1,26 @@
 /** The live migration in the model: its stages, the way back, edits in the middle, and crashes. */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
 import { assertHealthy, SEED, settled, voters } from '../controller/testing/story.ts'
 import { TestWorld } from '../controller/testing/world.ts'
+import { TestOldWorkload } from './testing/old-workload.ts'
 
 const OLD = [1, 2, 3]
 const NEW = [11, 12, 13]
 const SOURCE = { servers: 'zk-0.zk-headless.old.svc.cluster.local:2181', superUserSecret: 'super' }
 
-function begin(stage: string, seed: number = SEED, observers: readonly number[] = []): TestWorld {
+function begin(
+  stage: string,
+  seed: number = SEED,
+  observers: readonly number[] = [],
+): TestWorld & { readonly workload: TestOldWorkload } {
   const world = new TestWorld(seed, { migrateFrom: { ...SOURCE, stage } })
   world.old.create(OLD, observers)
   createSecret(world)
-  return world
+  return Object.assign(world, { workload: new TestOldWorkload(world) })
 }
 
 function createSecret({ kube }: TestWorld): void {
@@ -166,6 +172,72 @@ test('an old member that is gone delays the migration until that is accepted', a
   ask(world, 'Finish', { accept: ['MemberDown'] })
   await settle(world)
   deepEqual(listedIds(world), NEW)
+})
+
+for (const accepted of ['MemberDown', 'MemberDown:2']) {
+  test(`${accepted} does not cover a second member that is down on the way back`, async () => {
+    const world = await reach(begin('Shadow'), 'Shadow', 'Switch')
+    for (const id of [2, 3]) world.old.stop(id)
+    ask(world, 'Shadow', { accept: [accepted] })
+    equal(await world.settle(80), false)
+    deepEqual(voters(world), [1, ...NEW])
+    match(textAt(status(world), 'next', 'description') ?? '', /MemberDown:3\.$/)
+    world.old.start(3)
+    await settle(world)
+    deepEqual(voters(world), [1, 3])
+  })
+}
+
+test("the status leads through Bitnami's steps, and Switch waits for a safe list", async () => {
+  const world = begin('Check')
+  const { workload, old } = world
+  const next = async (passes: number = 1): Promise<string> => {
+    for (let pass = 0; pass < passes; pass++) await world.settle(1)
+    return textAt(status(world), 'next', 'command') ?? ''
+  }
+  const first = OLD.map(id => `${old.hostOf(id)}:2888:3888::${id}`).join(' ')
+  Object.assign(workload, { strategy: 'RollingUpdate', variables: { ZOO_SERVERS: first } })
+  const { settings } = old
+  old.settings = { ...settings, keys: new Map(), hasAllKeys: true }
+  match(await next(10), /^kubectl -n apps patch zkcluster zk .*"Shadow"/)
+  await reach(world, 'Shadow')
+  match(await next(), /helm upgrade -n old 'it'\\''s' .* --version 13.8.8 .*"OnDelete"/)
+  workload.strategy = 'OnDelete'
+  match(await next(), /set env statefulset.zk -c zookeeper ZOO_RECONFIG_ENABLED=yes$/)
+  workload.variables = { ...workload.variables, ZOO_RECONFIG_ENABLED: 'yes' }
+  const leader = world.ensemble.leader!.id
+  for (const id of [...OLD.filter(each => each !== leader), leader]) {
+    equal(await next(), '')
+    world.tick(60_000)
+    equal(await next(), `kubectl -n old delete pod zk-${id - 1}`)
+    workload.restart(`zk-${id - 1}`)
+  }
+  old.settings = settings
+  ask(world, 'Switch')
+  const servers = /"zooServers":"(.*?)"/.exec(await next(5))?.[1] ?? ''
+  match(servers, /::3 zk-0.zk-headless.apps.svc.cluster.local:2888:3888::11 .*::13$/)
+  for (const unsafe of [first, servers.replace('::13', ':observer::13'), '']) {
+    workload.variables = { ...workload.variables, ZOO_SERVERS: unsafe }
+    await next(5)
+    deepEqual([listedIds(world), obstacles(world)], [OLD, ['StaticServers']])
+  }
+  workload.variables = { ...workload.variables, ZOO_SERVERS: servers }
+  await reach(world, 'Switch')
+  world.tick(60_000)
+  old.setClients(2, 1)
+  equal(await next(), 'kubectl -n old delete pod zk-1')
+  old.setClients(2, 0)
+  match(await next(), /"Finish"/)
+  await reach(world, 'Finish')
+  match(await next(), /'CHART: zookeeper' && helm uninstall -n old/)
+  world.edit({ migrateFrom: null })
+  equal(await next(), '')
+})
+
+test('the check finds that spec.auth would turn quotas on', async () => {
+  const world = begin('Check')
+  world.edit({ auth: {} })
+  await assertStuck(world, 'MigrationBlocked', /enforceQuota=false/)
 })
 
 test('a changed or deleted migrateFrom in the middle moves no vote', async () => {

@@ -24,6 +24,7 @@ import { isOldMember, RECORD_KEY } from './desired.ts'
 import { freeFirstId } from './obstacles.ts'
 import type { OldEnsemble, OldEnsembleApi, OldServer } from './old-ensemble.ts'
 import { placeOf, placesIn, type Survey, surveyOld } from './survey.ts'
+import { observeWorkload } from './workload.ts'
 
 interface Ports {
   readonly kube: KubeApi
@@ -137,6 +138,7 @@ export async function withMigration(
       hasBegun: !isNew,
       record,
       old,
+      workload: await observeWorkload(ports.kube, cluster.meta, old.servers),
       members,
       knownList,
     },

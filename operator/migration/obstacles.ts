@@ -12,6 +12,8 @@ export interface Target {
   readonly firstId: number
   /** Keys of zoo.cfg and system properties, as in `OldSettings`. */
   readonly keys: ReadonlyMap<string, string>
+  /** Ids of old members that need not serve. */
+  readonly gone?: ReadonlySet<number>
   readonly hasMemberTls: boolean
   readonly hasMemberSasl: boolean
   readonly hasClientTls: boolean
@@ -25,8 +27,9 @@ export function obstacle(
   blocks: Obstacle['blocks'],
   message: string,
   remedy: string,
+  entry: string = name,
 ): Obstacle {
-  const accept = ACCEPTABLE.some(each => each === name) ? ` migrateFrom.accept takes ${name}.` : ''
+  const accept = ACCEPTABLE.some(each => each === name) ? ` migrateFrom.accept takes ${entry}.` : ''
   return { name, blocks, message: message.slice(0, TEXT_MAX), remedy: remedy + accept }
 }
 
@@ -90,7 +93,7 @@ function whyNoEnsemble({ lack, membership, servers }: OldEnsemble): Obstacle | u
 
 type Found = Generator<Obstacle>
 
-function* ofMembers({ servers }: OldEnsemble, { firstId, voters }: Target): Found {
+function* ofMembers({ servers }: OldEnsemble, { firstId, voters, gone }: Target): Found {
   const members = servers.flatMap(({ member }) => member ?? [])
   const local = members.filter(({ addresses }) =>
     addresses.some(({ host }) => isAnyHost(host) || isLoopback(host)),
@@ -103,13 +106,16 @@ function* ofMembers({ servers }: OldEnsemble, { firstId, voters }: Target): Foun
       'Give every line a name or address that pods reach, and set quorumListenOnAllIPs=true.',
     )
   }
-  const down = servers.filter(({ failure }) => failure !== undefined)
+  const down = servers.filter(
+    ({ failure, member }) => failure !== undefined && !gone?.has(member?.id ?? -1),
+  )
   if (down.length > 0) {
     yield obstacle(
       'MemberDown',
       'Shadow',
       `Old members do not serve: ${failuresOf(down)}.`,
       'Start them. Their names must resolve in every namespace. Accept only members that are gone.',
+      down.map(({ member }) => `MemberDown:${member?.id}`).join(', '),
     )
   }
   const taken = members.filter(({ id }) => isInBlock(id, firstId))

@@ -2,10 +2,12 @@
  * The port to the old ensemble of a migration. It needs only what every ZooKeeper allows: `srvr`
  * and sessions. The operator and `zk migrate` ask in the same way.
  */
+
 import type { HostPort, Member, Membership } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import type { Mode } from '../../lib/wire/srvr.ts'
-import type { MigrationSource } from '../api/types.ts'
+import type { JsonObject } from '../api/manifest.ts'
+import type { ExtraService, MigrationSource } from '../api/types.ts'
 import type { ReconfigOutcome, Reconfiguration } from '../ports/ensemble-api.ts'
 
 /** The answer to `srvr`. */
@@ -91,4 +93,40 @@ export interface OldEnsemble {
   readonly settings?: OldSettings
   /** Why the servers were not asked: a Secret is unusable. */
   readonly lack?: string
+}
+
+/** The StatefulSet of the old members. */
+export interface OldWorkload {
+  readonly namespace: string
+  readonly name: string
+  readonly layout: 'bitnami' | 'pravega' | 'zkcluster' | 'other'
+  readonly release:
+    | { readonly name: string; readonly namespace: string; readonly version: string }
+    | undefined
+  readonly selector: JsonObject
+  /** A change of the template restarts no pod. */
+  readonly isOnDelete: boolean
+  readonly container: string
+  /** Those of new pods. A value that comes from elsewhere is empty. */
+  readonly variables: ReadonlyMap<string, string>
+  readonly hasScriptProbe: boolean
+  /** The chart's NetworkPolicy exists, and the one that the status suggests does not. */
+  readonly isIsolated: boolean
+  readonly pods: readonly OldPod[]
+  /** Services in the namespace of the ZkCluster that still lead clients to the old members. */
+  readonly services: readonly OldService[]
+}
+
+export interface OldPod {
+  readonly name: string
+  /** Undefined: it is not ready. */
+  readonly readySinceMs: number | undefined
+  /** The template has a setting for the migration that this pod lacks. */
+  readonly needsRestart: boolean
+}
+
+export interface OldService {
+  readonly entry: ExtraService
+  /** `helm uninstall` of the old release would delete it. */
+  readonly goesWithRelease: boolean
 }

@@ -2,6 +2,7 @@
  * The live migration (docs/operations/migrate.md). The committed configuration shows how far it is,
  * and each step is one conditional reconfiguration. So the operator may crash at any time.
  */
+
 import { ANY_HOST, type MemberRole, printMember } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { MigrateFrom } from '../api/types.ts'
@@ -27,12 +28,17 @@ import { isBehind } from '../ports/lag.ts'
 import type { Observed, ObservedMember, ObservedMigration } from '../ports/observed.ts'
 import { isOldMember } from './desired.ts'
 import { STAGES } from './fields.ts'
-import { isAccepted, obstaclesOf, reachedStage, roleSinceMs, silentTowards } from './status.ts'
+import {
+  goneMembers,
+  isAccepted,
+  OLD_ADDRESS_MS,
+  obstaclesOf,
+  reachedStage,
+  roleSinceMs,
+  silentTowards,
+} from './progress.ts'
 
 type Stage = MigrateFrom['stage']
-
-/** Java remembers the address of a name for 30 s, and so does CoreDNS before it. */
-const OLD_ADDRESS_MS = 60_000
 
 /** Undefined: nothing is in the way of this stage. */
 function blocked(observed: Observed, migration: ObservedMigration, stage: Stage): Step | undefined {
@@ -95,16 +101,10 @@ function isComplete({ committed, cluster }: Observed, { members }: ObservedMigra
   return old?.every(({ id }) => members.some(asked => asked.id === id)) === true
 }
 
-/** Old members that do not answer, if the user has said that they are gone. */
-function goneOf(observed: Observed, { members }: ObservedMigration): ReadonlySet<PeerId> {
-  const gone = isAccepted(observed, 'MemberDown') ? members.filter(old => !old.isReady) : []
-  return new Set(gone.map(({ id }) => id))
-}
-
 /** All new members get their votes first, so the ensemble never has fewer voters than before. */
 function forward(world: World, migration: ObservedMigration, stage: Stage): Step | undefined {
   const { observed } = world
-  const gone = goneOf(observed, migration)
+  const gone = goneMembers(observed, migration)
   const open = gate(observed, gone)
   if (!open.isSettled || voterPods(observed).some(pod => pod.isTerminating)) return undefined
   const members = migration.members.filter(({ id }) => committedMember(observed, id) !== undefined)
@@ -148,7 +148,7 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
   const isBroken = (id: PeerId): boolean =>
     voterPods(observed).find(pod => pod.id === id)?.answer?.isServing !== true
   const broken = own.map(({ id }) => id).filter(isBroken)
-  const gone = goneOf(observed, migration)
+  const gone = goneMembers(observed, migration)
   const open = gate(observed, new Set([...broken, ...gone]))
   if (!open.isSettled) return undefined
   const wanted = migration.members.filter(

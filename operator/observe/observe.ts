@@ -22,6 +22,7 @@ import { judgeLeaders } from './leaders.ts'
 import { lookAtLogins } from './logins.ts'
 import { askMember } from './members.ts'
 import { readPod } from './pods.ts'
+import { observePredecessor } from './predecessor.ts'
 import { lookAtPending, lookAtRefusals, withWarnings } from './refusals.ts'
 import { isPoolEdited, readCluster, readPool } from './resources.ts'
 import { configMapsOfRevision, readObject, readService, readSet } from './sets.ts'
@@ -78,6 +79,7 @@ export async function observe(
   const observed: Observed = {
     nowMs: ports.clock.wallMs(),
     cluster: withSizes(cluster, ownSets.get(names.voters(name)), ownClaims),
+    predecessor: sets.length === 0 ? await observePredecessor(kube, cluster, claims) : undefined,
     pools: ownPools.map(readPool),
     backups: forBackups.backups,
     logins: await lookAtLogins(kube, cluster),

@@ -2,21 +2,28 @@
  * The start over the claims of an Apache ensemble: spec.adoptFrom. The ZkCluster may be created
  * while the old ensemble still serves, so that mistakes show before its stop.
  */
+
 import { KINDS } from '../api/kinds.ts'
+import { REFUSED_CONFIG_KEYS, VOTERS_MAX } from '../api/limits.ts'
 import { type ObjectKey, shortKey } from '../api/manifest.ts'
 import { Label } from '../desired/labels.ts'
 import { names, podName, volumeName } from '../desired/names.ts'
+import { securityContext } from '../desired/pod.ts'
 import type { Observed, ObservedClaim } from '../ports/observed.ts'
 import { refuseMovedLog } from './create.ts'
 import { quorumOf } from './gate.ts'
+import type { World } from './world.ts'
 import { hasMembers, holderOf, listed, type Rule, refused, wait } from './world.ts'
 
 /** No member has started yet, and no claim comes from a ZkCluster. A restore needs no claims. */
 function isAboutToAdopt(observed: Observed): boolean {
   const { cluster, claims, startList } = observed
   const { adoptFrom, restore, storage } = cluster.spec
-  if (adoptFrom === undefined || hasMembers(observed) || startList !== undefined) return false
-  if (claims.length === 0) return restore === undefined && storage.data.restoreFrom === undefined
+  if (hasMembers(observed) || startList !== undefined) return false
+  if (claims.length === 0)
+    return (
+      adoptFrom !== undefined && restore === undefined && storage.data.restoreFrom === undefined
+    )
   return claims.some(isAdopted) && claims.every(each => isAdopted(each) || isUnused(each))
 }
 
@@ -28,33 +35,61 @@ function isUnused({ initialized, leftAt, restored }: ObservedClaim): boolean {
   return initialized === undefined && leftAt === undefined && restored === undefined
 }
 
-/** The old pods and claims to look for by name. One ordinal more shows a larger ensemble. */
+/** The old pods and claims to look for by name. Further claims show a larger ensemble. */
 export function adoptionKeys(observed: Observed): readonly ObjectKey[] {
   if (!isAboutToAdopt(observed)) return []
   const { meta, spec } = observed.cluster
   const { namespace } = meta
-  return Array.from({ length: spec.voters + 1 }, (_, ordinal) => {
+  return Array.from({ length: VOTERS_MAX + 1 }, (_, ordinal) => {
     const pod = podName(names.voters(meta.name), ordinal)
     const claims = (['data', 'log'] as const).map(each => names.claim(volumeName(spec, each), pod))
-    return [
-      { ...KINDS.pod, namespace, name: pod },
-      ...claims.map(name => ({ ...KINDS.claim, namespace, name })),
-    ]
+    const keys = claims.map(name => ({ ...KINDS.claim, namespace, name }))
+    if (ordinal >= spec.voters) return keys
+    return spec.adoptFrom === undefined ? [] : [{ ...KINDS.pod, namespace, name: pod }, ...keys]
   }).flat()
 }
 
 export const checkAdoptedClaims: Rule = world => {
   const { observed } = world
   if (!isAboutToAdopt(observed)) return undefined
-  const why = whyUnlabelled(observed) ?? whyOtherSize(observed) ?? whyEndangered(observed)
-  return why === undefined ? refuseMovedLog(world) : refused('ClaimInTheWay', why)
+  const surplus = whyTooMany(observed)
+  if (surplus !== undefined) return refused('ClaimInTheWay', surplus)
+  if (observed.cluster.spec.adoptFrom === undefined) return undefined
+  const why =
+    whyUnlabelled(observed) ??
+    whyTooFew(observed) ??
+    whyEndangered(observed) ??
+    whyUnwritable(world)
+  if (why !== undefined) return refused('ClaimInTheWay', why)
+  const settings = whySettingsDiffer(observed)
+  return settings === undefined ? refuseMovedLog(world) : refused('SettingsDiffer', settings)
 }
 
-function whyUnlabelled({ cluster: { meta, spec }, namesakes }: Observed): string | undefined {
+/** Any init container counts as the remedy. Members check the files again before they write. */
+function whyUnwritable({ observed: { cluster, predecessor }, desired }: World): string | undefined {
+  const claim = predecessor?.claimWithFixedOwner
+  if (predecessor === undefined || claim === undefined) return undefined
+  const own = securityContext(desired.input)['runAsUser']
+  const hasInit = (cluster.spec.pod.initContainers ?? []).length > 0
+  if (typeof own !== 'number' || own === 0 || own === predecessor.user || hasInit) return undefined
+  const what = `the volume of claim ${claim} ignores fsGroup, and its files belong to user ${predecessor.user}`
+  return `${what}, not ${own}: see docs/operations/adopt.md#files-of-another-user`
+}
+
+function whySettingsDiffer({ cluster: { spec }, predecessor }: Observed): string | undefined {
+  if (predecessor === undefined) return undefined
+  const isSettable = (key: string): boolean =>
+    !REFUSED_CONFIG_KEYS.some(own => (own.endsWith('.') ? key.startsWith(own) : key === own))
+  const lost = predecessor.configKeys.filter(key => isSettable(key) && !(key in spec.config))
+  if (lost.length > 0) {
+    return `the old servers set ${listed(lost)} by ZOO_CFG_ variables, which members do not read: set each in config`
+  }
+  if (spec.auth === undefined || 'enforceQuota' in spec.config) return undefined
+  return 'with auth, members enforce hard quotas, which Apache by default does not: set config.enforceQuota to "false" or "true"'
+}
+
+function whyUnlabelled({ cluster: { meta }, namesakes }: Observed): string | undefined {
   const found = [...namesakes.values()].filter(each => each.kind === KINDS.claim.kind)
-  const next = `-${podName(names.voters(meta.name), spec.voters)}`
-  const extra = found.find(({ name }) => name.endsWith(next))
-  if (extra !== undefined) return oneTooMany(extra.name, spec.voters)
   if (found.length === 0) return undefined
   const claims = found.map(each => each.name).join(' ')
   const way = `kubectl -n ${meta.namespace} label pvc ${claims} ${Label.cluster}=${meta.name}`
@@ -64,14 +99,18 @@ function whyUnlabelled({ cluster: { meta, spec }, namesakes }: Observed): string
 const OLD_SIZE = 'set voters to the number of servers that the old ensemble has'
 
 /** The stale disk of a former server, or too few disks, could form a quorum without some writes. */
-function oneTooMany(claim: string, voters: number): string {
+function whyTooMany({ cluster, claims, namesakes }: Observed): string | undefined {
+  const { voters } = cluster.spec
+  const unlabelled = [...namesakes.values()].filter(each => each.kind === KINDS.claim.kind)
+  const claim = [...unlabelled, ...claims]
+    .map(({ name }) => name)
+    .find(name => Number(name.split('-').at(-1)) >= voters)
+  if (claim === undefined) return undefined
   const way = `${OLD_SIZE}, or delete the claim if its server was removed earlier`
   return `claim ${claim} exists, but voters is ${voters}: ${way}`
 }
 
-function whyOtherSize({ cluster: { meta, spec }, claims }: Observed): string | undefined {
-  const extra = claims.find(each => each.ordinal >= spec.voters)
-  if (extra !== undefined) return oneTooMany(extra.name, spec.voters)
+function whyTooFew({ cluster: { meta, spec }, claims }: Observed): string | undefined {
   const { length } = claims.filter(each => each.volume === 'data' && isAdopted(each))
   if (length >= quorumOf(spec.voters)) return undefined
   if (length > 0) {
@@ -104,7 +143,7 @@ export function awaitOldEnsemble(
   observed: Observed,
   needed: readonly ObjectKey[],
 ): ReturnType<Rule> {
-  if (!isAboutToAdopt(observed)) return undefined
+  if (observed.cluster.spec.adoptFrom === undefined || !isAboutToAdopt(observed)) return undefined
   const left = needed.filter(key => holderOf(observed, key) === 'other').map(shortKey)
   if (left.length === 0) return undefined
   const why = `the claims can be adopted; members start when these are gone: ${listed(left)}`

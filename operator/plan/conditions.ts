@@ -43,8 +43,6 @@ import {
   voterSetOf,
 } from './world.ts'
 
-export type { Finding }
-
 type Question = (observed: Observed, plan: Plan) => Finding
 
 /** The error of the last step; undefined: it succeeded. */

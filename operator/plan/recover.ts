@@ -4,13 +4,14 @@
  * which changes the token. So the operator needs no record of it, may crash at any time, and never
  * acts on a decision about other disks than the present ones.
  */
+
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { defined } from '../api/defined.ts'
 import { contentHash } from '../api/manifest.ts'
 import type { RecoveryStatus } from '../api/types.ts'
 import { voterName } from '../desired/names.ts'
+import { goneMembers, reachedStage } from '../migration/progress.ts'
 import { oldMembersRemedy } from '../migration/split-remedy.ts'
-import { isAccepted, reachedStage } from '../migration/status.ts'
 import type { DiskAnswer } from '../ports/ensemble-api.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { quorumOf, servingLeader } from './gate.ts'
@@ -176,7 +177,7 @@ function canRecover(observed: Observed): boolean {
   if (!isInitialized(observed) || oldMembersRemedy(observed) !== undefined) return false
   if (migration === undefined || !hasOldVoters(observed)) return true
   const areGone =
-    isAccepted(observed, 'MemberDown') &&
+    goneMembers(observed, migration).size === migration.members.length &&
     migration.old.lack === undefined &&
     migration.old.servers.every(({ state }) => state === undefined)
   return (

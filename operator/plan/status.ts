@@ -86,7 +86,7 @@ export function clusterStatus(
     ...defined({
       recovery: recoveryStatus(observed),
       backup: backupStatus(observed),
-      migration: migrationStatus(observed),
+      migration: migrationStatus(observed, plan.desired.input),
       restore: observed.backups.restore?.result ?? cluster.status.restore,
     }),
   }

@@ -10,7 +10,7 @@ import type { JsonObject } from '../api/manifest.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkBackup, ZkCluster, ZkObservers } from '../api/objects.ts'
 import type { ClientTls, MigrationRecord, RestoreStatus } from '../api/types.ts'
-import type { OldEnsemble, OldRef } from '../migration/old-ensemble.ts'
+import type { OldEnsemble, OldRef, OldWorkload } from '../migration/old-ensemble.ts'
 import type { DiskAnswer, MemberAnswer } from './ensemble-api.ts'
 
 /**
@@ -203,10 +203,22 @@ export interface ObservedMigration {
   readonly hasBegun: boolean
   readonly record: MigrationRecord
   readonly old: OldEnsemble
+  /** `unknown`: they have the names of pods, but no StatefulSet could be read. */
+  readonly workload: OldWorkload | 'unknown' | 'machines'
   /** The old members that the configuration lists. */
   readonly members: readonly OldMember[]
   /** The server lines that are known, also without a leader; empty: none. */
   readonly knownList: string
+}
+
+/** The StatefulSet whose claims the cluster is about to adopt. */
+export interface ObservedPredecessor {
+  /** Keys of zoo.cfg that its variables `ZOO_CFG_*` set. */
+  readonly configKeys: readonly string[]
+  /** The user of its servers. */
+  readonly user: number
+  /** A claim whose volume ignores `fsGroup`; undefined: none is known to. */
+  readonly claimWithFixedOwner: string | undefined
 }
 
 /** The leader of one side of a split. */
@@ -220,6 +232,7 @@ export interface SplitLeader {
 export interface Observed {
   /** Absent: no migration is asked for, or it is over. */
   readonly migration?: ObservedMigration | undefined
+  readonly predecessor?: ObservedPredecessor | undefined
   readonly nowMs: number
   readonly cluster: ZkCluster
   readonly pools: readonly ZkObservers[]

@@ -297,11 +297,14 @@ void describe('adoption', { concurrency: true }, () => {
     return withSite(t, { layout: 'pravega', version: '3.8', ...options }, async site => {
       await site.startClients()
       await site.type(PROTECT)
-      await site.type(`kubectl delete zookeepercluster zk --cascade=foreground`)
-      const before = await site.files()
       await site.type(
         "sed 's/voters: 3/voters: 1/' manifests/examples/adopt-pravega.yaml | kubectl apply -f -",
       )
+      await site.degraded(/ignores fsGroup, and its files belong to user 0/)
+      await site.patch({ paused: true })
+      await site.type(`kubectl delete zookeepercluster zk --cascade=foreground`)
+      const before = await site.files()
+      await site.patch({ paused: false })
       await site.degraded(/\/data\S* belongs to user 0, and user 1000 may not write it/)
       assert.equal(await site.files(), before)
 

@@ -186,25 +186,44 @@ function selectorOf({ layout, name }: ApacheOptions): Labels {
   }
 }
 
-/** A real Helm release, so that `helm uninstall` and `helm rollback` work on it. */
-async function installRelease(ensemble: ApacheEnsemble): Promise<void> {
+/** Writes a chart for this ensemble. Of Bitnami's values, it reads those that a migration sets. */
+export async function withChart<T>(
+  ensemble: ApacheEnsemble,
+  use: (chart: string) => Promise<T>,
+): Promise<T> {
   const chart = await mkdtemp(join(tmpdir(), 'apache-chart-'))
+  const { hosts, ids } = ensemble
+  const values = {
+    updateStrategy: { type: 'RollingUpdate', rollingUpdate: {} },
+    zooServers: hosts.map((host, i) => `${host}:2888:3888::${ids[i]}`).join(' '),
+    service: { annotations: {} },
+  }
+  const objects = bitnamiObjects(ensemble).map(each =>
+    JSON.stringify(each).replaceAll(/"(\.Values[.\w]+)"/g, ' {{ toJson $1 }} '),
+  )
   try {
     await mkdir(join(chart, 'templates'))
     await writeFile(join(chart, 'Chart.yaml'), 'apiVersion: v2\nname: zookeeper\nversion: 13.8.8\n')
-    const objects = bitnamiObjects(ensemble).map(each => JSON.stringify(each))
+    await writeFile(join(chart, 'values.yaml'), JSON.stringify(values))
     await writeFile(join(chart, 'templates', 'all.yaml'), objects.join('\n---\n'))
+    return await use(chart)
+  } finally {
+    await rm(chart, { recursive: true })
+  }
+}
+
+/** A real Helm release, so that `helm uninstall` and `helm rollback` work on it. */
+function installRelease(ensemble: ApacheEnsemble): Promise<void> {
+  return withChart(ensemble, async chart => {
     const { options, namespace, pods, ids } = ensemble
-    // Only for `helm get values`: the objects are complete.
+    // Only for `helm get values`.
     const values = [
       ...(pods.length === 1 ? [] : [`replicaCount=${pods.length}`]),
       ...(ids[0] === 1 ? [] : [`minServerId=${ids[0]}`]),
       ...(options.hasLogClaim === true ? [`dataLogDir=${BITNAMI_LOG_DIR}`] : []),
     ].map(each => `--set=${each}`)
     await command('helm', 'upgrade', '--install', options.name, chart, '-n', namespace, ...values)
-  } finally {
-    await rm(chart, { recursive: true })
-  }
+  })
 }
 
 /**
@@ -216,19 +235,21 @@ const BITNAMI_START = `
 data=/bitnami/zookeeper/data conf=/opt/bitnami/zookeeper/conf/zoo.cfg
 mkdir -p $data
 [ -f $data/myid ] || echo $((\${HOSTNAME##*-} + FIRST_ID)) > $data/myid
-[ -f $conf ] || echo "$SETTINGS" > $conf
-exec zookeeper $conf`
+[ -f $conf ] || {
+  echo "$SETTINGS"
+  [ "$ZOO_RECONFIG_ENABLED" != yes ] || echo reconfigEnabled=true
+  [ "$ZOO_ENABLE_ADMIN_SERVER" != yes ] || echo admin.enableServer=true
+  set -- $ZOO_SERVERS
+  [ $# = 1 ] || for each; do echo "server.\${each#*::}=\${each%::*};${PORTS.client}"; done
+} > $conf
+JVMFLAGS="$SERVER_JVMFLAGS $JVMFLAGS" exec zookeeper $conf`
 
 function bitnamiObjects(ensemble: ApacheEnsemble): readonly object[] {
-  const { options, namespace, hosts, ids } = ensemble
+  const { options, namespace } = ensemble
   const { name, hasLogClaim = false } = options
   const selector = selectorOf(options)
   const labels = { ...selector, 'helm.sh/chart': 'zookeeper-13.8.8' }
   const metadata = { name, namespace, labels }
-  const servers = hosts.map((host, i) => [
-    `server.${ids[i]}`,
-    `${host}:${PORTS.quorum}:${PORTS.election};${PORTS.client}`,
-  ])
   const settings = {
     tickTime: 2000,
     initLimit: 10,
@@ -243,7 +264,6 @@ function bitnamiObjects(ensemble: ApacheEnsemble): readonly object[] {
     'autopurge.snapRetainCount': 10,
     '4lw.commands.whitelist': 'srvr, mntr, ruok',
     'admin.enableServer': false,
-    ...(hosts.length > 1 ? Object.fromEntries(servers) : {}),
   }
   const ports = servicePorts({
     client: PORTS.client,
@@ -271,7 +291,7 @@ function bitnamiObjects(ensemble: ApacheEnsemble): readonly object[] {
   )
   return [
     { apiVersion: 'v1', kind: 'ServiceAccount', metadata },
-    service(metadata, { selector, ports }),
+    service({ ...metadata, annotations: '.Values.service.annotations' }, { selector, ports }),
     service(
       { ...metadata, name: `${name}-headless` },
       { selector, ports, clusterIP: 'None', publishNotReadyAddresses: true },
@@ -432,7 +452,12 @@ function container(
       : `-Dzookeeper.DigestAuthenticationProvider.superDigest=super:${digest}`,
   ]
   const lines = Object.entries({ ...settings, ...config }).map(pair => pair.join('='))
-  const env = { JVMFLAGS: all.join(' '), FIRST_ID: String(firstId), SETTINGS: lines.join('\n') }
+  const env = {
+    JVMFLAGS: all.join(' '),
+    FIRST_ID: String(firstId),
+    SETTINGS: lines.join('\n'),
+    ...(options.layout === 'bitnami' && { ZOO_SERVERS: '.Values.zooServers' }),
+  }
   return {
     name: 'zookeeper',
     image: apacheImage(version),
@@ -455,6 +480,7 @@ function statefulSet(
     replicas: pods.length,
     selector: { matchLabels: selectorOf(options) },
     podManagementPolicy,
+    ...(options.layout === 'bitnami' && { updateStrategy: '.Values.updateStrategy' }),
     template,
     volumeClaimTemplates,
   }

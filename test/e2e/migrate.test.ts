@@ -4,6 +4,7 @@
  *
  * Add-ons: apache, netpol.
  */
+
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { connect } from '../../client/io/connect.ts'
@@ -18,8 +19,9 @@ import {
   forgetReconfig,
   removeApache,
   startApache,
+  withChart,
 } from './apache.ts'
-import { apply, kubectl, type Pod, read, whileCordoned } from './kube.ts'
+import { apply, command, kubectl, type Pod, read, whileCordoned } from './kube.ts'
 import { awaitCondition, eventMessages, removeEnsemble, zkIn } from './members.ts'
 import {
   assertUnnoticed,
@@ -237,8 +239,16 @@ void describe('live migration', () => {
   const cleanUp = async (): Promise<void> => {
     await stopAllLoad()
     await removeEnsemble()
-    await kubectl('delete', 'networkpolicy', 'old-in', 'old-out', '--ignore-not-found')
+    await kubectl(
+      'delete',
+      'networkpolicy',
+      'old-in',
+      'old-out',
+      `old-from-${NAME}`,
+      '--ignore-not-found',
+    )
     await kubectl('delete', 'service', 'clients', '--ignore-not-found')
+    await kubectl('delete', 'secret', `${NAME}-old-super-user`, '--ignore-not-found')
     if (running !== undefined) await removeApache(running)
     running = undefined
   }
@@ -306,7 +316,10 @@ void describe('live migration', () => {
       await kubectl('patch', 'statefulset', 'old', '-p', '{"spec":{"minReadySeconds":20}}')
       await start({ ...options, reconfig: true, superPassword: PASSWORD })
       await storeSuperUser()
-      await ask('Switch', { superUserSecret: 'old-super', accept: ['SettingsUnknown'] })
+      await ask('Switch', {
+        superUserSecret: 'old-super',
+        accept: ['SettingsUnknown', 'StaticServers'],
+      })
       await obstacles('PodsUnreachable')
       assert.equal(await roles('default', 'old-0'), OLD_VOTERS)
     })
@@ -361,6 +374,46 @@ void describe('live migration', () => {
     await phases.report('bitnami')
   })
 
+  void test("the commands of the status lead from Bitnami's layout to the end", async () => {
+    await cleanUp()
+    const old = await start({ layout: 'bitnami', name: 'old' })
+    const servers = `${old.clientHost}:2181`
+    const address = (): Promise<string> =>
+      kubectl('get', 'service', 'old', '-o=jsonpath={.spec.clusterIP}')
+    const first = await address()
+    await startLoad('typed', { servers, env: LOAD })
+    await createEnsemble({ migrateFrom: { servers } })
+    const phases = new Phases()
+    let typed: string | undefined
+    const typeUntil = async (last: RegExp): Promise<void> => {
+      while (!last.test(typed ?? '')) {
+        const { migration } = await until(
+          'there is another command',
+          status => (status.migration?.next?.command ?? typed) !== typed,
+        )
+        typed = migration?.next?.command
+        await phases.run(migration?.next?.description.split('. ')[0] ?? '', () =>
+          withChart(old, chart => command('bash', '-ec', `CHART=${chart}; ${typed}`)),
+        )
+      }
+    }
+    await typeUntil(/extraServices/)
+    await reached('Switch')
+    await phases.run('all old pods restart together, and elect no leader', async () => {
+      await kubectl('delete', 'pod', ...old.pods, '--now')
+      for (const pod of old.pods) {
+        const mode = await poll(`${pod} serves`, () => apacheMode(old, pod), WAIT_MS, 1000)
+        assert.equal(mode, 'observer')
+      }
+    })
+    await typeUntil(/helm uninstall/)
+    assert.equal(await address(), first)
+    assert.match(await zkIn('default', `${NAME}-0`, '-server', servers, 'ls', '/'), /zookeeper/)
+    await phases.report('typed')
+    await cleanUp()
+    await kubectl('delete', 'service', 'old', '--ignore-not-found')
+  })
+
   void test('two old pods forget Switch: the split is reported, and no write is lost', async () => {
     await cleanUp()
     const old = await start({
@@ -374,7 +427,7 @@ void describe('live migration', () => {
     const source = { servers: `${old.clientHost}:2181`, superUserSecret: 'old-super' }
     await createEnsemble({ migrateFrom: { ...source, stage: 'Shadow' } })
     await reached('Shadow')
-    await ask('Switch', { accept: ['SettingsUnknown'] })
+    await ask('Switch', { accept: ['SettingsUnknown', 'StaticServers'] })
     await reached('Switch')
     const pods = [0, 1, 2].map(ordinal => `${NAME}-${ordinal}`)
     const list = (): Promise<string> =>
@@ -496,7 +549,8 @@ void describe('live migration', () => {
       await kubectl('-n', old.namespace, 'patch', 'service', `${NAME}-client`, '-p', nowhere)
       for (const pod of old.pods) await kill(old, pod)
       await ask('Finish')
-      await reached('Finish')
+      const { migration } = await reached('Finish')
+      await command('bash', '-ec', `${migration?.next?.command} --timeout=60s`)
       await removeApache(old)
       assert.equal(await roles('default', `${NAME}-0`), NEW_VOTERS)
     })
@@ -531,7 +585,7 @@ void describe('live migration', () => {
         tls: { members: { secretName }, clients: { secretName, clientAuth: 'none' } },
         auth: { members: { username: 'member', password: { secretName } } },
         config: { enforceQuota: 'false' },
-        migrateFrom: { stage: 'Shadow' },
+        migrateFrom: { stage: 'Shadow', accept: ['StaticServers'] },
       })
       await reached('Shadow')
       await obstacles('')

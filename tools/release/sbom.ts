@@ -63,7 +63,7 @@ export function sbomOf(version: string, artifacts: readonly Artifact[]): Sbom {
   }
 }
 
-/** Packages in node_modules folders or in a lock file, and those that the notices of bundles name. */
+/** Packages in node_modules or a lock file, and those that the notices of bundles name. */
 function shippedIn(folder: string): readonly ShippedPackage[] {
   return globSync('**/{package.json,package-lock.json,NOTICES.txt}', { cwd: folder })
     .sort()

@@ -54,9 +54,13 @@ values, an existing Secret keeps its data. Empty: there is no such Secret.
 {{- if or $client.enabled $quorum.enabled }}
 auth:
   required: {{ $client.required }}
-  closeRoot: {{ and $client.enabled $client.closeRoot }}
+  closeRoot: {{ and $client.enabled (not (empty $client.closeRoot)) }}
   {{- if and $client.enabled $client.closeRoot }}
   rootUsers: {{ include "zk-cluster.users" . }}
+  {{- /* Not closeRoot: false, which would open a root that an earlier version has closed. */}}
+  {{- if and .Values.adoptFrom (kindIs "string" $client.closeRoot) }}
+  keepExistingAcls: true
+  {{- end }}
   {{- end }}
   {{- if $quorum.enabled }}
   members:

@@ -157,6 +157,10 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get]
+  # Shows before an adoption whether a volume ignores fsGroup.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
   # No voter gives up its disk for a StorageClass that does not exist.
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]

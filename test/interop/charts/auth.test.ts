@@ -1,6 +1,8 @@
 /** The values `auth.*`, which are those of a widely used chart. */
+
 import { deepEqual, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { objectAt } from '../../../operator/api/read.ts'
 import { only, type Rendered, render } from './render.ts'
 
 function rendered(auth: object): Promise<readonly Rendered[]> {
@@ -52,4 +54,19 @@ test('with an existing Secret, or without passwords, the chart creates no Secret
 test('a missing password is refused', async () => {
   const client = { enabled: true, serverUsers: 'a,b', serverPasswords: 'one' }
   await rejects(rendered({ client }), /has 1 passwords; expected one for each of the 2/)
+})
+
+test('an adoption keeps the ACLs of the root, unless closeRoot is given', async () => {
+  const flags = async (...more: readonly string[]): Promise<readonly unknown[]> => {
+    const values = ['adoptFrom=Bitnami,auth.client.enabled=true,auth.client.serverUsers=a', ...more]
+    const auth = objectAt(
+      only(await render('zk', 'zk-cluster', values), 'ZkCluster'),
+      'spec',
+      'auth',
+    )
+    return [auth['closeRoot'], auth['keepExistingAcls']]
+  }
+  deepEqual(await flags(), [true, true])
+  deepEqual(await flags('auth.client.closeRoot=true'), [true, undefined])
+  deepEqual(await flags('auth.client.closeRoot=false'), [false, undefined])
 })

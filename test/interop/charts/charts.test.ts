@@ -138,7 +138,7 @@ test('an operator of a few namespaces has no rights in others', async () => {
   const clusterRoles = objects.filter(object => object.kind === 'ClusterRole')
   deepEqual(
     clusterRoles.flatMap(role => role.rules ?? []).flatMap(rule => rule.resources),
-    ['nodes', 'storageclasses'],
+    ['nodes', 'persistentvolumes', 'storageclasses'],
   )
 })
 

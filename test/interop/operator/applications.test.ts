@@ -321,4 +321,16 @@ void describe('applications', () => {
     await scene.pass()
     equal(await aclOf('/'), 'sasl:authenticated:1')
   })
+
+  void test('keepExistingAcls neither opens a closed root nor closes an open one', async () => {
+    for (const [closeRoot, acl] of [
+      [true, 'sasl:authenticated:1'],
+      [false, 'world:anyone:31'],
+      [true, 'world:anyone:31'],
+    ] as const) {
+      scene.kube.editSpec(scene.cluster, { auth: { closeRoot, keepExistingAcls: true } })
+      await scene.settle()
+      equal(await aclOf('/'), acl)
+    }
+  })
 })

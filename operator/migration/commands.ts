@@ -1,0 +1,130 @@
+/** The shell commands that the status of a migration prints. The operator runs none of them. */
+import { KINDS } from '../api/kinds.ts'
+import { PORTS } from '../api/limits.ts'
+import type { ZkCluster } from '../api/objects.ts'
+import type { NextStep } from '../api/types.ts'
+import { clusterSelector, Label } from '../desired/labels.ts'
+import type { DesiredInput } from '../desired/settings.ts'
+import { oldPolicyName } from './desired.ts'
+import type { OldWorkload } from './old-ensemble.ts'
+
+/** Other people may have written a name or an annotation, so the shell must take it as text. */
+function quoted(word: string | object): string {
+  const text = typeof word === 'string' ? word : JSON.stringify(word)
+  return /^[-\w./=:]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
+}
+
+export function kubectl(namespace: string, ...words: readonly (string | object)[]): string {
+  return ['kubectl', '-n', namespace, ...words].map(quoted).join(' ')
+}
+
+export function patchCluster({ meta }: ZkCluster, spec: object): string {
+  return kubectl(meta.namespace, 'patch', 'zkcluster', meta.name, '--type=merge', '-p', { spec })
+}
+
+/** The labels do not show a subchart, and the command would replace or delete its parent. */
+function helm({ name, namespace }: NonNullable<OldWorkload['release']>, verb: string): string {
+  const release = `-n ${quoted(namespace)} ${quoted(name)}`
+  return `helm get metadata ${release} | grep -x 'CHART: zookeeper' && helm ${verb} ${release}`
+}
+
+const CHART = 'oci://registry-1.docker.io/bitnamicharts/zookeeper'
+
+/** Kubernetes refuses the chart's `rollingUpdate: {}` beside this type. */
+export const ON_DELETE: object = { updateStrategy: { type: 'OnDelete', rollingUpdate: null } }
+
+export const KEEP_SERVICE: object = {
+  service: { annotations: { 'helm.sh/resource-policy': 'keep' } },
+}
+
+export function setValues({ release }: OldWorkload, purpose: string, values: object): NextStep {
+  const description = `${purpose} No pod restarts. For a subchart or with GitOps, add these values yourself: ${JSON.stringify(values)}`
+  if (release === undefined) return { description }
+  const flags = `--version ${quoted(release.version)} --reuse-values -f - <<< ${quoted(values)}`
+  return { description, command: `${helm(release, 'upgrade')} "\${CHART:-${CHART}}" ${flags}` }
+}
+
+export function admitNewMembers(old: OldWorkload, { cluster, settings }: DesiredInput): string {
+  const { meta, spec } = cluster
+  const inNamespace = (name: string): object => ({
+    namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': name } },
+  })
+  const podSelector = { matchLabels: clusterSelector(meta.name) }
+  const ingress = [
+    {
+      from: [{ ...inNamespace(meta.namespace), podSelector }],
+      ports: [{ port: PORTS.quorum }, { port: PORTS.election }],
+    },
+    {
+      from: [inNamespace(settings.operatorNamespace)],
+      ports: [{ port: PORTS.client }, { port: spec.migrateFrom?.adminPort }],
+    },
+  ]
+  const policy = {
+    ...KINDS.networkPolicy,
+    metadata: { name: oldPolicyName(old.name, meta.name) },
+    spec: { podSelector: { matchLabels: old.selector }, ingress },
+  }
+  return `${kubectl(old.namespace, 'apply', '-f', '-')} <<< ${quoted(policy)}`
+}
+
+/** Unlike `extraEnvVars` and `jvmFlags`, this replaces nothing that the release has. */
+export function setVariables(old: OldWorkload, pairs: readonly string[]): string {
+  return kubectl(
+    old.namespace,
+    'set',
+    'env',
+    `statefulset/${old.name}`,
+    '-c',
+    old.container,
+    ...pairs,
+  )
+}
+
+export function addSuperUser(
+  old: OldWorkload,
+  cluster: ZkCluster,
+  pairs: readonly string[],
+): string {
+  const { name, namespace } = cluster.meta
+  const secret = `${name}-old-super-user`
+  const create = kubectl(namespace, 'create', 'secret', 'generic', secret)
+  const flag = '-Dzookeeper.DigestAuthenticationProvider.superDigest'
+  return [
+    'password=$(openssl rand -hex 16)',
+    'digest=$(printf super:%s "$password" | openssl sha1 -binary | base64)',
+    `${create} --from-literal=username=super --from-literal=password="$password"`,
+    kubectl(namespace, 'label', 'secret', secret, `${Label.cluster}=${name}`),
+    `${setVariables(old, pairs)} SERVER_JVMFLAGS="${flag}=super:$digest"`,
+    patchCluster(cluster, { migrateFrom: { superUserSecret: secret } }),
+  ].join(' && ')
+}
+
+export function replaceProbe({ namespace, name, container }: OldWorkload): string {
+  const readinessProbe = { exec: null, tcpSocket: { port: PORTS.client } }
+  const template = { spec: { containers: [{ name: container, readinessProbe }] } }
+  return kubectl(namespace, 'patch', 'statefulset', name, '-p', {
+    spec: { ...ON_DELETE, template },
+  })
+}
+
+export function takeOverServices({ namespace, services }: OldWorkload, cluster: ZkCluster): string {
+  const entries = [...services.map(({ entry }) => entry), ...(cluster.spec.extraServices ?? [])]
+  const extraServices = [...new Map(entries.map(entry => [entry.name, entry])).values()]
+  const metadata = { labels: clusterSelector(cluster.meta.name), ownerReferences: null }
+  const names = services.map(({ entry }) => entry.name)
+  const label = kubectl(namespace, 'patch', 'service', ...names, '--type=merge', '-p', { metadata })
+  return `${patchCluster(cluster, { extraServices })} && ${label}`
+}
+
+/** Undefined if it is unknown what has created the StatefulSet. */
+export function deleteOld({ layout, namespace, name, release }: OldWorkload): string | undefined {
+  if (layout !== 'pravega') return release && helm(release, 'uninstall')
+  // Its operator is stopped, and would remove the finalizer only after deleting the claims.
+  const metadata = { finalizers: null }
+  const patch = { metadata, spec: { persistence: { reclaimPolicy: 'Retain' } } }
+  return [
+    kubectl(namespace, 'patch', 'zookeepercluster', name, '--type=merge', '-p', patch),
+    kubectl(namespace, 'delete', 'zookeepercluster', name),
+  ].join(' && ')
+}

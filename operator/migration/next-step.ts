@@ -1,0 +1,206 @@
+/** What the user has to do next in a migration, with the command for this cluster. */
+import { defined } from '../api/defined.ts'
+import type { NextStep, ObstacleStatus } from '../api/types.ts'
+import { clientHost } from '../desired/names.ts'
+import type { DesiredInput } from '../desired/settings.ts'
+import { listed, voterPods } from '../plan/world.ts'
+import type { Observed, ObservedMigration, OldMember } from '../ports/observed.ts'
+import {
+  addSuperUser,
+  admitNewMembers,
+  deleteOld,
+  KEEP_SERVICE,
+  kubectl,
+  ON_DELETE,
+  patchCluster,
+  replaceProbe,
+  setValues,
+  setVariables,
+  takeOverServices,
+} from './commands.ts'
+import type { OldPod, OldWorkload } from './old-ensemble.ts'
+import { goneMembers, isAccepted, OLD_ADDRESS_MS, reachedStage } from './progress.ts'
+import { staticServers, zooServers } from './static-servers.ts'
+
+interface Situation {
+  readonly observed: Observed
+  readonly migration: ObservedMigration
+  readonly input: DesiredInput
+  readonly obstacles: readonly ObstacleStatus[]
+}
+
+/** Undefined while the operator works, or while the spec has no `migrateFrom`. */
+export function nextStep(now: Situation): NextStep | undefined {
+  const { observed, migration, obstacles } = now
+  const wanted = observed.cluster.spec.migrateFrom?.stage
+  if (wanted === undefined) return undefined
+  const old = typeof migration.workload === 'string' ? undefined : migration.workload
+  const reached = reachedStage(observed, migration)
+  const urgent = advise(
+    obstacles.find(({ name }) => name === 'TwoEnsembles') ??
+      obstacles.find(({ blocks }) => blocks === 'Shadow'),
+  )
+  if (urgent !== undefined) return urgent
+  const mayBeBlocked =
+    reached === 'Check' || has(now, 'NotFollowing') || has(now, 'SettingsUnknown')
+  if (old?.isIsolated === true && mayBeBlocked) {
+    const description = 'Let the new members and the operator through the old NetworkPolicy.'
+    return { description, command: admitNewMembers(old, now.input) }
+  }
+  const isForward = wanted === 'Switch' || wanted === 'Finish'
+  switch (reached) {
+    case 'Check':
+      return wanted === 'Shadow' ? undefined : setStage(now, 'Shadow', 'Start the new members.')
+    case 'Shadow':
+      return (
+        (old && prepareOld(now, old)) ??
+        advise(obstacles.find(({ name }) => name !== 'StaticServers')) ??
+        awaitNewMembers(observed) ??
+        (old && preventSplit(now, old)) ??
+        advise(obstacles[0]) ??
+        (isForward ? undefined : setStage(now, 'Switch', switchText(old)))
+      )
+    case 'Switch':
+      if (!isForward) return undefined
+      return (
+        (old && (preventSplit(now, old) ?? moveClients(now, old))) ??
+        advise(obstacles[0]) ??
+        (wanted === 'Finish' ? undefined : setStage(now, 'Finish', FINISH_TEXT))
+      )
+    default:
+      return isForward ? advise(obstacles[0]) : undefined
+  }
+}
+
+const FINISH_TEXT = 'Remove the old members from the configuration. This cannot be undone.'
+
+function switchText(old: OldWorkload | undefined): string {
+  const undo = ' To give up instead, restore zooServers before you delete this ZkCluster.'
+  return `Move the votes to the new members.${old?.layout === 'bitnami' ? undo : ''}`
+}
+
+export function afterFinish({ workload }: ObservedMigration): NextStep {
+  const description = 'Delete the old ensemble, but keep its data for now. Then remove migrateFrom.'
+  if (typeof workload === 'string') return { description }
+  const left = listed(workload.services.map(({ entry }) => `Service ${entry.name}`))
+  if (left === '') return { description, ...defined({ command: deleteOld(workload) }) }
+  return { description: `If clients use ${left}, add it to extraServices first. ${description}` }
+}
+
+function has({ obstacles }: Situation, name: string): boolean {
+  return obstacles.some(each => each.name === name)
+}
+
+function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
+  return obstacle && { description: `${obstacle.message} ${obstacle.remedy}` }
+}
+
+function setStage({ observed }: Situation, stage: string, description: string): NextStep {
+  return { description, command: patchCluster(observed.cluster, { migrateFrom: { stage } }) }
+}
+
+function awaitNewMembers(observed: Observed): NextStep | undefined {
+  const { length } = voterPods(observed).filter(pod => pod.isReady)
+  if (length >= observed.cluster.spec.voters) return undefined
+  return { description: 'Wait until the new members are ready.' }
+}
+
+/** Changes the template of the old members, then restarts them. */
+function prepareOld(now: Situation, old: OldWorkload): NextStep | undefined {
+  const restart = (): NextStep | undefined =>
+    restartNext(now, old, (_member, pod) => pod.needsRestart, 'so that it gets the new settings')
+  if (old.layout === 'bitnami') return enableReconfig(now, old) ?? restart()
+  if (old.layout !== 'pravega' || !has(now, 'PravegaProbe')) return undefined
+  if (old.hasScriptProbe) {
+    const description = "First stop pravega's operator. Then replace the probe; no pod restarts."
+    return { description, command: replaceProbe(old) }
+  }
+  const { cluster } = now.observed
+  const accept = [...(cluster.spec.migrateFrom?.accept ?? []), 'PravegaProbe']
+  const command = patchCluster(cluster, { migrateFrom: { accept } })
+  return restart() ?? { description: "Confirm that pravega's operator stays stopped.", command }
+}
+
+function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined {
+  const { cluster } = now.observed
+  const { variables } = old
+  const switches = {
+    ReconfigOff: 'ZOO_RECONFIG_ENABLED',
+    SettingsUnknown: 'ZOO_ENABLE_ADMIN_SERVER',
+  }
+  const pairs = Object.entries(switches)
+    .filter(([obstacle, name]) => has(now, obstacle) && !variables.has(name))
+    .map(([, name]) => `${name}=yes`)
+  // A super user that exists is never replaced: the user has to name its Secret.
+  const needsSuperUser =
+    has(now, 'NoPermission') &&
+    !variables.has('SERVER_JVMFLAGS') &&
+    ![...variables].join().includes('superDigest')
+  if (pairs.length === 0 && !needsSuperUser) return undefined
+  if (!old.isOnDelete) {
+    const purpose = 'Turn off rolling restarts of the old members, which do not wait for a quorum.'
+    return setValues(old, purpose, ON_DELETE)
+  }
+  return {
+    description: 'Let the operator check and reconfigure the old members. No pod restarts yet.',
+    command: needsSuperUser ? addSuperUser(old, cluster, pairs) : setVariables(old, pairs),
+  }
+}
+
+function preventSplit(now: Situation, old: OldWorkload): NextStep | undefined {
+  const { observed, migration, input } = now
+  const obstacle = staticServers(observed, migration)
+  if (obstacle === undefined || isAccepted(observed, obstacle.name)) return undefined
+  const areEnough = observed.cluster.spec.voters >= migration.record.oldVoters.length
+  if (old.layout !== 'bitnami' || !areEnough) return advise(obstacle)
+  const purpose = 'Keep old pods that restart from forming a second ensemble.'
+  const keep = old.services.some(each => each.goesWithRelease) ? KEEP_SERVICE : {}
+  return setValues(old, purpose, {
+    ...ON_DELETE,
+    ...keep,
+    zooServers: zooServers(migration, input),
+  })
+}
+
+function moveClients(now: Situation, old: OldWorkload): NextStep | undefined {
+  if (old.layout === 'bitnami' && old.services.some(each => each.goesWithRelease)) {
+    return setValues(old, 'Keep the old Service when its release is removed.', KEEP_SERVICE)
+  }
+  if (old.services.length > 0) {
+    const description = 'Hand the old Services over to this cluster. They keep their addresses.'
+    return { description, command: takeOverServices(old, now.observed.cluster) }
+  }
+  if (!has(now, 'ClientsLeft')) return undefined
+  const isNear = old.namespace === now.observed.cluster.meta.namespace
+  const which = isNear ? 'Clients that name single old pods' : 'All clients'
+  const purpose = `so that its clients move. ${which} need the address ${clientHost(now.input)} first`
+  return restartNext(now, old, ({ answer }) => (answer?.connections ?? 0) > 0, purpose)
+}
+
+/** One pod at a time, the leader last, and only when Java knows the addresses of all others. */
+function restartNext(
+  { observed, migration }: Situation,
+  old: OldWorkload,
+  isDue: (member: OldMember, pod: OldPod) => boolean,
+  purpose: string,
+): NextStep | undefined {
+  const gone = goneMembers(observed, migration)
+  const all = migration.members
+    .filter(({ id }) => !gone.has(id))
+    .map(member => ({
+      member,
+      pod: old.pods.find(({ name }) => member.address?.startsWith(`${name}.`)),
+    }))
+  const due = all.filter(({ member, pod }) => pod !== undefined && isDue(member, pod))
+  const name = (due.find(({ member }) => member.answer?.role !== 'leader') ?? due[0])?.pod?.name
+  if (name === undefined) return undefined
+  const { nowMs } = observed
+  if (all.some(({ pod }) => nowMs - (pod?.readySinceMs ?? nowMs) < OLD_ADDRESS_MS)) {
+    return { description: 'Wait until all old pods have been ready for a minute.' }
+  }
+  const description = `Restart ${name}, ${purpose}.`
+  if (gone.size > 0 && reachedStage(observed, migration) === 'Shadow') {
+    return { description: `${description} An old member is gone, so this may cost the quorum.` }
+  }
+  return { description, command: kubectl(old.namespace, 'delete', 'pod', name) }
+}

@@ -1,0 +1,159 @@
+/** How far a migration has come, and what is in the way of its next stage. */
+import type { PeerId } from '../../lib/wire/ids.ts'
+import { parseTime } from '../api/time.ts'
+import type { MigrationStatus, ObstacleStatus } from '../api/types.ts'
+import { servingLeader } from '../plan/gate.ts'
+import { splitText, TWO_ENSEMBLES } from '../plan/split.ts'
+import { isCommittedVoter, knownVoters, listed, voterPods } from '../plan/world.ts'
+import type { Observed, ObservedMigration, ObservedPod, OldMember } from '../ports/observed.ts'
+import { isOldMember, memberSettings } from './desired.ts'
+import { findObstacles, obstacle, type Target } from './obstacles.ts'
+import { oldMembersRemedy } from './split-remedy.ts'
+import { staticServers } from './static-servers.ts'
+
+/** Java remembers the address of a name for 30 s, and so does CoreDNS before it. */
+export const OLD_ADDRESS_MS = 60_000
+
+export function isAccepted({ cluster }: Observed, name: string): boolean {
+  return cluster.spec.migrateFrom?.accept?.includes(name) === true
+}
+
+/**
+ * Old members that do not serve, and of which the user has said that they are gone. An acceptance
+ * without an id must not cover a second member that merely restarts.
+ */
+export function goneMembers(
+  observed: Observed,
+  { members }: ObservedMigration,
+): ReadonlySet<PeerId> {
+  const down = members.filter(old => !old.isReady).map(({ id }) => id)
+  const isUnambiguous = down.length === 1 || down.length === members.length
+  if (isUnambiguous && isAccepted(observed, 'MemberDown')) return new Set(down)
+  return new Set(down.filter(id => isAccepted(observed, `MemberDown:${id}`)))
+}
+
+export function reachedStage(
+  observed: Observed,
+  { hasBegun }: ObservedMigration,
+): MigrationStatus['stage'] {
+  if (!hasBegun) return 'Check'
+  const voters = knownVoters(observed)
+  const old = voters.filter(member => isOldMember(observed.cluster.meta, member))
+  if (old.length === voters.length) return 'Shadow'
+  return old.length === 0 ? 'Switch' : 'Switching'
+}
+
+function targetOf({ cluster: { spec } }: Observed, { record }: ObservedMigration): Target {
+  const keys = memberSettings(spec)
+  return {
+    voters: spec.voters,
+    firstId: record.firstId,
+    keys,
+    hasMemberTls: spec.tls?.members !== undefined,
+    hasMemberSasl: (spec.kerberos ?? spec.auth)?.members !== undefined,
+    hasClientTls: spec.tls?.clients !== undefined,
+    hasClientSasl:
+      (spec.kerberos ?? spec.auth) !== undefined || keys.has('java.security.auth.login.config'),
+  }
+}
+
+/** Without those that the user has accepted. */
+export function obstaclesOf(
+  observed: Observed,
+  migration: ObservedMigration,
+): readonly ObstacleStatus[] {
+  const found = findObstacles(migration.old, {
+    ...targetOf(observed, migration),
+    gone: goneMembers(observed, migration),
+  })
+  const all = [...found, ...ofShadow(observed, migration)]
+  return all.filter(({ name }) => name === 'MemberDown' || !isAccepted(observed, name))
+}
+
+/** The old members that serve and have not shown that they reach this pod. */
+export function silentTowards(
+  { answer }: ObservedPod,
+  { members }: ObservedMigration,
+): readonly OldMember[] {
+  return members.filter(old => old.isReady && answer?.shadow?.calledBy.includes(old.id) !== true)
+}
+
+/** A member asks to be called every ten seconds, and a new name needs a moment in DNS. */
+const CALLED_MS = 60_000
+
+function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<ObstacleStatus> {
+  const way = oldMembersRemedy(observed)
+  if (way !== undefined) {
+    const message = `Old members have another configuration, and ${splitText(observed)}.`
+    yield obstacle(TWO_ENSEMBLES, 'Shadow', message, way)
+  }
+  // Once votes have moved, a stop half-way would be no safer.
+  const forgetful =
+    reachedStage(observed, migration) === 'Shadow' && staticServers(observed, migration)
+  if (forgetful) yield forgetful
+  const pods = voterPods(observed)
+  const unreached = pods.flatMap(pod => {
+    const isDue = pod.isReady && observed.nowMs - pod.changedMs > CALLED_MS
+    const silent = isDue && !isCommittedVoter(observed, pod.id) ? silentTowards(pod, migration) : []
+    return silent.length === 0 ? [] : [`${pod.name} by ${listed(silent.map(old => old.name))}`]
+  })
+  if (unreached.length > 0) {
+    yield obstacle(
+      'PodsUnreachable',
+      'Switch',
+      `Old members could not follow a new leader. Not reached: ${unreached.join('; ')}.`,
+      "They must resolve the pods' names, and reach ports 2888 and 3888. Check migrateFrom.peers.",
+    )
+  }
+  const alone = pods.filter(
+    pod => pod.answer?.isServing === false && observed.nowMs - pod.changedMs > CALLED_MS,
+  )
+  if (alone.length > 0 && servingLeader(observed) !== undefined) {
+    yield obstacle(
+      'NotFollowing',
+      'Switch',
+      `The leader is not followed by ${listed(alone.map(pod => pod.name))}.`,
+      'Let the pods reach the quorum and election ports of the old members, which their NetworkPolicy may forbid. Compare TLS and SASL between members. A large tree may only need time.',
+    )
+  }
+  if (digestsOf(observed) === 'Differed') {
+    yield obstacle(
+      'DigestsDiffered',
+      'Switch',
+      'The tree of a new member has differed from that of the leader.',
+      'Look for "tree digest differs" in the logs, and for digest_mismatches_count in mntr of the old members.',
+    )
+  }
+  const short = pods.find(({ answer }) => answer?.memoryTrouble !== undefined)
+  if (short !== undefined) {
+    const remedy = 'Raise resources.limits.memory to status.migration.memoryNeeded, or more.'
+    yield obstacle('Memory', 'Switch', `${short.name}: ${short.answer?.memoryTrouble}.`, remedy)
+  }
+  const used = migration.members.filter(({ answer }) => (answer?.connections ?? 0) > 0)
+  if (used.length > 0 && reachedStage(observed, migration) === 'Switch') {
+    yield obstacle(
+      'ClientsLeft',
+      'Finish',
+      `Clients are connected to ${listed(used.map(old => old.name))}.`,
+      'Lead their Service or connect string to the new members, then restart the old members one at a time.',
+    )
+  }
+}
+
+/** Members forget a difference when they restart, so the status keeps it. */
+export function digestsOf(observed: Observed): NonNullable<MigrationStatus['digests']> {
+  const before = observed.cluster.status.migration?.digests
+  const answers = observed.pods.flatMap(({ answer }) => answer?.shadow ?? [])
+  if (before === 'Differed' || answers.some(each => each.digestMismatches > 0)) return 'Differed'
+  return before === 'Equal' || answers.some(each => each.hasComparedDigests) ? 'Equal' : 'Unknown'
+}
+
+export function roleOf({ answer }: OldMember): string {
+  return answer?.role ?? 'unreachable'
+}
+
+/** When the operator first saw an old member in its present role. */
+export function roleSinceMs({ cluster, nowMs }: Observed, member: OldMember): number {
+  const before = cluster.status.migration?.oldMembers?.find(({ id }) => id === member.id)
+  return (before?.role === roleOf(member) ? parseTime(before.since) : undefined) ?? nowMs
+}

@@ -1,0 +1,58 @@
+import { PORTS } from '../api/limits.ts'
+import type { ObstacleStatus } from '../api/types.ts'
+import { memberDomain, voterName } from '../desired/names.ts'
+import type { DesiredInput } from '../desired/settings.ts'
+import { quorumOf } from '../plan/gate.ts'
+import type { Observed, ObservedMigration } from '../ports/observed.ts'
+import { ownMembers } from './desired.ts'
+import { obstacle } from './obstacles.ts'
+
+/** Undefined if old members that restart cannot elect a leader of their own. */
+export function staticServers(
+  { cluster }: Observed,
+  { workload, members, record }: ObservedMigration,
+): ObstacleStatus | undefined {
+  if (workload === 'machines') return undefined
+  const harm = 'After Switch they could then form a second ensemble.'
+  if (workload === 'unknown' || workload.layout === 'other') {
+    const message = `It is unknown whether old pods forget a reconfiguration when they restart. ${harm}`
+    const remedy =
+      'Keep their dynamic configuration on a volume, or list the new members as voters in their static one, so that the old ones are no majority.'
+    return obstacle('StaticServers', 'Switch', message, remedy)
+  }
+  if (workload.layout !== 'bitnami') return undefined
+  const voters = listedVoters(workload.variables.get('ZOO_SERVERS') ?? '')
+  const old = voters.filter(id => members.some(member => member.id === id))
+  // In the middle of a rolling update, a pod may return with the former template.
+  const isSafe = workload.isOnDelete && voters.length > 1 && old.length < quorumOf(voters.length)
+  if (isSafe) return undefined
+  const { length } = record.oldVoters
+  const more = cluster.spec.voters < length ? `Set voters to at least ${length} until Finish. ` : ''
+  const remedy = `${more}Give the old release updateStrategy.type=OnDelete, and zooServers with the old and the new members. status.migration.next has the values when it is time.`
+  const message = `Old pods forget every reconfiguration when they restart. ${harm}`
+  return obstacle('StaticServers', 'Switch', message, remedy)
+}
+
+/** Entries are `host:port:port[:role][::id]`. Without ids they count from 1. */
+function listedVoters(servers: string): readonly number[] {
+  const entries = servers.split(/[;,\s]+/).filter(entry => entry !== '')
+  const ids = entries.flatMap((entry, i) =>
+    entry.includes(':observer') ? [] : Number(entry.split('::')[1] ?? i + 1),
+  )
+  return [...new Set(ids)]
+}
+
+/** The value for `zooServers`: the old members in their first roles, and the new voters. */
+export function zooServers({ old, record }: ObservedMigration, input: DesiredInput): string {
+  const theirs = old.servers.flatMap(({ member }) => {
+    const address = member?.addresses[0]
+    if (member === undefined || address === undefined) return []
+    const role = record.oldVoters.includes(member.id) ? '' : ':observer'
+    return `${address.host}:${address.quorumPort}:${address.electionPort}${role}::${member.id}`
+  })
+  const ours = ownMembers(input).map(id => {
+    const host = `${voterName(input.cluster, id)}.${memberDomain(input)}`
+    return `${host}:${PORTS.quorum}:${PORTS.election}::${id}`
+  })
+  return [...theirs, ...ours].join(' ')
+}

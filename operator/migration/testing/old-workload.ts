@@ -1,0 +1,55 @@
+/** The objects of Bitnami's chart, for the old members of the model. */
+import { KINDS } from '../../api/kinds.ts'
+import type { Labels, Manifest } from '../../api/manifest.ts'
+import { formatTime } from '../../api/time.ts'
+import type { TestWorld } from '../../controller/testing/world.ts'
+import type { LiveObject } from '../../ports/kube-api.ts'
+
+/** Old members are no quorum of this list. */
+const SAFE_SERVERS: string = [1, 2, 3, 11, 12, 13].map(id => `host:2888:3888::${id}`).join(' ')
+
+/** They are not among the objects of the model, whose controllers know only one namespace. */
+export class TestOldWorkload {
+  strategy = 'OnDelete'
+  variables: Labels = { ZOO_SERVERS: SAFE_SERVERS }
+  readonly #pods = new Map<string, Manifest>()
+  readonly #world: TestWorld
+
+  constructor(world: TestWorld) {
+    this.#world = world
+    const { kube } = world
+    const [get, list] = [kube.get.bind(kube), kube.list.bind(kube)]
+    kube.get = async key =>
+      key.namespace === 'old' && key.kind === 'StatefulSet' ? live(this.#set) : await get(key)
+    kube.list = async (kind, namespace, selector) =>
+      namespace === 'old'
+        ? [...this.#pods.values()].map(live)
+        : await list(kind, namespace, selector)
+    for (const ordinal of [0, 1, 2]) this.restart(`zk-${ordinal}`)
+  }
+
+  /** The pod gets the present template. */
+  restart(name: string): void {
+    const lastTransitionTime = formatTime(this.#world.kube.nowMs)
+    const status = { conditions: [{ type: 'Ready', status: 'True', lastTransitionTime }] }
+    const metadata = { name, namespace: 'old' }
+    this.#pods.set(name, { ...KINDS.pod, metadata, ...this.#template, status })
+  }
+
+  get #template(): object {
+    const env = Object.entries(this.variables).map(([name, value]) => ({ name, value }))
+    const volumeMounts = [{ name: 'data', mountPath: '/bitnami/zookeeper' }]
+    return { spec: { containers: [{ name: 'zookeeper', env, volumeMounts }] } }
+  }
+
+  get #set(): Manifest {
+    const labels = { 'helm.sh/chart': 'zookeeper-13.8.8' }
+    const annotations = { 'meta.helm.sh/release-name': "it's" }
+    const spec = { updateStrategy: { type: this.strategy }, template: this.#template }
+    return { ...KINDS.set, metadata: { name: 'zk', namespace: 'old', labels, annotations }, spec }
+  }
+}
+
+function live(object: Manifest): LiveObject {
+  return { ...object, metadata: { ...object.metadata, uid: 'old', resourceVersion: '1' } }
+}

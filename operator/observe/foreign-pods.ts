@@ -1,0 +1,14 @@
+/** Reads the pods and templates of other ZooKeeper installations. */
+import type { Json } from '../api/crd.ts'
+import { listAt, textAt } from '../api/read.ts'
+
+export function serverContainer(pod: unknown): Json | undefined {
+  const containers = listAt(pod, 'spec', 'containers')
+  return containers.find(each => textAt(each, 'name') === 'zookeeper') ?? containers[0]
+}
+
+/** A value that comes from elsewhere is empty. */
+export function serverVariables(pod: unknown): ReadonlyMap<string, string> {
+  const variables = listAt(serverContainer(pod), 'env')
+  return new Map(variables.map(each => [textAt(each, 'name') ?? '', textAt(each, 'value') ?? '']))
+}
