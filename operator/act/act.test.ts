@@ -44,7 +44,7 @@ async function withCredentials(
   ensemble: Partial<EnsembleApi> = {},
 ): Promise<ReturnType<typeof ports>> {
   const made = ports(ensemble)
-  await act(made, { step: 'createCredentials', hasMembers: false, why: '' }, CLUSTER)
+  await act(made, { step: 'createCredentials', isReplacement: false, why: '' }, CLUSTER)
   return made
 }
 

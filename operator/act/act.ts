@@ -60,7 +60,7 @@ async function carryOut(ports: ActPorts, step: Change, cluster: ObjectMeta): Pro
   const { namespace } = cluster
   switch (step.step) {
     case 'createCredentials':
-      return createCredentials(ports, cluster, step.hasMembers)
+      return createCredentials(ports, cluster, step.isReplacement)
     case 'apply':
       return applyAll(kube, step)
     case 'remove':
@@ -225,12 +225,12 @@ async function recover(
 async function createCredentials(
   ports: ActPorts,
   cluster: ObjectMeta,
-  hasMembers: boolean,
+  isReplacement: boolean,
 ): Promise<void> {
   const known = readCredentials(await ports.kube.get(secretKey(cluster)))
   const password = known === undefined ? newPassword(ports.random) : passwordOf(known)
   await ports.kube.apply(credentialsManifest(cluster, password, ports.hash))
-  if (known !== undefined || !hasMembers) return
+  if (known !== undefined || !isReplacement) return
   const effect = 'members learn it when they restart'
   await reportNewPassword(ports.kube, KINDS.cluster, cluster, names.secret(cluster.name), effect)
 }

@@ -38,7 +38,7 @@ export const credentials: Rule = ({ observed }) =>
     ? undefined
     : {
         step: 'createCredentials',
-        hasMembers: hasMembers(observed),
+        isReplacement: observed.cluster.status.initialized === true,
         why: 'creating the credentials for reconfigurations',
       }
 

@@ -35,7 +35,7 @@ export type Step = Action & { readonly why: string }
 
 type Action =
   /** Creates a random password in a Secret. */
-  | { readonly step: 'createCredentials'; readonly hasMembers: boolean }
+  | { readonly step: 'createCredentials'; readonly isReplacement: boolean }
   | {
       readonly step: 'apply'
       readonly objects: readonly Manifest[]
