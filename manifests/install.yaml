@@ -2223,6 +2223,10 @@ spec:
                 items:
                   description: A namespace and its part of the tree.
                   properties:
+                    confined:
+                      description: Its ZkUsers can read, change and watch only its
+                        `paths`, whatever ACLs allow.
+                      type: boolean
                     namespace:
                       description: Its name, or `*` for all namespaces without an
                         entry of their own.
@@ -2410,6 +2414,10 @@ spec:
               rule: '!has(self.restore) || (!self.storage.ephemeral && !has(self.storage.data.restoreFrom))'
             - message: 'auth.members: not together with kerberos; use kerberos.members'
               rule: '!has(self.kerberos) || !has(self.auth) || !has(self.auth.members)'
+            - message: 'tenants.confined: needs auth.required, because clients without
+                a log-in are free'
+              rule: '!has(self.tenants) || (has(self.auth) && self.auth.required)
+                || self.tenants.all(each, !has(each.confined) || !each.confined)'
             - message: 'migrateFrom: not allowed with restore, storage.data.restoreFrom
                 or ephemeral storage'
               rule: '!has(self.migrateFrom) || (!has(self.restore) && !self.storage.ephemeral
@@ -4285,6 +4293,25 @@ spec:
                 required:
                 - secretName
                 type: object
+              paths:
+                description: 'The user can read, change and watch only these subtrees,
+                  whatever ACLs allow. Absent: the paths of a tenant that is `confined`,
+                  otherwise the whole tree.'
+                items:
+                  description: The top of a subtree.
+                  maxLength: 512
+                  pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
+                  type: string
+                  x-kubernetes-validations:
+                  - message: expected a path outside /zookeeper, without the names
+                      zookeeper_limits and zookeeper_stats
+                    rule: '!self.matches(''^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)'')'
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
+                x-kubernetes-validations:
+                - message: expected at most 128 characters in all
+                  rule: self.map(path, path.size()).sum() <= 128
               rotatedAt:
                 description: A time such as `2026-11-25T14:05:59Z`. Another time than
                   before replaces a generated password, and has a given one read at

@@ -2,6 +2,7 @@
  * Builds a running member from ports and a configuration. The simulator builds the same member
  * from other ports.
  */
+
 import type { Audit } from '../lib/base/audit.ts'
 import { type Metrics, makeMetrics } from '../lib/base/metrics.ts'
 import type { Clock, Crc32, Hash, Log, Random, Timers } from '../lib/base/ports.ts'
@@ -14,6 +15,7 @@ import { connectGauges } from './admin/gauges.ts'
 import { successorsOf } from './admin/hand-over.ts'
 import { MemberView, type SystemInfo } from './admin/member-view.ts'
 import type { PasswordOf } from './auth/sasl.ts'
+import type { SubtreesOf } from './auth/subtrees.ts'
 import { X509 } from './auth/x509.ts'
 import type { Config, QuorumConfig } from './config/config.ts'
 import { memoryShares } from './config/memory.ts'
@@ -63,6 +65,8 @@ export interface ServerPorts {
   readonly treeLimits?: TreeLimitStore
   /** Passwords of SASL users, if they may change while the member runs. */
   readonly passwordOf?: PasswordOf | undefined
+  /** The same for the subtrees to which they are confined. */
+  readonly subtreesOf?: SubtreesOf | undefined
   /** The Kerberos keys for clients, if the configuration names some. */
   readonly acceptor?: Acceptor | undefined
   /** The oracle's present answer (`oraclePath`). Never rejects. Only called if that key is set. */

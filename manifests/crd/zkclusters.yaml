@@ -1581,6 +1581,9 @@ spec:
                               message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
                         description: "Its ZkNodes may have these paths and those below them, and take over the data there.
                           Absent: `/tenants/<namespace>`."
+                      confined:
+                        type: boolean
+                        description: Its ZkUsers can read, change and watch only its `paths`, whatever ACLs allow.
                       quota:
                         type: object
                         properties:
@@ -2080,6 +2083,9 @@ spec:
                   message: "restore: not allowed with ephemeral storage, or with storage.data.restoreFrom"
                 - rule: "!has(self.kerberos) || !has(self.auth) || !has(self.auth.members)"
                   message: "auth.members: not together with kerberos; use kerberos.members"
+                - rule: "!has(self.tenants) || (has(self.auth) && self.auth.required) || self.tenants.all(each,
+                    !has(each.confined) || !each.confined)"
+                  message: "tenants.confined: needs auth.required, because clients without a log-in are free"
                 - rule: "!has(self.migrateFrom) || (!has(self.restore) && !self.storage.ephemeral &&
                     !has(self.storage.data.restoreFrom))"
                   message: "migrateFrom: not allowed with restore, storage.data.restoreFrom or ephemeral storage"

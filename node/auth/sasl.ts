@@ -1,4 +1,5 @@
 /** SASL for clients: which clients are accepted, and which ids they get (client.md "SASL"). */
+
 import type { Hash, Random } from '../../lib/base/ports.ts'
 import { idOf, type Naming } from '../../lib/kerberos/names.ts'
 import type { Acceptor } from '../../lib/kerberos/ports.ts'
@@ -11,12 +12,14 @@ import {
   type SaslSide,
 } from '../../lib/wire/digest-md5.ts'
 import type { Id } from '../../lib/wire/records/data.ts'
+import type { Subtrees, SubtreesOf } from './subtrees.ts'
 
 export type { PasswordOf }
 
 export interface ClientSaslOptions {
   readonly hash: Hash
   readonly passwordOf: PasswordOf
+  readonly subtreesOf?: SubtreesOf
   /** With it, all clients must use GSSAPI. Without it, all use DIGEST-MD5. */
   readonly kerberos?: { readonly acceptor: Acceptor; readonly naming: Naming } | undefined
   /** DIGEST-MD5 is refused. */
@@ -55,6 +58,16 @@ export class ClientSasl {
     }
     if (isFipsMode) return REFUSING
     return new DigestMd5Server(hash, CLIENT_SERVICE, passwordOf, makeNonce(random))
+  }
+
+  /** Whether the user has a password. */
+  hasUser(user: string): boolean {
+    return this.#options.passwordOf(user) !== undefined
+  }
+
+  /** Undefined: the user is not confined. */
+  subtreesOf(user: string): Subtrees | undefined {
+    return this.#options.subtreesOf?.(user)
   }
 
   idsOf(user: string): readonly Id[] {

@@ -32,6 +32,7 @@ export function buildAuth(read: Read, sections: SaslSections, findings: Findings
     sasl: {
       ...sasl,
       users: isKerberos ? undefined : buildClientUsers(read, sections, findings),
+      subtrees: sections.subtreesOf(sasl.section),
       previousPasswords: sections.previousPasswordsOf(sasl.section),
       revision: sections.revisionOf(sasl.section),
       service: isKerberos ? sections.serviceOf(sasl.section) : undefined,

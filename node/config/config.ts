@@ -69,6 +69,8 @@ export type AuthConfig = Values<AuthKeys> & {
     readonly users: SaslUsers | undefined
     /** Passwords that are accepted too, while clients change over to the present ones. */
     readonly previousPasswords: SaslUsers
+    /** The paths to which users are confined. Other users may use the whole tree. */
+    readonly subtrees: ReadonlyMap<string, readonly string[]>
     /** The number that the file gives itself, so that its writer sees when it is in force. */
     readonly revision: number | undefined
     /** Undefined: clients do not authenticate with Kerberos. */

@@ -1,5 +1,7 @@
 /** Reads SASL users, logins and Kerberos keytabs from the JAAS file (client.md "SASL"). */
+
 import type { KerberosLogin, KerberosService } from '../../lib/kerberos/ports.ts'
+import { pathFault } from '../../lib/wire/paths.ts'
 import type { SaslLogin, SaslUsers } from './config.ts'
 import type { ReadFile } from './ensemble.ts'
 import {
@@ -16,6 +18,7 @@ import { Secret } from './secret.ts'
 export const JAAS_KEY = 'java.security.auth.login.config'
 const USER_PREFIX = 'user_'
 const PREVIOUS_PREFIX = 'previous_'
+const SUBTREES_PREFIX = 'subtrees_'
 /** Where Java looks for a keytab that the section does not name, on most machines. */
 const DEFAULT_KEYTAB = '/etc/krb5.keytab'
 
@@ -124,6 +127,26 @@ export class SaslSections {
   /** Reads `previous_<name>="<password>"`, which Apache ignores. */
   previousPasswordsOf(section: string): SaslUsers {
     return this.#passwordsOf(section, PREVIOUS_PREFIX)
+  }
+
+  /** Reads `subtrees_<name>="<path>,<path>"`, which Apache ignores. */
+  subtreesOf(section: string): ReadonlyMap<string, readonly string[]> {
+    const options = this.#presentOptions(section)
+    const subtrees = new Map<string, readonly string[]>()
+    for (const [name, value] of options) {
+      if (!name.startsWith(SUBTREES_PREFIX)) continue
+      const user = name.slice(SUBTREES_PREFIX.length)
+      const paths = value === '' ? [] : value.split(',').map(path => path.trim())
+      if (paths.some(path => pathFault(path) !== undefined)) {
+        this.#problem(section, `${name}: expected paths between commas, such as "/a,/b/c"`)
+      }
+      // After a typo, the intended user would be free.
+      if (!options.has(USER_PREFIX + user)) {
+        this.#problem(section, `${name}: expected ${USER_PREFIX}${user} beside it`)
+      }
+      subtrees.set(user, paths)
+    }
+    return subtrees
   }
 
   /** Reads `revision="<number>"`, which Apache ignores. */

@@ -1,4 +1,5 @@
 /** Runs a member in this process: opens its data and its ports, and stops it on a signal. */
+
 import { statSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { type Audit, NO_AUDIT } from '../../lib/base/audit.ts'
@@ -9,6 +10,7 @@ import type { Config } from '../config/config.ts'
 import { memoryShares } from '../config/memory.ts'
 import { hasOtherVoters } from '../member/options.ts'
 import { closeRemovedUsers } from '../pipeline/auth-requests.ts'
+import { updateConfinements } from '../pipeline/confinement.ts'
 import { Server } from '../server.ts'
 import { dataDirs } from '../storage/file-names.ts'
 import { adviceFor, StorageError } from '../storage/storage-error.ts'
@@ -122,6 +124,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     treeLimits: new TreeLimitsFile(config.dataDir, log),
     askOracle: oracleOf(config),
     passwordOf: logins.passwordOf,
+    subtreesOf: logins.subtreesOf,
     acceptor: kerberos?.clients,
     onFatal: error => {
       log.error('storage failed, the member stops', { error: error.message })
@@ -131,9 +134,12 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   onLoaded()
   collectAfterDeletions(() => server.pipeline.database.tree.footprintBytes, systemTimers, log)
   server.view.certificate = security.certificate
-  if (config.auth.sasl.closesRemovedUsers) {
-    logins.onChange(users => closeRemovedUsers(server.pipeline, user => users.has(user)))
-  }
+  logins.onChange(users => {
+    if (config.auth.sasl.closesRemovedUsers) {
+      closeRemovedUsers(server.pipeline, user => users.has(user))
+    }
+    updateConfinements(server.pipeline)
+  })
   systemTimers.every(SAMPLE_MS, () => server.view.sampleGrowth())
   // Again, because the directories exist only now.
   await takeDirectories(locks, config, log)

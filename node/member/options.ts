@@ -1,10 +1,12 @@
 /** Derives the options of a member's parts from its configuration. */
+
 import type { Crc32, Hash, Random } from '../../lib/base/ports.ts'
 import type { Acceptor } from '../../lib/kerberos/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { Feature } from '../../lib/wire/records/quorum.ts'
 import { ClientSasl, type PasswordOf } from '../auth/sasl.ts'
 import { Schemes, saslScheme } from '../auth/schemes.ts'
+import type { SubtreesOf } from '../auth/subtrees.ts'
 import { x509Scheme } from '../auth/x509.ts'
 import type { Config, QuorumConfig } from '../config/config.ts'
 import type { DataDirs } from '../storage/file-names.ts'
@@ -28,11 +30,16 @@ export interface LoginPorts {
   readonly hash: Hash
   /** Passwords of SASL users, if they can change; absent: those of the configuration. */
   readonly passwordOf?: PasswordOf | undefined
+  /** The same for the subtrees to which they are confined. */
+  readonly subtreesOf?: SubtreesOf | undefined
   /** The member's Kerberos keys, if the configuration names some for clients. */
   readonly acceptor?: Acceptor | undefined
 }
 
-export function schemesOf(config: Config, { hash, passwordOf, acceptor }: LoginPorts): Schemes {
+export function schemesOf(
+  config: Config,
+  { hash, passwordOf, subtreesOf, acceptor }: LoginPorts,
+): Schemes {
   const { digest, sasl, x509, ensembleNames, hasEnsembleScheme, skipAcl, fipsMode } = config.auth
   const { users } = sasl
   const { rules, removesHost, removesRealm } = config.auth.kerberos
@@ -51,6 +58,7 @@ export function schemesOf(config: Config, { hash, passwordOf, acceptor }: LoginP
         kerberos: acceptor && { acceptor, naming: { rules, removesHost, removesRealm } },
         isFipsMode: fipsMode,
         passwordOf: passwordOf ?? (user => users?.get(user)?.reveal()),
+        subtreesOf: subtreesOf ?? (user => sasl.subtrees.get(user)),
       }),
   })
   if (sasl.isInAcls) schemes.add(saslScheme(sasl.letAnySaslUserDoX))

@@ -175,7 +175,10 @@ function answerToken(
   if (answer.outcome === 'failed') {
     return refuseSasl(pipeline, connection, xid, sasl.allowFailedClients, answer.reason)
   }
-  if (answer.outcome === 'done') addIds(pipeline, connection, sasl.idsOf(answer.user))
+  if (answer.outcome === 'done') {
+    connection.subtrees = sasl.subtreesOf(answer.user)
+    addIds(pipeline, connection, sasl.idsOf(answer.user))
+  }
   sendToken(pipeline, connection, xid, ErrorCode.ok, answer.token)
   return true
 }

@@ -8,6 +8,7 @@ import { type Acl, type Id, OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { mayAccess } from '../auth/acl.ts'
 import type { Schemes } from '../auth/schemes.ts'
+import type { Subtrees } from '../auth/subtrees.ts'
 import type { Config } from '../config/config.ts'
 import type { Session } from '../sessions/tracker.ts'
 import type { Listing } from '../tree/listing.ts'
@@ -169,6 +170,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   idBytes = 0
   /** Set from the first SASL token on. */
   sasl: SaslSide | undefined = undefined
+  /** Set if its SASL user is confined (`confinement.ts`). */
+  subtrees: Subtrees | undefined = undefined
   /** Writes in flight and the requests behind them, oldest first. */
   readonly waiting: Ring<Waiting> = new Ring()
   /** Replies carry the read-only byte when the ConnectRequest had it. */

@@ -2,10 +2,13 @@
  * First stage: reads the header of a frame, decides on its admission and routes it (client.md
  * "Admission of a request").
  */
+
 import { failInvariant } from '../../lib/base/invariant.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
+import type { Subtrees } from '../auth/subtrees.ts'
 import { handleAuth, handleSasl, missingAuth } from './auth-requests.ts'
+import { checkConfinement } from './confinement.ts'
 import { type Connection, Phase } from './connection.ts'
 import { checkEagerly } from './eager-acl.ts'
 import { handleConnect } from './handshake.ts'
@@ -81,7 +84,11 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   }
   pipeline.touch(connection, session)
   connection.retryOutput()
-  if (limits.sessions.hasRate && isRefusedForRate(pipeline, connection, operation, xid, type)) {
+  const { subtrees } = connection
+  if (
+    (limits.sessions.hasRate && isRefusedForRate(pipeline, connection, operation, xid, type)) ||
+    (subtrees !== undefined && isRefusedForPath(pipeline, connection, subtrees, xid, type))
+  ) {
     limits.shares.charge(connection, false, pipeline.time)
     return limits.mayRead(connection)
   }
@@ -119,6 +126,19 @@ function isRefusedForRate(
   pipeline.ranking.counts?.request(connection, type, route === 'write', bytes, position, end, 0)
   answerInTurn(pipeline, connection, xid, err)
   return true
+}
+
+/** Answers the request of a confined user if it names a path outside its subtrees. */
+function isRefusedForPath(
+  pipeline: Pipeline,
+  connection: Connection,
+  subtrees: Subtrees,
+  xid: number,
+  type: number,
+): boolean {
+  const err = checkConfinement(subtrees, pipeline.reader, type)
+  if (err !== ErrorCode.ok) answerInTurn(pipeline, connection, xid, err)
+  return err !== ErrorCode.ok
 }
 
 /** Executes a request that was admitted before and had to wait; `bytes` is its whole frame. */

@@ -112,6 +112,13 @@ export const AUTH_RULE: Rule = {
   message: 'auth.members: not together with kerberos; use kerberos.members',
 }
 
+export const CONFINED_RULE: Rule = {
+  rule:
+    '!has(self.tenants) || (has(self.auth) && self.auth.required) || ' +
+    'self.tenants.all(each, !has(each.confined) || !each.confined)',
+  message: 'tenants.confined: needs auth.required, because clients without a log-in are free',
+}
+
 export const QUOTA: ObjectSchema = {
   kind: 'object',
   name: 'NodeQuota',
@@ -151,6 +158,11 @@ export const TENANTS: Field = {
         description:
           'Its ZkNodes may have these paths and those below them, and take over the data ' +
           'there. Absent: `/tenants/<namespace>`.',
+      },
+      confined: {
+        kind: 'boolean',
+        description:
+          'Its ZkUsers can read, change and watch only its `paths`, whatever ACLs allow.',
       },
       quota: {
         ...QUOTA,

@@ -2,7 +2,7 @@
 
 import { MIGRATE_FROM, MIGRATE_RULES, MIGRATION_STATUS } from '../migration/fields.ts'
 import { ADOPT_FROM, ADOPT_RULES } from './adopt-fields.ts'
-import { AUTH, AUTH_RULE, TENANTS } from './auth-fields.ts'
+import { AUTH, AUTH_RULE, CONFINED_RULE, TENANTS } from './auth-fields.ts'
 import { BACKUP, BACKUP_STATUS, RESTORE, RESTORE_RULES, RESTORE_STATUS } from './backup-fields.ts'
 import { DASHBOARD } from './dashboard-fields.ts'
 import {
@@ -264,6 +264,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
     ...ADOPT_RULES,
     ...RESTORE_RULES,
     AUTH_RULE,
+    CONFINED_RULE,
     ...MIGRATE_RULES,
   ],
 }

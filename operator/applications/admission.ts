@@ -3,6 +3,7 @@
  * the cluster's spec, so it cannot take over what another tenant has, or has left behind.
  */
 
+import { isWithin } from '../../lib/wire/paths.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { Tenant } from '../api/types.ts'
 import { anySaslUser } from '../desired/auth.ts'
@@ -32,10 +33,6 @@ function pathsOf(cluster: ZkCluster, namespace: string): readonly string[] | und
   return namespace === cluster.meta.namespace ? [''] : findTenant(cluster, namespace)?.paths
 }
 
-export function isWithin(path: string, top: string): boolean {
-  return path === top || path.startsWith(`${top}/`)
-}
-
 function notAllowed({ meta }: ZkCluster, object: Application): Finding {
   const where = `spec.tenants of ZkCluster ${meta.namespace}/${meta.name}`
   return no('NamespaceNotAllowed', `expected the namespace ${object.meta.namespace} in ${where}`)
@@ -45,6 +42,19 @@ function notAllowed({ meta }: ZkCluster, object: Application): Finding {
 export function loginName(cluster: ZkCluster, { meta, spec }: ZkUser): string {
   const name = spec.username ?? meta.name
   return meta.namespace === cluster.meta.namespace ? name : `${meta.namespace}/${name}`
+}
+
+/** What both its own `paths` and its confined tenant allow. Undefined: the whole tree. */
+export function allowedSubtrees(
+  cluster: ZkCluster,
+  { meta, spec }: ZkUser,
+): readonly string[] | undefined {
+  const tenant = findTenant(cluster, meta.namespace)
+  if (tenant?.confined !== true) return spec.paths
+  const lists = [tenant.paths, spec.paths ?? tenant.paths]
+  const isInBoth = (path: string): boolean =>
+    lists.every(tops => tops.some(top => isWithin(path, top)))
+  return [...new Set(lists.flat())].filter(isInBoth)
 }
 
 /** Holders come first, so an older object that is admitted later takes nothing away from them. */

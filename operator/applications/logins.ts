@@ -23,6 +23,10 @@ export interface Login {
   /** The first revision with this password. */
   readonly since: number
   readonly previous?: string | undefined
+  /** Paths between commas; absent: it is not confined. */
+  readonly subtrees?: string | undefined
+  /** The first revision with this value of `subtrees`. */
+  readonly subtreesSince?: number
 }
 
 export interface Logins {
@@ -62,9 +66,10 @@ export function loginsSecret(cluster: ObjectMeta, logins: Logins, annotations: L
   const forClients = jaasSection('Server', [
     ['revision', String(revision)],
     [`user_${PLACEHOLDER}`, placeholder],
-    ...users.flatMap(({ name, password, previous }) => [
+    ...users.flatMap(({ name, password, previous, subtrees }) => [
       [`user_${name}`, password] as const,
       ...(previous === undefined ? [] : [[`previous_${name}`, previous] as const]),
+      ...(subtrees === undefined ? [] : [[`subtrees_${name}`, subtrees] as const]),
     ]),
   ])
   return {

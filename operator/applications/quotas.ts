@@ -3,12 +3,13 @@
  * above a znode, so no ZkNode may have one of its own there.
  */
 
+import { isWithin } from '../../lib/wire/paths.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import type { NodeQuota } from '../api/types.ts'
 import type { Usage } from '../ports/tree-api.ts'
 import { type Limits, TreeError, type TreeSession } from '../ports/tree-api.ts'
-import { findTenant, isWithin } from './admission.ts'
+import { findTenant } from './admission.ts'
 
 /** By path: the usage, or why the quota could not be set. */
 export type TenantQuotas = ReadonlyMap<string, Usage | TreeError | undefined>

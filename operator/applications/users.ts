@@ -6,7 +6,7 @@ import type { ZkUserStatus } from '../api/types.ts'
 import type { Finding } from '../plan/finding.ts'
 import { no, yes } from '../plan/finding.ts'
 import { listed } from '../plan/world.ts'
-import { loginName, refusedUsers } from './admission.ts'
+import { allowedSubtrees, loginName, refusedUsers } from './admission.ts'
 import { type Login, type Logins, nextRevision } from './logins.ts'
 import { behind, type MemberPod } from './members.ts'
 import { findingOf } from './not-ready.ts'
@@ -55,6 +55,16 @@ export async function judgeUsers(
     if (login !== undefined && (overlapMs === 0 || nowMs >= login.since + overlapMs)) {
       login = { ...login, previous: undefined }
     }
+    const subtrees = allowedSubtrees(cluster, user)?.join()
+    if (login !== undefined && login.subtrees !== subtrees) {
+      login = { ...login, subtrees, subtreesSince: nextRevision(before, nowMs) }
+    }
+    if (subtrees !== undefined && cluster.spec.auth?.required !== true) {
+      problem ??= no(
+        'NotConfined',
+        'clients need not log in; expected auth.required in the ZkCluster',
+      )
+    }
     return { user, name, login, problem }
   }
   const judged: JudgedUser[] = []
@@ -73,11 +83,15 @@ export function userStatus(
     ...(login && { secretName, passwordSetAt: formatTime(login.since) }),
   }
   const isKnown = wasReady(user) && user.status.passwordSetAt === status.passwordSetAt
-  return [problem ?? delivery(members, login?.since ?? 0, isKnown), status]
+  return [problem ?? delivery(members, login, isKnown), status]
 }
 
 /** `isKnown`: all members had this password before, so one that is away has it too. */
-function delivery(members: readonly MemberPod[], since: number, isKnown: boolean): Finding {
+function delivery(
+  members: readonly MemberPod[],
+  login: Login | undefined,
+  isKnown: boolean,
+): Finding {
   const names = (some: readonly MemberPod[]): string => listed(some.map(({ pod }) => pod.name))
   const answering = members.filter(({ answer }) => answer !== undefined)
   const old = answering.filter(({ auth }) => auth === undefined)
@@ -87,7 +101,11 @@ function delivery(members: readonly MemberPod[], since: number, isKnown: boolean
     const expected = 'expected the image of this operator, and no other JAAS file in pod.env'
     return no('UsersNotRead', `members do not report their users: ${names(deaf)}; ${expected}`)
   }
-  const late = behind(members, since)
+  const lax = answering.filter(({ answer }) => answer?.confinesUsers !== true)
+  if (login?.subtrees !== undefined && lax.length > 0) {
+    return no('NotConfined', `members of an older version ignore its paths: ${names(lax)}`)
+  }
+  const late = behind(members, Math.max(login?.since ?? 0, login?.subtreesSince ?? 0))
   if (late.length > 0) return no('Delivering', `members lack the password so far: ${names(late)}`)
   const isUnheard = members.some(({ isReady, answer }) => isReady && answer === undefined)
   const isServed = answering.some(({ answer }) => answer?.isServing)

@@ -149,6 +149,7 @@ export function answerOf(
     readLatencyMs:
       numberOf(monitor['readlatency{quantile="0.99"}']) ?? numberOf(monitor['p99_readlatency']),
     settings: typeof pod['settings'] === 'string' ? pod['settings'] : undefined,
+    ...(pod['confinesUsers'] === true && { confinesUsers: true }),
     loginRevision: numberOf(pod['loginRevision']),
     room: roomOf(pod),
     // The rest is a command for members on machines.

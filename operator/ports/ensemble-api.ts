@@ -51,6 +51,8 @@ export interface MemberAnswer {
   readonly settings: string | undefined
   /** The revision of its JAAS file; absent: the file has none. */
   readonly loginRevision?: number | undefined
+  /** Absent: its version ignores the subtrees of users. */
+  readonly confinesUsers?: boolean
   /** Undefined: it does not report it. */
   readonly room: DiskRoom | undefined
   /** Why it stays out of the ensemble: its disk holds another history. */

@@ -50,6 +50,8 @@ export function healthPage(
         lastSeenConfig: seen === undefined ? null : hex(seen),
         settings: pod.settings() ?? null,
         loginRevision: pod.loginRevision?.(),
+        // Earlier versions ignore the subtrees of users.
+        confinesUsers: pod.loginRevision && true,
         ...pod.room(),
         ...pod.migration?.(),
       }

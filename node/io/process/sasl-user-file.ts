@@ -1,6 +1,7 @@
 import type { Log, Timers } from '../../../lib/base/ports.ts'
 import { textHash } from '../../../lib/base/text-hash.ts'
 import type { PasswordOf } from '../../auth/sasl.ts'
+import type { SubtreesOf } from '../../auth/subtrees.ts'
 import type { Config, QuorumSaslConfig, SaslUsers } from '../../config/config.ts'
 import { ConfigError } from '../../config/problems.ts'
 import { readText } from '../disk/text-file.ts'
@@ -12,6 +13,7 @@ const PERIOD_MS = 2000
 export interface PresentLogins {
   /** Undefined: clients have no passwords. */
   readonly passwordOf: PasswordOf | undefined
+  readonly subtreesOf: SubtreesOf
   readonly ofMembers: () => QuorumSaslConfig | undefined
   readonly revision: () => number | undefined
   /** `listener` gets the users of clients after each change. */
@@ -53,6 +55,7 @@ export function watchSaslUsers(
   }
   return {
     passwordOf: users && passwordOf,
+    subtreesOf: user => inForce.clients.subtrees.get(user),
     ofMembers: () => inForce.members,
     revision: () => inForce.clients.revision,
     onChange: listener => {

@@ -92,7 +92,7 @@ export function isEphemeralMode(flags: number): boolean {
   return flags === CreateMode.ephemeral || flags === CreateMode.ephemeralSequential
 }
 
-function isSequentialMode(flags: number): boolean {
+export function isSequentialMode(flags: number): boolean {
   return (
     flags === CreateMode.persistentSequential ||
     flags === CreateMode.ephemeralSequential ||

@@ -2,10 +2,12 @@
  * addWatch (106), checkWatches (17), removeWatches (18): client.md "addWatch, checkWatches and
  * removeWatches". setWatches (101) and setWatches2 (105): client.md "Watches after a reconnect".
  */
+
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { AddWatchMode, EventType, WatcherType } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
+import { mayRead, mayStat } from '../../auth/subtrees.ts'
 import { Field } from '../../tree/columns.ts'
 import { NOT_FOUND } from '../../tree/data-tree.ts'
 import type { Database } from '../../tree/database.ts'
@@ -98,11 +100,16 @@ function rearm(
   withPersistent: boolean,
 ): ErrorCode {
   const since = reader.long()
-  const data = reader.strings()
-  const exist = reader.strings()
-  const child = reader.strings()
-  const persistent = withPersistent ? reader.strings() : []
-  const recursive = withPersistent ? reader.strings() : []
+  const { subtrees } = connection
+  const readPaths = (may: typeof mayRead): readonly string[] | null => {
+    const all = reader.strings()
+    return subtrees === undefined || all === null ? all : all.filter(path => may(subtrees, path))
+  }
+  const data = readPaths(mayStat)
+  const exist = readPaths(mayStat)
+  const child = readPaths(mayRead)
+  const persistent = withPersistent ? readPaths(mayRead) : []
+  const recursive = withPersistent ? readPaths(mayRead) : []
   if (data === null || exist === null || child === null) return ErrorCode.marshallingError
   if (persistent === null || recursive === null) return ErrorCode.marshallingError
   const { tree } = database

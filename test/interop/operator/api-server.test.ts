@@ -58,6 +58,8 @@ void describe('Kubernetes 1.29', () => {
     const values = [
       'observers.enabled=true,memberServices.enabled=true,extraServices[0].name=old',
       'auth.client.enabled=true,auth.client.serverUsers=kafka,auth.quorum.enabled=true',
+      'auth.client.required=true,tenants[0].namespace=a,tenants[0].confined=true',
+      'migrateFrom.servers=old:2181,migrateFrom.accept={MemberDown,MemberDown:2}',
       'service.ipFamilies={IPv6},headlessService.ipFamilyPolicy=PreferDualStack',
     ]
     const objects = [

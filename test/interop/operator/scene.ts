@@ -32,10 +32,11 @@ const HOME = 'apps'
 class Members extends MemberClient {
   revision: number | undefined
   isDown = false
+  confinesUsers = true
 
   override async describe(): Promise<MemberAnswer | undefined> {
     const zab = { myid: 1, zabstate: 'broadcast', error: null }
-    const pod = { loginRevision: this.revision }
+    const pod = { loginRevision: this.revision, confinesUsers: this.confinesUsers }
     return this.isDown ? undefined : answerOf(pod, zab, { server_state: 'leader' }, '')
   }
 }

@@ -1,0 +1,110 @@
+/**
+ * Confines a SASL user to its subtrees (sasl.md "Subtrees"), whatever the ACLs of other znodes
+ * allow. Only paths decide, so the member of the connection refuses a request without the leader.
+ */
+
+import { ErrorCode } from '../../lib/wire/errors.ts'
+import { OpCode } from '../../lib/wire/opcodes.ts'
+import { parentOf } from '../../lib/wire/paths.ts'
+import { JuteError, type Reader } from '../../lib/wire/reader.ts'
+import { mayChange, mayRead, mayStat, type Subtrees } from '../auth/subtrees.ts'
+import { create, isSequentialMode } from './ops/create.ts'
+import { deleteZnode } from './ops/delete.ts'
+import { setData } from './ops/set-data.ts'
+import type { Pipeline } from './pipeline.ts'
+
+/** The error that refuses the request, or `ok`. The reader's position does not change. */
+export function checkConfinement(subtrees: Subtrees, reader: Reader, type: number): ErrorCode {
+  const { position } = reader
+  try {
+    return isAllowed(subtrees, reader, type) ? ErrorCode.ok : ErrorCode.noAuth
+  } catch (error) {
+    if (error instanceof JuteError) return ErrorCode.marshallingError
+    throw error
+  } finally {
+    reader.position = position
+  }
+}
+
+function isAllowed(subtrees: Subtrees, reader: Reader, type: number): boolean {
+  switch (type) {
+    // These concern only the session. setWatches skips single paths itself.
+    case OpCode.ping:
+    case OpCode.closeSession:
+    case OpCode.sync:
+    case OpCode.whoAmI:
+    case OpCode.getEphemerals:
+    case OpCode.checkWatches:
+    case OpCode.removeWatches:
+    case OpCode.setWatches:
+    case OpCode.setWatches2:
+      return true
+    case OpCode.exists:
+      return mayStat(subtrees, reader.text())
+    case OpCode.getAcl:
+    case OpCode.getAllChildrenNumber:
+    case OpCode.getChildren2:
+    case OpCode.addWatch:
+      return mayRead(subtrees, reader.text())
+    case OpCode.setAcl:
+      return mayChange(subtrees, reader.text())
+    case OpCode.multi:
+    case OpCode.multiRead:
+      return areAllAllowed(subtrees, reader)
+    default:
+      return isPartAllowed(subtrees, reader, type)
+  }
+}
+
+function areAllAllowed(subtrees: Subtrees, reader: Reader): boolean {
+  for (;;) {
+    const type = reader.int()
+    const isEnd = reader.boolean()
+    reader.int()
+    if (isEnd) return true
+    if (!isPartAllowed(subtrees, reader, type)) return false
+  }
+}
+
+/** Reads the whole record of an operation that a multi may contain. It refuses all others. */
+function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolean {
+  switch (type) {
+    case OpCode.create:
+    case OpCode.create2:
+    case OpCode.createContainer:
+    case OpCode.createTtl: {
+      const { znode, flags } = create.read(reader, type)
+      const path = znode.pathOrNull ?? ''
+      // With a number behind it, the top of a subtree would become its sibling.
+      return mayChange(subtrees, isSequentialMode(flags) ? parentOf(path) : path)
+    }
+    case OpCode.delete:
+    case OpCode.check:
+      return mayChange(subtrees, deleteZnode.read(reader, type).path ?? '')
+    case OpCode.setData:
+      return mayChange(subtrees, setData.read(reader, type).znode.pathOrNull ?? '')
+    case OpCode.getData:
+    case OpCode.getChildren: {
+      const path = reader.text()
+      reader.boolean()
+      return mayRead(subtrees, path)
+    }
+    default:
+      return false
+  }
+}
+
+/** After a change of the users. A connection that has lost a subtree may have watches there. */
+export function updateConfinements(pipeline: Pipeline): void {
+  pipeline.turn(() => {
+    for (const connection of pipeline.connections) {
+      const user = connection.ids.find(({ scheme }) => scheme === 'sasl')?.id
+      const { sasl } = pipeline.schemes
+      // A removed user may stay connected, and must not gain by its removal.
+      if (user === undefined || sasl?.hasUser(user) !== true) continue
+      const [before = ['/'], now] = [connection.subtrees, sasl.subtreesOf(user)]
+      if (now === undefined || before.every(top => mayChange(now, top))) connection.subtrees = now
+      else connection.close('its SASL user has lost a subtree')
+    }
+  })
+}
