@@ -67,11 +67,9 @@ export async function keepAuth(
   // Recorded before the root is closed, so that it is opened again also after a crash.
   const mayBeClosed = closes || wasClosed
   await write(mark(Annotation.authApplied), mark(Annotation.authTrouble), mayBeClosed)
-  if (
-    secret === undefined &&
-    cluster.status.initialized &&
-    members.some(each => each.auth !== undefined)
-  ) {
+  // Older pods belong to an earlier ZkCluster of this name.
+  const own = members.filter(({ createdMs }) => createdMs >= cluster.meta.createdMs)
+  if (secret === undefined && own.some(each => each.auth !== undefined)) {
     const { meta } = cluster
     const effect = 'members read it without a restart, and ZkUsers keep their present passwords'
     await reportNewPassword(ports.kube, KINDS.cluster, meta, names.logins(meta.name), effect)

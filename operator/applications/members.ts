@@ -5,6 +5,7 @@ import { KINDS } from '../api/kinds.ts'
 import type { ObjectRef } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import { conditionOf, textAt } from '../api/read.ts'
+import { parseTime } from '../api/time.ts'
 import { Annotation, Label, Role } from '../desired/labels.ts'
 import { readAuth } from '../observe/logins.ts'
 import { askMember } from '../observe/members.ts'
@@ -14,6 +15,7 @@ import { annotate, type KubeApi, KubeError } from '../ports/kube-api.ts'
 export interface MemberPod {
   readonly pod: ObjectRef
   readonly address: string | undefined
+  readonly createdMs: number
   readonly isReady: boolean
   readonly auth: AuthStage | undefined
   readonly answer: MemberAnswer | undefined
@@ -32,6 +34,7 @@ export async function observeMembers(
       pod: { ...KINDS.pod, namespace, name: pod.metadata.name, uid: pod.metadata.uid },
       address: textAt(pod, 'status', 'podIP'),
       isReady: conditionOf(pod, 'Ready')?.['status'] === 'True',
+      createdMs: parseTime(pod.metadata.creationTimestamp) ?? 0,
       auth: readAuth(pod),
       answer: await askMember({ ensemble }, pod),
     })),

@@ -74,3 +74,10 @@ test('a Service of another tool is taken over only with the label, and then kept
   deepEqual(await selectors(), [{}, theirs])
   assertHealthy(world)
 })
+
+test("a tool that deletes the operator's Secret causes one warning", async () => {
+  const world = await settled({ voters: 1 })
+  world.revoke('zk-operator')
+  await world.settle(3)
+  equal(world.kube.events.filter(({ reason }) => reason === 'PasswordReplaced').length, 1)
+})

@@ -38,7 +38,7 @@ export const credentials: Rule = ({ observed }) =>
     ? undefined
     : {
         step: 'createCredentials',
-        isReplacement: observed.cluster.status.initialized === true,
+        isReplacement: voterSetOf(observed)?.controllerUid === observed.cluster.meta.uid,
         why: 'creating the credentials for reconfigurations',
       }
 

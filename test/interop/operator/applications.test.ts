@@ -265,11 +265,15 @@ void describe('applications', () => {
     scene.user('a/careless')
     await scene.settle()
     scene.kube.delete(scene.find(KINDS.secret, 'a/careless')!)
+    scene.kube.delete(scene.find(KINDS.secret, 'apps/zk-logins')!)
     await scene.settle()
     const events = scene.kube.events.filter(({ reason }) => reason === 'PasswordReplaced')
     deepEqual(
       events.map(({ type, about }) => [type, about.name]),
-      [['Warning', 'careless']],
+      [
+        ['Warning', 'careless'],
+        ['Warning', 'zk'],
+      ],
     )
   })
 
