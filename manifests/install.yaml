@@ -4299,19 +4299,16 @@ spec:
                   otherwise the whole tree.'
                 items:
                   description: The top of a subtree.
-                  maxLength: 512
+                  maxLength: 100
                   pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                   type: string
                   x-kubernetes-validations:
                   - message: expected a path outside /zookeeper, without the names
                       zookeeper_limits and zookeeper_stats
                     rule: '!self.matches(''^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)'')'
-                maxItems: 16
+                maxItems: 4
                 type: array
                 x-kubernetes-list-type: atomic
-                x-kubernetes-validations:
-                - message: expected at most 128 characters in all
-                  rule: self.map(path, path.size()).sum() <= 128
               rotatedAt:
                 description: A time such as `2026-11-25T14:05:59Z`. Another time than
                   before replaces a generated password, and has a given one read at

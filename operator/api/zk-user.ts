@@ -10,9 +10,6 @@ import {
 import { CONDITIONS, OBSERVED_GENERATION } from './fields.ts'
 import { column, integer, type Resource } from './schema.ts'
 
-/** All users of a cluster must fit into one Secret. */
-const PATHS_LENGTH_MAX = 128
-
 export const ZK_USER: Resource = {
   kind: 'ZkUser',
   plural: 'zkusers',
@@ -43,17 +40,12 @@ export const ZK_USER: Resource = {
       paths: {
         kind: 'list',
         listType: 'atomic',
-        maxItems: 16,
-        items: { ...PATH, description: 'The top of a subtree.' },
+        // All users of a cluster must fit into one Secret.
+        maxItems: 4,
+        items: { ...PATH, maxLength: 100, description: 'The top of a subtree.' },
         description:
           'The user can read, change and watch only these subtrees, whatever ACLs allow. Absent: ' +
           'the paths of a tenant that is `confined`, otherwise the whole tree.',
-        rules: [
-          {
-            rule: `self.map(path, path.size()).sum() <= ${PATHS_LENGTH_MAX}`,
-            message: `expected at most ${PATHS_LENGTH_MAX} characters in all`,
-          },
-        ],
       },
       rotatedAt: {
         kind: 'string',

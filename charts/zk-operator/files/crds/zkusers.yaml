@@ -110,21 +110,18 @@ spec:
                   description: "A password in a Secret of your own. Absent: the operator generates one."
                 paths:
                   type: array
-                  maxItems: 16
+                  maxItems: 4
                   x-kubernetes-list-type: atomic
                   items:
                     type: string
                     pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
-                    maxLength: 512
+                    maxLength: 100
                     description: The top of a subtree.
                     x-kubernetes-validations:
                       - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                         message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
                   description: "The user can read, change and watch only these subtrees, whatever ACLs allow. Absent:
                     the paths of a tenant that is `confined`, otherwise the whole tree."
-                  x-kubernetes-validations:
-                    - rule: self.map(path, path.size()).sum() <= 128
-                      message: expected at most 128 characters in all
                 rotatedAt:
                   type: string
                   format: date-time
