@@ -110,7 +110,12 @@ test('retention keeps the window, a predecessor for one window, and other lines 
   } as const
   const expired = (headers: Record<string, HeaderFields>, sinceMs: number, damaged = 0n) => {
     const all = described(headers, OLD, kept, copy(9, 6000, B))
-    const { rounds } = expiryOf(all, timelineIn(all, B)!, sinceMs, each => each.zxid !== damaged)
+    const { rounds } = expiryOf(
+      all,
+      timelineIn(all, B)!,
+      () => sinceMs,
+      each => each.zxid !== damaged,
+    )
     return rounds.flat().sort()
   }
   const lastCopy = keyOf(kept.at(-1)!)

@@ -36,7 +36,7 @@ export function timelineText(timeline: Timeline): string {
 }
 
 function question(what: string, timelines: readonly Timeline[]): ArchiveError {
-  const how = 'expected the name of one in --timeline or restore.timeline'
+  const how = 'expected the name of one in --timeline (in a ZkCluster: restore.timeline)'
   return new ArchiveError('target', `${what}; ${how}: ${timelines.map(timelineText).join(', or ')}`)
 }
 
@@ -79,7 +79,10 @@ export function windowOf(catalog: Catalog, target: Target, choice: Choice = {}):
   const all = timelinesOf(catalog, choice)
   const timelines = target.kind === 'newest' ? [newestOf(catalog, choice)] : all
   const isHolding = (window: Window): boolean => holds(window, target)
-  const holders = timelines.filter(({ windows }) => windows.some(isHolding))
+  const named = 'history' in target ? target.history : undefined
+  const holders = timelines.filter(
+    ({ history, windows }) => history === (named ?? history) && windows.some(isHolding),
+  )
   const what = targetText(target)
   if (new Set(holders.map(({ history }) => history)).size > 1) {
     throw question(`several timelines hold ${what}`, holders)
@@ -93,6 +96,7 @@ export function windowOf(catalog: Catalog, target: Target, choice: Choice = {}):
     .slice(-LISTED_MAX)
     .map(window => `${windowText(window)} in timeline ${window.timeline}`)
     .join(', and ')
-  const message = `${what} is outside the window: the archive holds ${restorable || 'nothing'}`
+  const fault = isLost ? 'cannot be restored, because objects are lost' : 'is outside the window'
+  const message = `${what} ${fault}: the archive holds ${restorable || 'nothing'}`
   throw new ArchiveError(isLost ? 'damaged' : 'target', [message, ...holes].join('; '))
 }

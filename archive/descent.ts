@@ -24,7 +24,7 @@ export interface Descent extends Described {
 }
 
 /** Only a restore or a recovery gives such an epoch. */
-const RESTORED_EPOCH_MIN = 10_000
+export const RESTORED_EPOCH_MIN = 10_000
 /** A second archiver of the parent may write its last mark after the successor began. */
 const LATE_MARK_MS = 15_000
 

@@ -11,6 +11,17 @@ export interface State {
   /** Of the last transaction, or of the full copy if none followed it. 0: unknown. */
   readonly timeMs: number
   readonly timeline: string | undefined
+  /** Only an archive knows it. */
+  readonly origin?: Origin | undefined
+}
+
+/** The ensemble that had a state. */
+export interface Origin {
+  /** Names the timeline and its owner. */
+  readonly text: string
+  readonly owner: string | undefined
+  /** Quorum ports of that ensemble and of its successors. */
+  readonly members: readonly string[]
 }
 
 /** How far a history reaches now. */
@@ -21,7 +32,7 @@ export interface End {
 
 export interface Reader {
   /** A stretch without a gap begins. Nothing is known about the time before it. */
-  begin(after: Zxid): void
+  begin(after: Zxid, history?: string): void
   /** The values in `txn` are valid only during the call. */
   take(txn: Txn): void
 }

@@ -4,6 +4,7 @@ import { type Catalog, CLOCK_SKEW_MS, type Timeline } from './catalog.ts'
 import { ownerText, timelineText } from './choice.ts'
 import { hasOwnerRecord, headsOf, lineOf, replacementOf } from './descent.ts'
 import type { HeaderFields } from './records.ts'
+import { oldestCopyMs } from './retention.ts'
 import { timeText } from './target.ts'
 
 /** What the user has told the archiver. */
@@ -97,6 +98,12 @@ export function hasOutlived(parent: Timeline, identity: Identity, nowMs: number)
   return !seemsWrittenBy(parent, identity) && aliveMs > restoredMs + OVERLAP_TOLERATED_MS
 }
 
+/** The reason for an entry that is `refused`. */
+export function refusalReason(head: Timeline, claimant: Claimant): string {
+  if (isOpenTo(head, claimant)) return 'whose line this ensemble does not continue'
+  return `but this archiver's ZK_ARCHIVE_OWNER is ${claimant.owner ?? 'not set'}`
+}
+
 function takeOverText({ name }: Timeline): string {
   return `--take-over ${name} (in a ZkCluster: backup.takeOver)`
 }
@@ -140,12 +147,18 @@ export function placeInstead(catalog: Catalog, head: Timeline, identity: Identit
 }
 
 /** The owner record for a timeline that continues. It may have had none. */
-export function adopted(timeline: Timeline, { owner }: Claimant, intervalMs: number): HeaderFields {
+export function adopted(
+  timeline: Timeline,
+  { owner, intervalMs, retentionMs }: Pick<HeaderFields, 'owner' | 'intervalMs' | 'retentionMs'>,
+): HeaderFields {
   const { generation, history, follows, start, windows } = timeline
   const began = timeText(windows[0]?.fromMs ?? 0)
   const header = timeline.header ?? { cause: 'first', began }
   const descent = { generation, history, follows: endsOf(follows), firstZxid: hex(start) }
-  return { ...header, ...descent, owner, intervalMs, pending: undefined }
+  // What a shorter retention has deleted is no loss.
+  const keptFrom =
+    header.retentionMs === retentionMs ? header.keptFrom : timeText(oldestCopyMs(timeline) ?? 0)
+  return { ...header, ...descent, owner, intervalMs, retentionMs, keptFrom, pending: undefined }
 }
 
 /** A person has taken the archive over, or another archiver has begun a later timeline. */

@@ -31,6 +31,10 @@ export interface HeaderFields {
   readonly members?: string | undefined
   /** Tells another archiver after which silence this one has stopped. */
   readonly intervalMs?: number | undefined
+  /** What its archiver has promised. It also binds the archivers of its successors. */
+  readonly retentionMs?: number | undefined
+  /** The time of its oldest copy when `retentionMs` was set. Absent: `began`. */
+  readonly keptFrom?: string | undefined
   /** See `Descent` for these three. */
   readonly generation?: number | undefined
   readonly history?: string | undefined

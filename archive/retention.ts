@@ -3,6 +3,8 @@ import { invariant } from '../lib/base/invariant.ts'
 import { type Catalog, catalogWithout, type Timeline, type Window } from './catalog.ts'
 import { headsOf, lineOf, succeeds } from './descent.ts'
 import { type Copy, dataOf, keyOf, type Named } from './names.ts'
+import type { HeaderFields } from './records.ts'
+import { timeText } from './target.ts'
 
 /** The copy with which a timeline begins after the deletion. */
 export interface Base {
@@ -18,6 +20,39 @@ export interface Expiry {
   readonly rounds: readonly (readonly string[])[]
 }
 
+/** The beginning of the window of each timeline. */
+type Since = (timeline: Timeline) => number
+
+/** The default of the archivers that did not record their retention. */
+const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
+
+export function promisedMs({ header }: Timeline): number {
+  return header?.retentionMs ?? UNRECORDED_RETENTION_MS
+}
+
+export function oldestCopyMs({ windows }: Timeline): number | undefined {
+  return windows.length === 0 ? undefined : Math.min(...windows.map(({ fromMs }) => fromMs))
+}
+
+/**
+ * Describes the beginning of a head's window if it is gone. Retention always leaves a copy from
+ * before the window, so something else has deleted it.
+ */
+export function lostBeginning(
+  head: Timeline,
+  header: HeaderFields | undefined,
+  nowMs: number,
+): string | undefined {
+  const oldestMs = oldestCopyMs(head)
+  if (header?.retentionMs === undefined || oldestMs === undefined) return undefined
+  const sinceMs = Math.max(nowMs, head.writtenMs) - header.retentionMs
+  const dueMs = Math.max(Date.parse(header.keptFrom ?? header.began), sinceMs)
+  const advice = 'check the mount of the store, its lifecycle rules, and who may delete there'
+  return oldestMs > dueMs
+    ? `the backups before ${timeText(oldestMs)} were lost before they expired: ${advice}`
+    : undefined
+}
+
 /** An interruption leaves no copy that lacks its segments, and no object without its owner. */
 const ROUNDS: readonly (readonly Named['kind'][])[] = [
   ['copy'],
@@ -27,23 +62,27 @@ const ROUNDS: readonly (readonly Named['kind'][])[] = [
 ]
 
 /**
- * What the archiver of `own` may delete, so that every moment from `sinceMs` on stays restorable.
+ * What the archiver of `own` may delete, so that every moment of each window stays restorable.
  * `isSound` is false for a copy whose chain is known to be damaged. Throws InvariantError.
  */
 export function expiryOf(
   catalog: Catalog,
   own: Timeline,
-  sinceMs: number,
+  since: Since,
   isSound: (copy: Copy) => boolean,
 ): Expiry {
   const line = ownLine(catalog, own)
-  const candidates = line.flatMap(timeline => baseOf(timeline, sinceMs, isSound) ?? [])
+  const candidates = line.flatMap(timeline => baseOf(timeline, since(timeline), isSound) ?? [])
   const bases = new Set<Base>()
   const expired = line.flatMap(timeline => {
+    const sinceMs = since(timeline)
     const isOver = timeline !== own && timeline.untilMs < sinceMs
     const successor = candidates.findLast(
       ({ timeline: later, copy }) =>
-        isOver && succeeds(later, timeline) && writtenMs(catalog, copy) <= sinceMs,
+        isOver &&
+        succeeds(later, timeline) &&
+        writtenMs(catalog, copy) <= since(later) &&
+        beganMs(catalog, copy) <= sinceMs,
     )
     const base = successor ?? candidates.find(each => each.timeline === timeline)
     if (base === undefined) return []
@@ -53,18 +92,24 @@ export function expiryOf(
   })
   // An archiver that was killed during its first copy leaves records without data.
   const abandoned = catalog.unfinished
-    .filter(each => each.writtenMs < sinceMs && each.header?.owner === own.header?.owner)
+    .filter(each => each.writtenMs < since(own) && each.header?.owner === own.header?.owner)
     .flatMap(({ objects }) => objects)
   const rounds = ROUNDS.map(kinds =>
     [...expired, ...abandoned].filter(({ kind }) => kinds.includes(kind)).map(keyOf),
   )
   const expiry = { bases: [...bases], rounds }
-  if (expired.length > 0) assertHarmless(catalog, own, sinceMs, expiry)
+  if (expired.length > 0) assertHarmless(catalog, own, since, expiry)
   return expiry
 }
 
-function writtenMs({ listed }: Catalog, copy: Copy): number {
-  return listed.get(keyOf(copy))?.writtenMs ?? Number.POSITIVE_INFINITY
+/** When the timeline of the copy began at the latest, by the store's clock. */
+function beganMs(catalog: Catalog, copy: Copy): number {
+  const header = { kind: 'header', timeline: copy.timeline } as const
+  return Math.min(writtenMs(catalog, header), writtenMs(catalog, copy))
+}
+
+function writtenMs({ listed }: Catalog, named: Named): number {
+  return listed.get(keyOf(named))?.writtenMs ?? Number.POSITIVE_INFINITY
 }
 
 /** Without the predecessors that it shares with another line. */
@@ -96,7 +141,7 @@ function objectsBefore({ timeline: { objects }, copy }: Base, sinceMs: number): 
 }
 
 /** Compares the archive with what would remain of it. */
-function assertHarmless(catalog: Catalog, own: Timeline, sinceMs: number, expiry: Expiry): void {
+function assertHarmless(catalog: Catalog, own: Timeline, since: Since, expiry: Expiry): void {
   const gone = new Set(expiry.rounds.flat())
   const { timelines: remaining } = catalogWithout(catalog, gone)
   const line = lineOf(catalog.timelines, own)
@@ -105,6 +150,7 @@ function assertHarmless(catalog: Catalog, own: Timeline, sinceMs: number, expiry
     const rest = remaining.find(({ name }) => name === timeline.name)
     if (rest?.objects.length === timeline.objects.length) continue
     invariant(line.includes(timeline), 'retention deletes only in its own line', facts)
+    const sinceMs = since(timeline)
     const [before, after] = [timeline.windows.at(-1), rest?.windows.at(-1)]
     if (before === undefined || (timeline !== own && before.untilMs < sinceMs)) continue
     const isKept = after?.last === before.last && after.fromMs <= Math.max(before.fromMs, sinceMs)

@@ -10,7 +10,12 @@ export type Target =
   /** Before the first transaction with a later time. */
   | { readonly kind: 'time'; readonly timeMs: number }
   /** `zxid`: with that transaction. `before`: without it. */
-  | { readonly kind: 'zxid' | 'before'; readonly zxid: Zxid }
+  | {
+      readonly kind: 'zxid' | 'before'
+      readonly zxid: Zxid
+      /** In which a `Reader` has seen it. After a disk was reverted, zxids occur again. */
+      readonly history?: string | undefined
+    }
 
 export const NEWEST: Target = { kind: 'newest' }
 

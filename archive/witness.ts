@@ -30,6 +30,13 @@ export function witnessOf({ tree }: Database): Witness | undefined {
   return oldest
 }
 
+/** How many children of the root were ever deleted. A tree that was emptied still shows that. */
+export function topDeletions({ tree }: Database): number {
+  const { cversion, numChildren } = tree.stat(tree.find('/'))
+  // The version counts creations and deletions. With only /zookeeper, it begins at -1.
+  return (cversion - numChildren + 2) / 2
+}
+
 /** Searches a snapshot (disk.md "Snapshot layout") without building its tree. */
 export function witnessSearch({ zxid: at, timeMs }: Witness, onFound: () => void): TreeTarget {
   return {

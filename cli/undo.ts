@@ -20,13 +20,14 @@ export interface Past {
   readonly zxid: bigint
   /** Describes the moment to the user. */
   readonly moment: string
+  readonly source: string
   /** With the parents that are missing now. */
   readonly znodes: Source
   /** The sequence counter of the top's parent. */
   readonly parentSequence: number
   /** They belong to sessions, and do not return. */
   readonly ephemerals: readonly string[]
-  /** What else does not return, for the user. */
+  /** What else does not return, and warnings, for the user. */
   readonly hints: readonly string[]
 }
 
@@ -81,6 +82,7 @@ export async function undo(
   show(
     [
       `${shownName(top)} as it was at ${past.moment}`,
+      `from ${past.source}`,
       ...list('create', plan.created),
       ...list('change', plan.changed),
       ...list('delete', plan.deleted),

@@ -1,6 +1,6 @@
 /** Collects the evidence that a new timeline may begin, and claims it (archive.md "Ownership"). */
 import { type Catalog, chainFrom, type Timeline, type Window } from '../catalog.ts'
-import { lineOf } from '../descent.ts'
+import { lineOf, RESTORED_EPOCH_MIN } from '../descent.ts'
 import { unlessDamage } from '../errors.ts'
 import type { Taken } from '../follower.ts'
 import { keyOf, OWNERS } from '../names.ts'
@@ -13,13 +13,14 @@ import {
   type Placement,
   placeAfter,
   placeInstead,
+  refusalReason,
   refusalText,
   seemsWrittenBy,
 } from '../ownership.ts'
 import type { HeaderFields } from '../records.ts'
 import type { Store } from '../store.ts'
 import { NEWEST } from '../target.ts'
-import { type Witness, witnessOf, witnessSearch } from '../witness.ts'
+import { topDeletions, type Witness, witnessOf, witnessSearch } from '../witness.ts'
 import { replayChain, walk } from './archive-history.ts'
 import { readCopy, readManifest, writeHeader } from './objects.ts'
 import { pause } from './pauses.ts'
@@ -70,7 +71,7 @@ export async function admit(options: Options, candidate: Candidate): Promise<Adm
   const entry = entryOf(catalog, options, candidate)
   const starting = catalog.unfinished.filter(({ name }) => name !== candidate.name)
   if (entry.kind === 'refused') {
-    const refusal = refusalText(catalog, entry.head, 'whose line this ensemble does not continue')
+    const refusal = refusalText(catalog, entry.head, refusalReason(entry.head, options))
     return { refusal, isLasting: true }
   }
   if (!(await areSilent(options, catalog, starting))) return COLLISION
@@ -94,7 +95,7 @@ async function admitAfter(
   const line = lineOf(catalog.timelines, parent)
   const isSame = hasIdentity(parent, candidate)
   const descends = isSame || (await holdsWitness(store, line, witnessOf(tree.database)))
-  if (!descends && (await holdsData(store, line))) {
+  if (!descends && (await lacksData(store, line, candidate))) {
     return refused('whose data this ensemble does not have', true)
   }
   const isGap =
@@ -163,8 +164,15 @@ async function isInWindow(store: Store, window: Window, witness: Witness): Promi
   return isFound
 }
 
-/** An ensemble that was restored from a tree without persistent znodes has no witness. */
-async function holdsData(store: Store, line: readonly Timeline[]): Promise<boolean> {
+/**
+ * For a candidate without a witness in the line. One that was restored from a tree without
+ * persistent znodes has none, but it has the deletions that emptied that tree.
+ */
+async function lacksData(
+  store: Store,
+  line: readonly Timeline[],
+  candidate: Candidate,
+): Promise<boolean> {
   const window = line.flatMap(({ windows }) => windows).at(-1)
   const copy = window?.copies.at(-1)
   if (line.some(({ isEndLost, untilMs }) => isEndLost && untilMs > 0)) return true
@@ -172,7 +180,12 @@ async function holdsData(store: Store, line: readonly Timeline[]): Promise<boole
   const manifest = await readManifest(store, copy).catch(unlessDamage)
   if (manifest === undefined || manifest.znodes > EMPTY_ZNODES_MAX) return true
   const replay = await replayChain(store, chainFrom(window, copy), NEWEST).catch(unlessDamage)
-  return replay === undefined || witnessOf(replay.database) !== undefined
+  if (replay === undefined || witnessOf(replay.database) !== undefined) return true
+  const [deletions, { database }] = [topDeletions(replay.database), candidate.tree]
+  if (deletions === 0) return false
+  const mayContinue =
+    candidate.epoch > RESTORED_EPOCH_MIN || line.some(each => seemsWrittenBy(each, candidate))
+  return !mayContinue || database.lastZxid < window.last || topDeletions(database) < deletions
 }
 
 /**

@@ -1,11 +1,18 @@
 /** Restores states from an archive, and verifies its chains (archive.md "Restoring"). */
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
-import { type Chain, chainFrom, chainsTo, type Window } from '../catalog.ts'
-import { type Choice, newestOf, timelinesOf, windowOf } from '../choice.ts'
-import { lineOf } from '../descent.ts'
+import {
+  type Catalog,
+  type Chain,
+  chainFrom,
+  chainsTo,
+  timelineIn,
+  type Window,
+} from '../catalog.ts'
+import { type Choice, newestOf, ownerText, timelinesOf, windowOf } from '../choice.ts'
+import { lineOf, succeeds } from '../descent.ts'
 import { type ArchiveError, damaged, isDamage, unlessDamage } from '../errors.ts'
-import type { End, History, Reader, State } from '../history.ts'
+import type { End, History, Origin, Reader, State } from '../history.ts'
 import { type Copy, keyOf, type Segment } from '../names.ts'
 import { Replay, txnAt } from '../replay.ts'
 import { type Scope, WHOLE_TREE } from '../scope.ts'
@@ -113,6 +120,16 @@ export async function verifyChain(store: Store, window: Window, copy: Copy): Pro
   throw damaged(placeOf(store, keyOf(next)), what)
 }
 
+function originOf(catalog: Catalog, name: string): Origin | undefined {
+  const timeline = timelineIn(catalog, name)
+  if (timeline === undefined) return undefined
+  const members = catalog.timelines
+    .filter(each => each === timeline || succeeds(each, timeline))
+    .flatMap(({ header }) => header?.members?.split(',') ?? [])
+  const text = `timeline ${name} of ${ownerText(timeline)}`
+  return { text, owner: timeline.header?.owner, members }
+}
+
 export class ArchiveHistory implements History {
   readonly #store: Store
   readonly #choice: Choice
@@ -131,7 +148,9 @@ export class ArchiveHistory implements History {
 
   async stateAt(target: Target, scope: Scope = WHOLE_TREE): Promise<State> {
     const store = this.#store
-    const window = windowOf(await readCatalog(store), target, this.#choice)
+    const catalog = await readCatalog(store)
+    const window = windowOf(catalog, target, this.#choice)
+    const origin = originOf(catalog, window.timeline)
     let first: ArchiveError | undefined
     for (const chain of chainsTo(window, target)) {
       try {
@@ -139,7 +158,7 @@ export class ArchiveHistory implements History {
         replay.checkTarget()
         if (first !== undefined) this.#warn(`${first.message}; an older full copy was used`)
         const { database, timeMs } = replay
-        return { database, timeMs: timeMs || chain.copy.timeMs, timeline: window.timeline }
+        return { database, timeMs: timeMs || chain.copy.timeMs, timeline: window.timeline, origin }
       } catch (error) {
         if (!isDamage(error)) throw error
         first ??= error
@@ -154,11 +173,11 @@ export class ArchiveHistory implements History {
   async read(reader: Reader, sinceMs: number = 0): Promise<void> {
     const catalog = await readCatalog(this.#store)
     const line = lineOf(timelinesOf(catalog, this.#choice), newestOf(catalog, this.#choice))
-    for (const timelines of Map.groupBy(line, ({ history }) => history).values()) {
+    for (const [history, timelines] of Map.groupBy(line, each => each.history)) {
       const windows = timelines.flatMap(each => each.windows)
       await this.#readOnce(
         windows.sort((a, b) => Number(a.copies[0].zxid - b.copies[0].zxid)),
-        reader,
+        { begin: after => reader.begin(after, history), take: txn => reader.take(txn) },
         sinceMs,
       )
     }

@@ -91,6 +91,7 @@ export class Archiver {
     findings,
     failure,
     fork,
+    loss,
     warning,
   }: UpkeepReport): Pick<ArchiverStatus, 'reason' | 'message'> {
     const outbox = this.#outbox
@@ -104,8 +105,10 @@ export class Archiver {
     if (refusal !== undefined) return { reason: 'NotOwner', message: refusal }
     if (failure !== undefined) return failure
     if (fork?.isContested === true) return { reason: 'Forked', message: fork.message }
-    if (findings?.olderDamage !== undefined) {
-      const message = `${findings.olderDamage}; the newest full copy and what follows it are sound`
+    // An alert that lasted for a whole window would hide the next fault, so one more copy ends it.
+    const damage = findings?.olderDamage ?? (findings?.soundMs.length === 1 ? loss : undefined)
+    if (damage !== undefined) {
+      const message = `${damage}; the newest full copy and what follows it are sound`
       return { reason: 'VerificationFailed', message }
     }
     if (caughtUp === undefined || findings === undefined) {
@@ -115,7 +118,12 @@ export class Archiver {
       const message = `the store lacks the transactions since ${timeText(caughtUp.wallMs)}`
       return { reason: 'Behind', message }
     }
-    const parts = [`transactions go to ${this.#options.store.location}`, warning, fork?.message]
+    const parts = [
+      `transactions go to ${this.#options.store.location}`,
+      loss,
+      warning,
+      fork?.message,
+    ]
     return { reason: 'Archiving', message: parts.filter(Boolean).join('; ') }
   }
 }

@@ -1,12 +1,12 @@
 /** Writes a restored state as the data directory of a new ensemble (archive.md "Restoring"). */
-import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { basename, join, resolve } from 'node:path'
 import { epochOf, hex, makeZxid, sessionId, unseenEpoch } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { RESTORED_FROM_FILE } from '../../node/config/foreign-disk.ts'
 import { syncDir } from '../../node/io/disk/sync-dir.ts'
 import { EPOCH_FILES } from '../../node/storage/epoch-files.ts'
-import { snapshotName } from '../../node/storage/file-names.ts'
+import { snapshotName, zxidOfName } from '../../node/storage/file-names.ts'
 import type { State } from '../history.ts'
 import { snapshotBytes } from '../snapshot-bytes.ts'
 import { timeText } from '../target.ts'
@@ -38,6 +38,21 @@ export async function hasData(dataDir: string): Promise<boolean> {
     throw error
   })
   return names.length > 0
+}
+
+/** A member would not find data that is restored into such a folder, and would start empty. */
+export function isInsideDataDir(folder: string): boolean {
+  return basename(resolve(folder)) === DATA
+}
+
+/** The restore from which the data descends. Its record outlasts a `version-2` that is moved away. */
+export async function earlierRestore(dataDir: string): Promise<Restored | undefined> {
+  const restored = await readFile(join(dataDir, RESTORED_FROM_FILE), 'utf8')
+    .then(text => JSON.parse(text) as Restored | null)
+    .catch(() => null)
+  if (restored === null) return undefined
+  const zxids = (await readdir(join(dataDir, DATA))).flatMap(name => zxidOfName(name) ?? [])
+  return zxids.some(each => epochOf(each) >= restored.epoch) ? restored : undefined
 }
 
 /**

@@ -11,6 +11,7 @@ const UNFINISHED = /\.[0-9a-f]{8}\.unfinished$/
 /** No archiver still writes a file that has not changed for so long. */
 const ABANDONED_MS = 3_600_000
 const STATS_AT_ONCE = 64
+const LISTINGS_MAX = 2
 
 export class FolderStore implements Store {
   readonly location: string
@@ -21,22 +22,31 @@ export class FolderStore implements Store {
 
   async list(prefix: string, after: string = ''): Promise<readonly Listed[]> {
     return await this.#call(prefix, async () => {
-      // A volume that is not mounted must not look like an empty archive.
-      await stat(this.location)
-      const how = { recursive: true, withFileTypes: true } as const
-      const entries = await readdir(this.#path(prefix), how).catch(unlessMissing)
-      const keys = (entries ?? [])
-        .filter(entry => entry.isFile() && !UNFINISHED.test(entry.name))
-        .map(entry => relative(this.location, join(entry.parentPath, entry.name)))
-        .map(path => path.replaceAll(sep, '/'))
-        .filter(key => key > after)
-      const objects: Listed[] = []
-      for (let at = 0; at < keys.length; at += STATS_AT_ONCE) {
-        const some = keys.slice(at, at + STATS_AT_ONCE).map(key => this.#describe(key))
-        objects.push(...(await Promise.all(some)).flatMap(each => each ?? []))
+      for (let attempt = 1; ; attempt++) {
+        const found = await this.#listOnce(prefix, after)
+        const objects = found.filter(each => each !== undefined)
+        // A mark that has vanished was replaced by one that this listing may lack.
+        if (objects.length === found.length || attempt === LISTINGS_MAX) return objects
       }
-      return objects
     })
+  }
+
+  async #listOnce(prefix: string, after: string): Promise<readonly (Listed | undefined)[]> {
+    // A volume that is not mounted must not look like an empty archive.
+    await stat(this.location)
+    const how = { recursive: true, withFileTypes: true } as const
+    const entries = await readdir(this.#path(prefix), how).catch(unlessMissing)
+    const keys = (entries ?? [])
+      .filter(entry => entry.isFile() && !UNFINISHED.test(entry.name))
+      .map(entry => relative(this.location, join(entry.parentPath, entry.name)))
+      .map(path => path.replaceAll(sep, '/'))
+      .filter(key => key > after)
+    const objects: (Listed | undefined)[] = []
+    for (let at = 0; at < keys.length; at += STATS_AT_ONCE) {
+      const some = keys.slice(at, at + STATS_AT_ONCE).map(key => this.#describe(key))
+      objects.push(...(await Promise.all(some)))
+    }
+    return objects
   }
 
   /** Undefined: the file was deleted meanwhile. */

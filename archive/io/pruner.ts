@@ -3,7 +3,7 @@ import type { Log } from '../../lib/base/ports.ts'
 import { type Catalog, type Timeline } from '../catalog.ts'
 import { isDamage, messageOf } from '../errors.ts'
 import { keyOf } from '../names.ts'
-import { type Base, type Expiry, expiryOf } from '../retention.ts'
+import { type Base, type Expiry, expiryOf, promisedMs } from '../retention.ts'
 import type { Store } from '../store.ts'
 import { verifyChain } from './archive-history.ts'
 import { Backoff } from './pauses.ts'
@@ -46,13 +46,16 @@ export class Pruner {
     this.#notBeforeMs = 0
   }
 
-  /** Never rejects: a failure becomes the warning. */
-  async run(catalog: Catalog, own: Timeline): Promise<void> {
+  /**
+   * Never rejects: a failure becomes the warning. The archiver may shorten only the window of
+   * `history`, that of its own ensemble.
+   */
+  async run(catalog: Catalog, own: Timeline, history: string | undefined): Promise<void> {
     const { store, log } = this.#options
     this.#storeClock.see(own.writtenMs)
     if (performance.now() < this.#notBeforeMs) return
     try {
-      const { rounds } = await this.#verifiedExpiry(catalog, own)
+      const { rounds } = await this.#verifiedExpiry(catalog, own, history)
       const gone = new Set(rounds.flat())
       for (const keys of rounds) await inGroups(keys, key => store.remove(key))
       for (const key of gone) this.#damaged.delete(key)
@@ -67,18 +70,27 @@ export class Pruner {
   }
 
   /** The beginning of the window, by the earliest of three clocks. */
-  #sinceMs(): number {
-    const { retentionMs } = this.#options
+  #sinceMs(retentionMs: number): number {
     const leader = this.#leaderClock
     // After a whole window without a transaction, each of its moments has the newest state.
     const byLeaderMs = leader.ageMs > retentionMs ? Number.POSITIVE_INFINITY : leader.nowMs
     return Math.min(Date.now(), this.#storeClock.nowMs, byLeaderMs) - retentionMs
   }
 
-  async #verifiedExpiry(catalog: Catalog, own: Timeline): Promise<Expiry> {
-    const sinceMs = this.#sinceMs()
+  async #verifiedExpiry(
+    catalog: Catalog,
+    own: Timeline,
+    history: string | undefined,
+  ): Promise<Expiry> {
+    const starts = new Map(
+      catalog.timelines.map(each => {
+        const owedMs = each.history === history ? 0 : promisedMs(each)
+        return [each, this.#sinceMs(Math.max(this.#options.retentionMs, owedMs))]
+      }),
+    )
+    const since = (timeline: Timeline): number => starts.get(timeline) ?? 0
     for (;;) {
-      const expiry = expiryOf(catalog, own, sinceMs, copy => !this.#damaged.has(keyOf(copy)))
+      const expiry = expiryOf(catalog, own, since, copy => !this.#damaged.has(keyOf(copy)))
       if (await this.#areSound(expiry.bases)) return expiry
     }
   }

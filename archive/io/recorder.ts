@@ -9,7 +9,7 @@ import { counterOf, hex } from '../../lib/wire/ids.ts'
 import { messageOf, unlessDamage } from '../errors.ts'
 import { HistoryBreak, type Taken } from '../follower.ts'
 import { keyOf, OWNERS, timelineName } from '../names.ts'
-import { adopted, type Claimant, type Identity, ownTimeline } from '../ownership.ts'
+import { adopted, type Claimant, type Identity, ownTimeline, type Placement } from '../ownership.ts'
 import type { HeaderFields } from '../records.ts'
 import { timeOf } from '../segment-log.ts'
 import type { Store } from '../store.ts'
@@ -36,6 +36,7 @@ export interface RecorderOptions extends Claimant {
   readonly onMembers: (text: string) => void
   /** A transaction waits so long, at most, before it is sent to the store. */
   readonly intervalMs: number
+  readonly retentionMs: number
   /** Time between two checks of the store. */
   readonly checkMs: number
   /** Limit for compressed segments that wait for the store. */
@@ -81,8 +82,8 @@ export class Recorder {
   #identity: Identity | undefined = undefined
   /** The end of a timeline that the leader could not continue. */
   #broken: { readonly writer: TimelineWriter; readonly error: HistoryBreak } | undefined = undefined
-  /** The timeline that the newest one was admitted to follow. */
-  #predecessor: string | undefined = undefined
+  /** Of the newest timeline, if it was admitted to follow another. */
+  #succession: Placement | undefined = undefined
   #refusal: string | undefined = undefined
   #linkFailure: string | undefined = undefined
   #heard: Instant | undefined = undefined
@@ -105,9 +106,9 @@ export class Recorder {
     return this.#link !== undefined && this.#outbox.failure === undefined
   }
 
-  /** The predecessor of a new timeline that the store does not take. */
-  get blockedAfter(): string | undefined {
-    return this.#outbox.failure === undefined ? undefined : this.#predecessor
+  /** The place of a successor that the store does not take. */
+  get blocked(): Placement | undefined {
+    return this.#outbox.failure === undefined ? undefined : this.#succession
   }
 
   report(): RecorderReport {
@@ -146,12 +147,12 @@ export class Recorder {
 
   /** Finds the timeline to continue. Without one, the next link asks for a whole tree. */
   async #resume(): Promise<void> {
-    const { store, intervalMs, log } = this.#options
+    const { store, log } = this.#options
     const own = ownTimeline(await readCatalog(store), this.#options, this.#identity)
     const broken = this.#broken?.writer
     if (own === undefined || own.name === broken?.name) return
     const place = { store, outbox: this.#outbox }
-    const header = adopted(own, this.#options, intervalMs)
+    const header = adopted(own, this.#options)
     this.#writer = await TimelineWriter.resume(place, own, header).catch(unlessDamage)
     if (this.#writer === undefined)
       log.warn('the end of a timeline is damaged', { timeline: own.name })
@@ -246,7 +247,7 @@ export class Recorder {
         await place.store.remove(keyOf({ kind: 'owner', timeline: name })).catch(() => undefined)
       }
       this.#writer = undefined
-      this.#predecessor = undefined
+      this.#succession = undefined
       this.#refusal = result.refusal
       void this.#retryLater(link, result)
       return undefined
@@ -254,12 +255,12 @@ export class Recorder {
   }
 
   async #enter(candidate: Candidate): Promise<HeaderFields | Refusal> {
-    const { store, owner, intervalMs, ensemble, log } = this.#options
+    const { store, owner, intervalMs, retentionMs, ensemble, log } = this.#options
     const admitted = await admit(this.#options, candidate)
     if ('refusal' in admitted) return admitted
     const [{ placement, catalog }, { name, tree }] = [admitted, candidate]
     const { cause, parent, follows } = placement
-    this.#predecessor = follows && parent?.timeline
+    this.#succession = follows && placement
     const header = {
       ...placement,
       began: timeText(tree.timeMs),
@@ -268,6 +269,7 @@ export class Recorder {
       members: ensemble.addresses().map(printHostPort).join(),
       owner,
       intervalMs,
+      retentionMs,
     }
     if (!(await claim(store, catalog, name, header))) return COLLISION
     const facts = { timeline: name, cause, zxid: header.firstZxid }

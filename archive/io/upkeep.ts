@@ -6,6 +6,7 @@ import { type Catalog, CLOCK_SKEW_MS, timelineIn } from '../catalog.ts'
 import { isDamage, messageOf } from '../errors.ts'
 import { type Copy, keyOf } from '../names.ts'
 import { type Claimant, type Fork, forkOf, mustLeave } from '../ownership.ts'
+import { lostBeginning } from '../retention.ts'
 import { timeText } from '../target.ts'
 import { type Findings, Health } from './health.ts'
 import { writeCopy } from './objects.ts'
@@ -38,6 +39,8 @@ export interface UpkeepReport {
   readonly findings: Findings | undefined
   readonly failure: Failure | undefined
   readonly fork: Fork | undefined
+  /** Describes backups that were deleted before they expired. */
+  readonly loss: string | undefined
   readonly warning: string | undefined
   readonly nextCopyMs: number | undefined
   readonly requests: ArchiverStatus['requests']
@@ -53,6 +56,7 @@ interface Tended {
   checkFailure?: Failure | undefined
   copyFailure?: Failure | undefined
   fork?: Fork | undefined
+  loss?: string | undefined
   hasRecords?: boolean
 }
 
@@ -87,6 +91,7 @@ export class Upkeep {
       findings: tended?.health.findings,
       failure: tended?.checkFailure ?? tended?.copyFailure,
       fork: tended?.fork,
+      loss: tended?.loss,
       warning: this.#pruner.warning,
       nextCopyMs: tended?.copiedMs && this.#options.schedule(tended.copiedMs),
       requests: Object.fromEntries(this.#requests),
@@ -194,6 +199,7 @@ export class Upkeep {
     const own = timelineIn(catalog, writer.name)
     if (mustLeave(catalog, writer.name, this.#options)) return this.#recorder.leave(writer)
     tended.fork = own && forkOf(catalog, own)
+    tended.loss = own && lostBeginning(own, writer.stored?.header, Date.now())
     try {
       if (tended.hasRecords !== true || !hasRecords(catalog, writer.name))
         await writer.writeRecords()
@@ -202,19 +208,20 @@ export class Upkeep {
       tended.copiedMs ??= health.findings?.newest.timeMs
     } finally {
       // Also after a failure: a full store takes nothing until expired objects are gone.
-      if (own !== undefined) await this.#pruner.run(catalog, own)
+      if (own !== undefined) await this.#pruner.run(catalog, own, own.history)
     }
   }
 
   /** A full store cannot take the first copy of a new timeline. */
   async #prunePredecessor(): Promise<void> {
     const { store, checkMs } = this.#options
-    const name = this.#recorder.blockedAfter
+    const { blocked } = this.#recorder
+    const name = blocked?.parent?.timeline
     if (name === undefined) return
     // The outbox reports a store that fails.
     const catalog = await readCatalog(store).catch(() => undefined)
     const parent = catalog && timelineIn(catalog, name)
-    if (catalog && parent) await this.#pruner.run(catalog, parent)
+    if (catalog && parent) await this.#pruner.run(catalog, parent, blocked?.history)
     this.#notBeforeMs.check = performance.now() + checkMs
   }
 }

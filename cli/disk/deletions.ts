@@ -8,6 +8,8 @@ import { changesAt } from './blame.ts'
 /** Deletes by one session that follow each other, as those of `deleteall` do. */
 export interface Deletion {
   readonly first: Zxid
+  /** See `Target`. */
+  readonly history: string | undefined
   readonly firstMs: number
   lastMs: number
   /** The znode that was deleted last. */
@@ -58,12 +60,18 @@ class DeletionFinder implements Deletions {
   readonly #top: string
   readonly #running = new Map<SessionId, Deletion>()
   #lastMs = 0
+  #history: string | undefined = undefined
 
   constructor(top: string) {
     this.#top = top
   }
 
-  begin(): void {
+  begin(_after: Zxid, history?: string): void {
+    this.#history = history
+    this.#endSeries()
+  }
+
+  #endSeries(): void {
     this.#running.clear()
     this.since = []
   }
@@ -84,15 +92,22 @@ class DeletionFinder implements Deletions {
     if (!hasTop) return
     this.ofTop = deletion
     this.before = this.since.filter(({ first }) => first < deletion.first)
-    this.begin()
+    this.#endSeries()
   }
 
   #deletionOf({ clientId, zxid, timeMs }: Txn): Deletion {
     const known = this.#running.get(clientId)
     if (known !== undefined && timeMs - known.lastMs < PAUSE_MS) return known
-    if (timeMs - this.#lastMs >= SERIES_PAUSE_MS) this.begin()
+    if (timeMs - this.#lastMs >= SERIES_PAUSE_MS) this.#endSeries()
     if (this.since.length === 2 * SERIES_MAX) this.since.splice(0, SERIES_MAX)
-    const deletion = { first: zxid, firstMs: timeMs, lastMs: timeMs, path: '', count: 0 }
+    const deletion = {
+      first: zxid,
+      history: this.#history,
+      firstMs: timeMs,
+      lastMs: timeMs,
+      path: '',
+      count: 0,
+    }
     this.#running.set(clientId, deletion)
     this.since.push(deletion)
     return deletion

@@ -1,7 +1,7 @@
 /** `zk backups` shows what an archive can restore, and fails if that is not its newest state. */
 import { type Catalog, type Timeline, windowText } from '../../archive/catalog.ts'
 import { type Choice, newestOf, ownerText, timelinesOf } from '../../archive/choice.ts'
-import { replacementOf } from '../../archive/descent.ts'
+import { headsOf, replacementOf, succeeds } from '../../archive/descent.ts'
 import { ArchiveError, isDamage } from '../../archive/errors.ts'
 import { verifyChain } from '../../archive/io/archive-history.ts'
 import { ChainCheck, listedFault } from '../../archive/io/chain-check.ts'
@@ -9,6 +9,7 @@ import { readHeader } from '../../archive/io/objects.ts'
 import { openStore } from '../../archive/io/open-store.ts'
 import { readCatalog } from '../../archive/io/read-catalog.ts'
 import { dataOf, keyOf, type Named } from '../../archive/names.ts'
+import { lostBeginning } from '../../archive/retention.ts'
 import type { Store } from '../../archive/store.ts'
 import { timeText } from '../../archive/target.ts'
 import { shownName, shownText } from '../../lib/base/shown.ts'
@@ -85,7 +86,8 @@ function jsonOf({ name, header, windows, bytes }: Timeline): object {
 function linesOf(catalog: Catalog, timeline: Timeline): readonly string[] {
   const { name, windows, objects, bytes } = timeline
   const cold = objects.filter(each => isCold(catalog, each)).length
-  const ending = replacementOf(catalog.timelines, name) ? ', until a take-over' : ''
+  const replacement = replacementOf(catalog.timelines, name)
+  const ending = replacement && !succeeds(replacement, timeline) ? ', until a take-over' : ''
   return [
     `timeline ${name}${originText(timeline)}`,
     ...windows.map(
@@ -103,22 +105,27 @@ function isCold({ listed }: Catalog, named: Named): boolean {
 
 function originText({ header, follows }: Timeline): string {
   if (header?.parent === undefined) return ''
-  const { cause, parent, began } = header
+  const { cause, parent, began, firstZxid = parent.zxid } = header
   if (cause === 'gap') return `, after a GAP from ${parent.time} (${parent.zxid}) to ${began}`
-  const relation = follows.has(parent.timeline) ? 'the successor of' : 'of another history than'
-  return `, ${relation} ${parent.timeline}`
+  if (!follows.has(parent.timeline)) return `, of another history than ${parent.timeline}`
+  const isBack = BigInt(firstZxid) < BigInt(parent.zxid)
+  const dropped = isBack ? `; the ensemble WENT BACK from ${parent.zxid} to ${firstZxid}` : ''
+  return `, the successor of ${parent.timeline}${dropped}`
 }
 
 async function problemsOf(
   store: Store,
   catalog: Catalog,
-  { name, header, windows, holes }: Timeline,
+  timeline: Timeline,
   verifies: boolean,
 ): Promise<readonly string[]> {
-  const faults = windows
-    .flatMap(({ copies, segments }) => [...copies.map(dataOf), ...segments])
-    .flatMap(each => (isCold(catalog, each) ? [] : (listedFault(catalog, each)?.message ?? [])))
+  const { name, header, windows, holes, objects } = timeline
+  const faults = [...objects, ...windows.flatMap(({ copies }) => copies.map(dataOf))].flatMap(
+    each => (isCold(catalog, each) ? [] : (listedFault(catalog, each)?.message ?? [])),
+  )
   const problems = new Set([...holes, ...faults])
+  const loss = lostBeginning(timeline, header, Date.now())
+  if (loss !== undefined && headsOf(catalog.timelines).includes(timeline)) problems.add(loss)
   const note = (error: unknown): void => {
     if (!isDamage(error)) throw error
     problems.add(error.message)

@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Choice } from '../../archive/choice.ts'
 import { DirectoryHistory } from '../../archive/directory-history.ts'
-import type { History } from '../../archive/history.ts'
+import type { History, State } from '../../archive/history.ts'
 import { ArchiveHistory } from '../../archive/io/archive-history.ts'
 import { isUrl, openStore } from '../../archive/io/open-store.ts'
 import { parseDuration, parseTarget, type Target } from '../../archive/target.ts'
@@ -21,6 +21,10 @@ export function locationOf({ values }: Given): string {
     'The past is in an archive or in a data directory',
     'name one with --from, or with the variable ZK_ARCHIVE',
   )
+}
+
+export function sourceText(location: string, { origin }: State): string {
+  return shownName(origin === undefined ? location : `${location}, ${origin.text}`)
 }
 
 /** The name of this line of ensembles. The operator sets it. */

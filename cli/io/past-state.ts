@@ -77,8 +77,12 @@ export async function stateAt(
     const isEnough = ({ zxid, untilMs }: End): boolean =>
       target.kind === 'time' ? untilMs >= target.timeMs : zxid >= target.zxid
     const end = await history.end().catch(() => undefined)
-    if (end === undefined || isEnough(end) || end.untilMs < startMs - waitMs) throw error
-    await waitForEnd(history, isEnough, waitMs, note)
+    if (end === undefined) throw error
+    // The upload may also have arrived since the first attempt.
+    if (!isEnough(end)) {
+      if (end.untilMs < startMs - waitMs) throw error
+      await waitForEnd(history, isEnough, waitMs, note)
+    }
     return await history.stateAt(target, scope)
   }
 }

@@ -1,10 +1,15 @@
 /** `blame`, `get --at`, `export --at`, `undo` and `restore`, as users type them. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { ArchiveError } from '../../archive/errors.ts'
+import type { History } from '../../archive/history.ts'
 import { Stage } from '../../archive/io/testing/stage.ts'
-import { hex } from '../../lib/wire/ids.ts'
+import { newDatabase } from '../../archive/replay.ts'
+import { WHOLE_TREE } from '../../archive/scope.ts'
+import { hex, NO_ZXID } from '../../lib/wire/ids.ts'
+import { stateAt } from './past-state.ts'
 import { typed } from './testing/run.ts'
 
 const APACHE = join(import.meta.dirname, '..', '..', 'node', 'storage', 'testdata', 'disk')
@@ -143,4 +148,33 @@ test('restore takes a snapshot file, and never writes over data', async () => {
   equal((await run(`--if-missing --report ${report} ${stage.folder} ${dataDir}`)).exitCode, 0)
   match(readFileSync(report, 'utf8'), /"zxid":"0x100000023"/)
   match((await run(`--or-empty ${stage.folder} ${dataDir}-2`)).out, /holds 0x0: 4 znodes/)
+})
+
+test('restore reports no success after which a member would start empty', async () => {
+  await using stage = new Stage()
+  const [archive, data] = ['archive/io/testdata/format-1', join(stage.folder, 'version-2')]
+  const run = (line: string) => typed('127.0.0.1:1', [`restore ${line}`])
+  match((await run(`${archive} ${data}/`)).err, /creates version-2 itself/)
+  match((await run(`--or-empty ${archive}/timelines ${stage.folder}`)).err, /part of an archive/)
+  const line = `--if-missing ${archive} ${stage.folder}`
+  match((await run(line)).out, /It is from .*, timeline 20261226T120620Z-41136a6f of /)
+  match((await run(line)).out, /^Nothing was written/)
+  renameSync(data, `${data}.old`)
+  mkdirSync(data)
+  writeFileSync(join(data, 'snapshot.0'), '')
+  match((await run(line)).err, /data that no restore has written/)
+})
+
+test('a moment is found if its upload arrives just after the first attempt', async () => {
+  const state = { database: newDatabase(), timeMs: 0, timeline: undefined }
+  let attempts = 0
+  const history: History = {
+    stateAt: async () => {
+      if (attempts++ === 0) throw new ArchiveError('target', 'outside the window')
+      return state
+    },
+    end: async () => ({ zxid: NO_ZXID, untilMs: 2 }),
+    read: async () => {},
+  }
+  equal(await stateAt(history, { kind: 'time', timeMs: 1 }, WHOLE_TREE, 0, () => {}), state)
 })

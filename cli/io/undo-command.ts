@@ -17,7 +17,8 @@ import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
 import { isThere, missingParents } from '../transfer-plan.ts'
 import { type Past, undo } from '../undo.ts'
-import { targetOf } from './history-source.ts'
+import { foreignWarning } from './foreign-history.ts'
+import { locationOf, sourceText, targetOf } from './history-source.ts'
 import { scopeOf } from './memory-guard.ts'
 import {
   find,
@@ -71,10 +72,13 @@ export async function undoSubtree(given: Given, world: ToolWorld): Promise<Resul
     const what = `${choice.count - count} znodes were created and deleted while the deletion ran`
     hints.push(`${what}, and do not return. \`blame\` shows them.`)
   }
+  const warning = await foreignWarning(job.zk, state, paths)
+  if (warning !== undefined) hints.push(warning)
   const past: Past = {
     top: path,
     zxid: lastZxid,
     moment: momentText(state),
+    source: sourceText(locationOf(given), state),
     znodes: () => znodesOf(state, scope, atTop(chroot, highest), chroot),
     parentSequence: sequenceOf(tree.stat(find(state, parentOf(full) || '/'))),
     ephemerals,
@@ -147,7 +151,8 @@ async function lastDeletion(
     ...listed('These deletions came just before, and are NOT undone:', before),
     ...listed('These deletions came later, and are NOT undone:', since),
   ]
-  return { target: { kind: 'before', zxid: ofTop.first }, hints, count: ofTop.count }
+  const target = { kind: 'before', zxid: ofTop.first, history: ofTop.history } as const
+  return { target, hints, count: ofTop.count }
 }
 
 /** No znode of the subtree was deleted after this transaction. */

@@ -62,6 +62,34 @@ test('an old deletion of the top is not taken for a new one below it', async t =
   equal((await live('ls -R /app')).out, '/app\n/app/new\n')
 })
 
+test("undo names its source, and warns of another ensemble's", async () => {
+  await using stage = new Stage()
+  const { live, past } = await scene(stage)
+  await live('create /app', 'delete /app')
+  const own = (await past('undo /app')).out
+  match(own, /\nfrom .*, timeline \S+ of the ensemble/)
+  doesNotMatch(own, /WARNING/)
+  const { client, ensemble } = await stage.serve()
+  const line = `undo /app --dry-run --at ${/0x\w+/.exec(own)?.[0]} --from ${stage.folder}`
+  await client.create('/app')
+  match((await typed(ensemble.connectString, [line])).out, /ANOTHER .* the present \/app/)
+  await client.delete('/app')
+  match((await typed(ensemble.connectString, [line])).out, /ANOTHER .* none of the members/)
+})
+
+test('undo takes the timeline of the deletion if another has the same zxids', async () => {
+  await using stage = new Stage()
+  const { client, running, live } = await scene(stage)
+  await live('create /app abandoned', 'set /app abandoned', 'delete /app')
+  const { timeline } = await running.reaches((await client.setData('/', '')).mzxid)
+  await running.stop()
+  const next = await stage.serve()
+  await stage.archive(next, { takeOver: timeline }).reaches(0n)
+  const lines = ['create /app wanted', 'delete /app', `undo /app --from ${stage.folder}`]
+  await typed(next.ensemble.connectString, lines)
+  equal((await next.client.getData('/app')).text, 'wanted')
+})
+
 test('parents return with their data, ACLs, counters and quotas', async () => {
   await using stage = new Stage()
   const { live, past } = await scene(stage)

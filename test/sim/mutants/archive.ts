@@ -13,7 +13,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'an ensemble needs no data of the archive',
     file: 'archive/io/admission.ts',
-    find: '!descends && (await holdsData(store, line))',
+    find: '!descends && (await lacksData(store, line, candidate))',
     replace: 'false',
     scene: 'same destination',
   },
@@ -76,9 +76,9 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'retention deletes every other timeline that is old',
     file: 'archive/io/pruner.ts',
-    find: 'const { rounds } = await this.#verifiedExpiry(catalog, own)',
+    find: 'const { rounds } = await this.#verifiedExpiry(catalog, own, history)',
     replace:
-      'const rounds = [...(await this.#verifiedExpiry(catalog, own)).rounds, catalog.timelines.flatMap(each => each !== own && each.untilMs < this.#sinceMs() ? each.objects.map(keyOf) : [])]',
+      'const rounds = [...(await this.#verifiedExpiry(catalog, own, history)).rounds, catalog.timelines.flatMap(each => each !== own && each.untilMs < this.#sinceMs(this.#options.retentionMs) ? each.objects.map(keyOf) : [])]',
     scene: 'is restored',
   },
   {
@@ -94,6 +94,27 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     find: 'this.#checkBackoff.reset()',
     replace: 'return void (notBeforeMs.check = performance.now() + 86_400_000)',
     scene: 'all objects',
+  },
+  {
+    name: "a successor shortens its predecessor's window",
+    file: 'archive/io/pruner.ts',
+    find: 'promisedMs(each)',
+    replace: '0',
+    scene: 'shorter retention',
+  },
+  {
+    name: 'a lost window leaves no trace',
+    file: 'archive/retention.ts',
+    find: 'oldestMs > dueMs',
+    replace: 'false',
+    scene: 'all objects',
+  },
+  {
+    name: 'an emptied tree counts as no data',
+    file: 'archive/io/admission.ts',
+    find: 'deletions === 0',
+    replace: 'true',
+    scene: 'all znodes',
   },
   {
     name: 'a lost timeline leaves no trace',

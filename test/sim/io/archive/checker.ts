@@ -18,7 +18,7 @@ export type Property =
   | 'descent'
   /** Nothing of the window, of another line or of a recent predecessor is deleted. */
   | 'retention'
-  /** While an archiver is healthy, its newest state can be restored. */
+  /** While an archiver is healthy, its newest state can be restored. It reports a lost window. */
   | 'health'
   /** A restore from an archive that lacks an object is whole, or refused. */
   | 'completeness'
@@ -117,6 +117,7 @@ export class Checker {
 
   async checkStatus(ensemble: SimEnsemble, status: ArchiverStatus): Promise<void> {
     const { reason, timeline, lastZxid = 0, restorableFrom, restorableUntil } = status
+    this.expect(this.#damagedMs > 0 || !reportsLoss(status), 'health', status.message)
     if (trueMs() < this.#damagedMs + NOTICED_MS) return
     if (reason === 'Archiving')
       await this.expectNewest('health', ensemble, BigInt(lastZxid), timeline)
@@ -145,6 +146,10 @@ export class Checker {
     }
     this.#hasDeleted = false
   }
+}
+
+export function reportsLoss({ message }: ArchiverStatus): boolean {
+  return message.includes('lost before they expired')
 }
 
 function digestOf(state: State | string): bigint | undefined {

@@ -58,6 +58,7 @@ export interface Moment {
 
 /** An archiver that has missed more transactions gets the whole tree. */
 const REMEMBERED = 20
+const CHILDREN = 30
 const OPEN = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }]
 
 export class SimEnsemble {
@@ -91,10 +92,10 @@ export class SimEnsemble {
     })
   }
 
-  write(): void {
+  write(body: TxnBody = this.#change()): void {
     const { database } = this
     const zxid = makeZxid(this.#epoch, ++this.#counter)
-    const txn = { clientId: sessionId(1n), cxid: 0, zxid, timeMs: trueMs(), body: this.#change() }
+    const txn = { clientId: sessionId(1n), cxid: 0, zxid, timeMs: trueMs(), body }
     database.apply({ ...txn, digest: null })
     const { digest } = database.tree
     const treeDigest = BigInt.asIntN(64, digest)
@@ -105,10 +106,16 @@ export class SimEnsemble {
     this.#broadcast(PacketType.inform, entry)
   }
 
+  deleteAll(): void {
+    for (const path of [...Array.from({ length: CHILDREN }, (_, i) => `/app/${i}`), '/app']) {
+      if (this.database.tree.find(path) >= 0) this.write({ type: OpCode.delete, path })
+    }
+  }
+
   /** All ensembles use the same paths, as copies of one application do. */
   #change(): TxnBody {
     const { tree } = this.database
-    const path = tree.find('/app') < 0 ? '/app' : `/app/${this.#world.random.int(30)}`
+    const path = tree.find('/app') < 0 ? '/app' : `/app/${this.#world.random.int(CHILDREN)}`
     if (tree.find(path) >= 0) return { type: OpCode.delete, path }
     const rest = { acl: OPEN, ephemeral: false, parentCVersion: -1, ttlMs: 0 }
     return createRecord({ type: OpCode.create, path, data: null, ...rest })

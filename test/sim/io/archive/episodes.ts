@@ -1,5 +1,6 @@
 /** What happens to an archive. Each episode begins and ends with a production that serves. */
 import { NEWEST } from '../../../../archive/target.ts'
+import { reportsLoss } from './checker.ts'
 import type { SimEnsemble } from './ensemble.ts'
 import { sleep } from './runtime.ts'
 import { COPY_MS, MINUTE_MS, RETENTION_MS, type Site } from './site.ts'
@@ -43,6 +44,16 @@ async function loseProduction(stage: Stage): Promise<SimEnsemble> {
   await perhapsEndArchivers(stage)
   await sleep(absenceMs(stage))
   return lost
+}
+
+async function startEmpty(stage: Stage): Promise<void> {
+  const { production } = stage
+  const lost = await loseProduction(stage)
+  production.ensemble = stage.ensemble('empty')
+  stage.resume()
+  await stage.pass(absenceMs(stage))
+  production.ensemble.stop()
+  await restoreProduction(stage, lost)
 }
 
 async function copyOfProduction(stage: Stage, line: string): Promise<SimEnsemble> {
@@ -116,13 +127,33 @@ export const EPISODES: Readonly<Record<string, (stage: Stage) => Promise<void>>>
   },
 
   async 'all disks are lost, and the ensemble starts empty'(stage) {
-    const { production } = stage
-    const lost = await loseProduction(stage)
-    production.ensemble = stage.ensemble('empty')
-    stage.resume()
-    await stage.pass(absenceMs(stage))
+    await startEmpty(stage)
+  },
+
+  async 'all znodes are deleted, and then the ensemble starts empty'(stage) {
+    const { ensemble } = stage.production
+    ensemble.isIdle = true
+    ensemble.deleteAll()
+    await stage.pass(1)
+    await startEmpty(stage)
+  },
+
+  async 'a successor has a shorter retention'(stage) {
+    const { production, checker, bucket, random } = stage
+    await stage.pass(COPY_MS)
+    const [last = ''] = ownKeys(stage, 'copies/').slice(-1)
     production.ensemble.stop()
-    await restoreProduction(stage, lost)
+    await production.endArchivers()
+    await restoreProduction(stage, production.ensemble)
+    if (random.chance(50)) bucket.capacityBytes = 0
+    production.startArchiver({ retentionMs: MINUTE_MS })
+    for (let ms = 0; ms < RETENTION_MS + 2 * COPY_MS; ms += COPY_MS) {
+      await sleep(COPY_MS)
+      await checker.checkRetention()
+      bucket.capacityBytes = Number.POSITIVE_INFINITY
+    }
+    checker.expect(!bucket.objects.has(last), 'progress', `${last} does not expire`)
+    await production.endArchivers()
   },
 
   async 'the ensemble is restored'(stage) {
@@ -176,9 +207,14 @@ export const EPISODES: Readonly<Record<string, (stage: Stage) => Promise<void>>>
   },
 
   async 'all objects are deleted'(stage) {
-    stage.bucket.objects.clear()
-    stage.checker.onDamage()
+    const { bucket, checker, production } = stage
+    bucket.objects.clear()
+    checker.onDamage()
     await stage.pass(2 * MINUTE_MS)
+    await perhapsEndArchivers(stage)
+    stage.resume()
+    await stage.pass(COPY_MS)
+    checker.expect(production.statuses().every(reportsLoss), 'health', 'a lost window is hidden')
   },
 
   async 'an object of the newest chain is lost, overwritten or cold'(stage) {
