@@ -41,7 +41,11 @@ export function withOutcome(error: unknown, outcome: string, next?: string): Com
 
 /** What is printed for an error: one line of JSON, or the message and the advice below it. */
 export function errorText(error: CommandError, style: 'json' | 'classic' | 'plain'): string {
-  const { message, advice, exitCode, request } = error
+  const { advice, exitCode, request } = error
+  const isReworded = style !== 'classic' && request?.code === 'notReadOnly'
+  const message = isReworded
+    ? error.message.replace(NOT_READ_ONLY, 'The server refuses the write: ')
+    : error.message
   if (style === 'json') {
     const { code, path } = request ?? {}
     return shownJson({ error: message, code, path, advice, exitCode }, 0)
@@ -49,13 +53,15 @@ export function errorText(error: CommandError, style: 'json' | 'classic' | 'plai
   return advice === undefined || style === 'classic' ? message : `${message}\n  ${advice}`
 }
 
+const NOT_READ_ONLY = 'Not a read-only call: '
+
 /** The messages of zkCli.sh. Scripts search for them. */
 const SENTENCES: Readonly<Partial<Record<ZkErrorCode, string>>> = {
   noNode: 'Node does not exist: ',
   noChildrenForEphemerals: 'Ephemerals cannot have children: ',
   nodeExists: 'Node already exists: ',
   notEmpty: 'Node not empty: ',
-  notReadOnly: 'Not a read-only call: ',
+  notReadOnly: NOT_READ_ONLY,
   invalidAcl: 'Acl is not valid : ',
   noAuth: 'Insufficient permission : ',
   badVersion: 'version No is not valid : ',

@@ -12,6 +12,17 @@ export interface Refusal {
   readonly reason: string
 }
 
+export interface Shortage extends Refusal {
+  /** The client address, if the reason comes from there instead of the AdminServer. */
+  readonly server?: string
+}
+
+/** What is unknown about one of our members, because its AdminServer has not answered in time. */
+export interface Unchecked {
+  readonly admin: string
+  readonly what: string
+}
+
 /** What a member says about its disk, also while it serves. */
 export interface DiskNews {
   readonly admin: string
@@ -35,7 +46,8 @@ export interface MemberAnswer {
   readonly refusal?: Refusal | undefined
   readonly disk?: DiskNews | undefined
   /** What the member refuses for lack of memory. */
-  readonly memory?: Refusal | undefined
+  readonly memory?: Shortage | undefined
+  readonly unchecked?: Unchecked | undefined
   /** The member hears a second ensemble. */
   readonly split?: Refusal | undefined
 }
@@ -57,7 +69,8 @@ export interface MemberStatus {
   readonly refusal: Refusal | undefined
   readonly disk?: DiskNews | undefined
   /** What the member refuses for lack of memory. */
-  readonly memory?: Refusal | undefined
+  readonly memory?: Shortage | undefined
+  readonly unchecked?: Unchecked | undefined
 }
 
 export interface EnsembleStatus {
@@ -131,7 +144,7 @@ export function judge(
   // The zxids of two histories cannot be compared.
   const leaderZxid = split === undefined ? leader && zxidOf(leader) : undefined
   const members = answers.map((answer): MemberStatus => {
-    const { disk, id, memory, server, isVoter, refusal, srvr } = answer
+    const { disk, id, memory, server, isVoter, refusal, srvr, unchecked } = answer
     const role = roleOf(answer)
     const zxid = zxidOf(answer)
     const connections = srvrField(srvr, 'Connections')
@@ -148,6 +161,7 @@ export function judge(
       refusal,
       ...(disk === undefined ? {} : { disk }),
       ...(memory === undefined ? {} : { memory }),
+      ...(unchecked === undefined ? {} : { unchecked }),
     }
   })
   const voters = members.filter(({ isVoter }) => isVoter)
@@ -217,13 +231,25 @@ export function statusText(status: EnsembleStatus): string {
   const shortages = members.flatMap(({ memory }) =>
     memory === undefined ? [] : [shortageText(memory)],
   )
-  return [...lines, '', ...new Set([...refusals, ...news, ...shortages]), quorumText(status)].join(
-    '\n',
-  )
+  return [
+    ...lines,
+    '',
+    ...new Set([...refusals, ...news, ...shortages, ...uncheckedText(members)]),
+    quorumText(status),
+  ].join('\n')
 }
 
-export function shortageText({ admin, reason }: Refusal): string {
-  return `The member of the AdminServer ${admin} is short of memory: ${shownName(reason)}`
+function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
+  const all = members.flatMap(({ unchecked }) => unchecked ?? [])
+  return [...new Set(all.map(({ what }) => what))].map(what => {
+    const admins = new Set(all.filter(each => each.what === what).map(({ admin }) => admin))
+    return `Not checked: ${what}. No AdminServer answered in time at ${shownName([...admins].join(', '))}; see --admin-port.`
+  })
+}
+
+export function shortageText({ admin, server, reason }: Shortage): string {
+  const member = server === undefined ? `of the AdminServer ${admin}` : `at ${server}`
+  return `The member ${member} is short of memory: ${shownName(reason)}`
 }
 
 function newsText({ admin, setAside, trouble }: DiskNews): readonly string[] {

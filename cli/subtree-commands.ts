@@ -3,7 +3,7 @@
 import { countDeletable, deleteSubtree } from '../client/subtree/delete.ts'
 import { unlessSkipped } from '../client/subtree/job.ts'
 import { type Branch, pathsOf, readSubtree } from '../client/subtree/paths.ts'
-import { mapMany } from '../client/subtree/requests.ts'
+import { mapMany, valueBatches } from '../client/subtree/requests.ts'
 import { shownName } from '../lib/base/shown.ts'
 import type { Command, Given, Result, World } from './command.ts'
 import { integerOf } from './given.ts'
@@ -43,6 +43,24 @@ export function matches(name: string, pattern: string): boolean {
   return name.length - last.length >= at && name.endsWith(last)
 }
 
+async function containing(
+  world: World,
+  paths: readonly string[],
+  text: string,
+): Promise<readonly string[]> {
+  const found: string[] = []
+  let done = 0
+  for await (const batch of valueBatches(world.zk, paths)) {
+    await mapMany(batch, async path => {
+      const value = await unlessSkipped(world, path, world.zk.getData(path))
+      if (value?.text.includes(text) === true) found.push(path)
+    })
+    done += batch.length
+    world.progress('reading', done, paths.length)
+  }
+  return found
+}
+
 async function find({ words, values }: Given, world: World): Promise<Result> {
   const [path = ''] = words
   const [name, data] = [values.get('name'), values.get('data')]
@@ -50,13 +68,7 @@ async function find({ words, values }: Given, world: World): Promise<Result> {
   const named = paths.filter(path => {
     return name === undefined || matches(path.slice(path.lastIndexOf('/') + 1), name)
   })
-  const search = async (path: string): Promise<readonly string[]> => {
-    if (data === undefined) return [path]
-    const text = (await unlessSkipped(world, path, world.zk.getData(path)))?.text
-    return text?.includes(data) === true ? [path] : []
-  }
-  const found = await mapMany(named, search, done => world.progress('reading', done, named.length))
-  const result = found.flat().sort()
+  const result = (data === undefined ? named : await containing(world, named, data)).toSorted()
   return {
     text: result.length === 0 ? undefined : result.map(shownName).join('\n'),
     json: { paths: result },

@@ -4,7 +4,7 @@ import { hasCode } from '../client/persist.ts'
 import type { Znode } from '../client/subtree/export-file.ts'
 import type { Job } from '../client/subtree/job.ts'
 import { isHidden } from '../client/subtree/read.ts'
-import { mapMany, unlessGone } from '../client/subtree/requests.ts'
+import { mapMany, unlessGone, valueBatches } from '../client/subtree/requests.ts'
 import { sequenceAfter, sequenceOf } from '../client/subtree/sequence.ts'
 import { isSame } from '../client/subtree/znode-json.ts'
 import type { AclEntry } from '../client/znodes.ts'
@@ -56,16 +56,16 @@ export async function planOf({ zk, progress }: Job, source: Source): Promise<Pla
   const present = new Map<string, number>()
   for await (const batch of source()) {
     progress('comparing', states.size, undefined)
-    const found = await mapMany(batch, async znode => {
-      const isNew = states.get(folderOf(znode.path)) === 'missing'
-      return isNew ? MISSING : await compare(zk, znode)
-    })
-    for (const [i, { path, sequence }] of batch.entries()) {
+    const found = await compareAll(
+      zk,
+      batch.filter(({ path }) => states.get(folderOf(path)) !== 'missing'),
+    )
+    for (const { path, sequence } of batch) {
       if (states.has(path) || parents.has(path)) {
         const fault = states.has(path) ? 'occurs twice' : 'must come before its children'
         throw new CommandError(`${shownName(path)} ${fault}`, 'nothing was changed')
       }
-      const [state, reached] = found[i] ?? MISSING
+      const [state, reached] = found.get(path) ?? MISSING
       if (state === 'ephemeral' || states.get(folderOf(path)) === 'ephemeral') {
         states.set(path, 'ephemeral')
         continue
@@ -103,6 +103,19 @@ export function folderOf(path: string): string {
 type Found = readonly [State, number]
 
 const MISSING: Found = ['missing', 0]
+
+/** The present values may be much larger than the wanted ones. */
+async function compareAll(
+  zk: ZkClient,
+  znodes: readonly Znode[],
+): Promise<ReadonlyMap<string, Found>> {
+  const wanted = new Map(znodes.map(znode => [znode.path, znode]))
+  const found = new Map<string, Found>()
+  for await (const paths of valueBatches(zk, [...wanted.keys()])) {
+    await mapMany(paths, async path => found.set(path, await compare(zk, wanted.get(path)!)))
+  }
+  return found
+}
 
 async function compare(zk: ZkClient, wanted: Znode): Promise<Found> {
   const { path } = wanted

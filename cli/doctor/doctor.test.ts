@@ -36,9 +36,9 @@ function ofZnodes(...stats: readonly Partial<Stat>[]): string {
   return brief(checks.findings())
 }
 
-function ofMember(outlook: object, monitor: object = {}): string {
+function ofMember(outlook: object, monitor: object = {}, ensemble = judge([SERVING])): string {
   const member: Examined = {
-    status: judge([SERVING]).members[0]!,
+    status: ensemble.members[0]!,
     admin: 'zk1:8080',
     monitor: { ...monitor },
     properties: {},
@@ -131,4 +131,18 @@ test('a lost voter, in a text that escapes what others wrote', () => {
   const text = reportText(checkEnsemble(judge([SERVING, follower, gone])))
   assert.match(text, /^Problem: Member 3 does not serve \(not reachable: \\x1b\[2J\)\. If one more/)
   assert.match(text, /\n\nFound 1 problem and no warnings\.$/)
+})
+
+test('a shortage that the member reports is one problem, which names the holder', () => {
+  const reason = 'the tree needs 1 B; session 0x7: its new watches are refused'
+  const ensemble = judge([{ ...SERVING, memory: { admin: 'zk1:8080', reason } }])
+  const outlook = {
+    watches_bytes: 1,
+    watches_max_bytes: 1,
+    most_watches: { session: '0x7', count: 9 },
+  }
+  const monitor = { memory_used_bytes: 1, memory_refusal_bytes: 1 }
+  assert.equal(ofMember(outlook, monitor, ensemble), '')
+  assert.match(reportText(checkEnsemble(ensemble)), /0x7.*zk du.*that session.*1 problem/s)
+  assert.match(ofMember(outlook), /most watches \(0x7\)/)
 })

@@ -38,8 +38,13 @@ const CERTIFICATE_MS: number = 30 * DAY_MS
 /** Certificates with a short life are renewed when a third of it is left. */
 const CERTIFICATE_PART: number = 1 / 4
 
+const TREE_REMEDY =
+  'Delete znodes: `zk du` shows the largest subtrees, and `zk top` the clients that write. Or give the members more memory.'
 const WATCHES_REMEDY =
-  '`zk top --by watches` shows which client sets them, and where. session.maxWatches sets a limit.'
+  'Restart the client of that session. The Sessions view of the dashboard, or `cons`, has its address. session.maxWatches sets a limit.'
+/** How a member reports these shortages. Its report names the cause, so it replaces our finding. */
+const FULL_TREE = 'the tree needs'
+const FULL_WATCHES = 'new watches are refused'
 
 /** `ownMaxBuffer`: the `jute.maxbuffer` that the user has set for clients. */
 export function serversOf(members: readonly Examined[], ownMaxBuffer: number | undefined): Servers {
@@ -110,7 +115,13 @@ export function checkEnsemble({
     memory === undefined ? [] : [shortageText(memory)],
   )
   for (const text of new Set(shortages)) {
-    const remedy = 'Remove that cause, or give the members more memory (docs/operations/memory.md).'
+    const remedies = [
+      ...(text.includes(FULL_TREE) ? [TREE_REMEDY] : []),
+      ...(text.includes(FULL_WATCHES) ? [WATCHES_REMEDY] : []),
+    ]
+    const remedy =
+      remedies.join(' ') ||
+      'Remove that cause, or give the members more memory (docs/operations/memory.md).'
     findings.push({ level: 'problem', check: 'memory', text: `${text}.`, remedy })
   }
   if (voters === 2 && margin !== undefined) {
@@ -197,21 +208,26 @@ function gapsOf(members: readonly Examined[]): readonly string[] {
     .map(([some, text]) => text.replace('%', () => namesOf(some)))
 }
 
-function checkMemory({ monitor = {}, outlook }: Examined, name: string): Finding | undefined {
+function checkMemory(
+  { monitor = {}, outlook, status }: Examined,
+  name: string,
+): Finding | undefined {
+  if (status.memory?.reason.includes(FULL_TREE) === true) return undefined
   const usedBytes = Number(monitor['memory_used_bytes'])
   const maxBytes = Number(monitor['memory_refusal_bytes'])
   if (!(usedBytes > 0 && maxBytes > 0)) return undefined
   const state = `The tree takes ${shownBytes(usedBytes)} of the memory of ${name}. From ${shownBytes(maxBytes)} on, writes that add data are refused.`
-  const remedy =
-    'Delete znodes: `zk du` shows the largest subtrees, and `zk top` the clients that write. Or give the members more memory.'
-  return checkRoom('memory', state, remedy, usedBytes, maxBytes, outlook?.['memory_growth'])
+  return checkRoom('memory', state, TREE_REMEDY, usedBytes, maxBytes, outlook?.['memory_growth'])
 }
 
-function checkWatchMemory({ outlook = {} }: Examined, name: string): Finding | undefined {
+function checkWatchMemory({ outlook = {}, status }: Examined, name: string): Finding | undefined {
+  if (status.memory?.reason.includes(FULL_WATCHES) === true) return undefined
   const usedBytes = Number(outlook['watches_bytes'])
   const maxBytes = Number(outlook['watches_max_bytes'])
   if (!(usedBytes > 0 && maxBytes > 0)) return undefined
-  const state = `Watches take ${shownBytes(usedBytes)} of the memory of ${name}. From ${shownBytes(maxBytes)} on, the session with most watches gets no new ones.`
+  const most = countOf(outlook['most_watches'])
+  const holder = most === undefined ? '' : ` (${most.session})`
+  const state = `Watches take ${shownBytes(usedBytes)} of the memory of ${name}. From ${shownBytes(maxBytes)} on, the session with most watches${holder} gets no new ones.`
   return checkRoom('memory', state, WATCHES_REMEDY, usedBytes, maxBytes, outlook['watches_growth'])
 }
 
@@ -221,7 +237,7 @@ function checkClientMemory({ monitor = {} }: Examined, name: string): Finding | 
   if (!(usedBytes > 0 && maxBytes > 0)) return undefined
   const state = `Connections, watches, requests and replies take ${shownBytes(usedBytes)} of the memory of ${name}. Above ${shownBytes(maxBytes)}, the client that holds most is disconnected.`
   const remedy =
-    '`zk top --by bytes` and `--by watches` show the clients. Or give the members more memory.'
+    'The Sessions view of the dashboard shows who holds watches, and `zk top --by bytes` who transfers most. Or give the members more memory.'
   return checkRoom('memory', state, remedy, usedBytes, maxBytes, undefined)
 }
 
@@ -298,7 +314,8 @@ function checkDescriptors({ monitor = {} }: Examined, name: string): Finding | u
   }
 }
 
-function checkWatches({ outlook }: Examined, name: string): Finding | undefined {
+function checkWatches({ outlook, status }: Examined, name: string): Finding | undefined {
+  if (status.memory?.reason.includes(FULL_WATCHES) === true) return undefined
   const most = countOf(outlook?.['most_watches'])
   if (most === undefined || most.count < MANY) return undefined
   return {

@@ -15,7 +15,7 @@ import { runShell } from './shell.ts'
 import type { Terminal } from './terminal.ts'
 
 /** People run these in the pod of a full member, whose memory limit they share. */
-const WALKS = ['du', 'doctor', 'deleteall', 'rm']
+const WALKS = ['du', 'doctor', 'deleteall', 'rm', 'export', 'import', 'find', 'cp', 'mv', 'tree', 'ls']
 
 /** `isClassic`: prints exactly what zkCli.sh prints. */
 export async function main(args: readonly string[], isClassic: boolean): Promise<void> {

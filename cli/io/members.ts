@@ -33,14 +33,11 @@ import {
   UNLOCATED,
 } from '../status.ts'
 import { type Asked, locate } from './locate.ts'
+import { ADMIN_MS, reportsOf } from './member-reports.ts'
 import type { Settings } from './settings.ts'
 
 const CONNECT_MS = 3000
-const ADMIN_MS = 2000
-/** A firewall before the AdminServer of a member that serves must not slow `zk status` much. */
-const NEWS_MS = 500
 const ADMIN_PORT = 8080
-const REFUSAL_MAX = 4000
 
 export interface Ensemble {
   readonly members: readonly Asked[]
@@ -276,37 +273,11 @@ async function askAll(
         }
       const name = printHostPort(place)
       const { text, reason } = await askSrvr(place, tls)
-      const answer = { id, server: name, isVoter, srvr: text }
-      if (text === '') return { ...answer, failure: reason.replace(`${name}: `, '') }
-      const admin = printHostPort({ host: place.host, port: portFor(adminPorts, i) })
-      return { ...answer, ...(await troublesOf(admin, saysNotServing(text))) }
+      const reports = await reportsOf(place, portFor(adminPorts, i), text, tls)
+      const answer = { id, server: name, isVoter, srvr: text, ...reports }
+      return text === '' ? { ...answer, failure: reason.replace(`${name}: `, '') } : answer
     }),
   )
-}
-
-/** Our members report trouble with their disk or memory, and what they set aside. Apache's do not. */
-async function troublesOf(
-  admin: string,
-  isOut: boolean,
-): Promise<Pick<MemberAnswer, 'refusal' | 'disk' | 'memory' | 'split'>> {
-  const url = `http://${admin}/commands/zabstate`
-  const state = (await askJson(url, isOut ? ADMIN_MS : NEWS_MS)) ?? {}
-  const textOf = (value: unknown): string | undefined => {
-    return typeof value === 'string' ? value.slice(0, REFUSAL_MAX) : undefined
-  }
-  const [reason, trouble] = [
-    textOf(state['refusal'] ?? state['decision']),
-    textOf(state['disk_trouble']),
-  ]
-  const shortage = textOf(state['memory_trouble'])
-  const setAside = Array.isArray(state['set_aside']) ? state['set_aside'].map(String) : []
-  const split = textOf(state['split'])
-  return {
-    ...(split === undefined ? {} : { split: { admin, reason: split } }),
-    ...(isOut && reason !== undefined ? { refusal: { admin, reason } } : {}),
-    ...(setAside.length > 0 || trouble !== undefined ? { disk: { admin, setAside, trouble } } : {}),
-    ...(shortage === undefined ? {} : { memory: { admin, reason: shortage } }),
-  }
 }
 
 /** Undefined if there is no AdminServer, or none that can be reached from here. */

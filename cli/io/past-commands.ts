@@ -48,7 +48,7 @@ export async function exportAt(given: Given, world: ToolWorld): Promise<Result> 
   const text = printExport(path, znodesOf(state, scope, full, chroot))
   const [, file] = given.words
   if (file === undefined) {
-    for await (const part of text) world.terminal.write(part)
+    await world.terminal.writeAll(text)
     return { isPrinted: true }
   }
   await writeNew(file, text)

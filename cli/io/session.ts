@@ -326,7 +326,7 @@ export class Session {
       },
       write: async (path, text) => {
         if (path !== undefined) await writeNew(path, text)
-        else for await (const part of text) terminal.write(part)
+        else await terminal.writeAll(text)
       },
       open: addresses => this.#open(addresses, run, opened),
     }

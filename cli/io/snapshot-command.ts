@@ -45,8 +45,11 @@ export async function readNewest(
   top: string = '/',
 ): Promise<SnapshotRead> {
   // A folder lists its newest snapshot first.
-  const [file = '', ...older] = await filesOf('snapshot', [path], listSnapshots)
-  if (older.length > 0) terminal.printError(`The newest snapshot is ${shownName(file)}`)
+  const [file = ''] = await filesOf('snapshot', [path], listSnapshots)
+  if (file !== path) {
+    terminal.printError(`The newest snapshot is ${shownName(file)}`)
+    terminal.printError('  later changes are only in the transaction logs, and are left out here')
+  }
   const read = await readSnapshot(file, top)
   if (read.problem !== undefined) terminal.printError(snapshotReportText(snapshotReport(read)))
   return read
@@ -65,7 +68,7 @@ export async function readSnapshots(given: Given, world: ToolWorld): Promise<Res
   let exitCode = 0
   for (const file of files) {
     const read = await readSnapshot(file)
-    if (!flags.has('check') && !printZnodes(read, top, world)) exitCode = 1
+    if (!flags.has('check') && !(await printZnodes(read, top, world))) exitCode = 1
     const report = snapshotReport(read)
     terminal.print(wantsJson ? shownJson(report, 0) : snapshotReportText(report))
     if (report.problem !== undefined) exitCode = 1
@@ -74,16 +77,17 @@ export async function readSnapshots(given: Given, world: ToolWorld): Promise<Res
 }
 
 /** Returns false if there is no such znode. */
-function printZnodes(
+async function printZnodes(
   { file, database }: SnapshotRead,
   top: string,
   { terminal, wantsJson }: ToolWorld,
-): boolean {
+): Promise<boolean> {
   let isFound = false
   for (const each of znodesBelow(database, top)) {
     isFound = true
     const znode = storedJson(database, each)
     terminal.print(wantsJson ? shownJson(znode, 0) : storedText(znode))
+    await terminal.drained()
   }
   if (!isFound) terminal.printError(`${file} has no ${shownName(top)}`)
   return isFound
@@ -91,7 +95,7 @@ function printZnodes(
 
 async function exported(path: string, top: string, { terminal }: ToolWorld): Promise<Result> {
   const { database, problem } = await readNewest(path, terminal, top)
-  for await (const part of printExport(top, exportOf(database, top))) terminal.write(part)
+  await terminal.writeAll(printExport(top, exportOf(database, top)))
   return { isPrinted: true, exitCode: problem === undefined ? 0 : 1 }
 }
 

@@ -2,7 +2,9 @@
  * Prints results and errors. On a terminal, control characters in other users' text are escaped.
  */
 import { isUtf8 } from 'node:buffer'
+import { once } from 'node:events'
 import { fstatSync } from 'node:fs'
+import { Writable } from 'node:stream'
 import { javaDate } from '../../lib/base/java-format.ts'
 import { shownText } from '../../lib/base/shown.ts'
 import type { Result } from '../command.ts'
@@ -75,6 +77,19 @@ export class Terminal {
     this.#signal?.throwIfAborted()
     if (this.#out.isTTY === true) this.endProgress()
     write(this.#out, text)
+  }
+
+  async writeAll(parts: AsyncIterable<string>): Promise<void> {
+    for await (const part of parts) {
+      this.write(part)
+      await this.drained()
+    }
+  }
+
+  /** Waits for the reader of a pipe. What it has not taken stays in our memory. */
+  async drained(): Promise<void> {
+    const out = this.#out
+    if (out instanceof Writable && out.writableNeedDrain) await once(out, 'drain')
   }
 
   /**

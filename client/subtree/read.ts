@@ -16,15 +16,12 @@ import type { AclEntry } from '../znodes.ts'
 import { atTop, belowTop, type Znode } from './export-file.ts'
 import { type Job, SubtreeError } from './job.ts'
 import { pathsOf, readSubtree } from './paths.ts'
-import { unlessGone } from './requests.ts'
+import { unlessGone, valueBatches } from './requests.ts'
 import { sequenceOf } from './sequence.ts'
 
 export interface ReadZnode extends Znode {
   readonly version: number
 }
-
-/** Values may have a megabyte each. */
-const AT_ONCE = 100
 
 /**
  * Yields a subtree, parents first, without /zookeeper unless that is the top. Skips the branches
@@ -45,9 +42,10 @@ export async function* readZnodes(
   const tree = await readSubtree({ ...job, skip: leaveOut }, top)
   const paths = pathsOf(tree).filter(path => isCopied(path, top))
   const quotas = await readableQuotas(job, top)
-  for (let at = 0; at < paths.length; at += AT_ONCE) {
-    progress('reading', at, paths.length)
-    const batch = paths.slice(at, at + AT_ONCE)
+  let done = 0
+  for await (const batch of valueBatches(zk, paths)) {
+    progress('reading', done, paths.length)
+    done += batch.length
     const found = await Promise.all(batch.map(path => readZnode(zk, path, quotas.get(path))))
     const znodes: ReadZnode[] = []
     for (const [i, path] of batch.entries()) {

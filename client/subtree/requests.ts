@@ -22,6 +22,21 @@ export async function mapMany<T, R>(
   return results
 }
 
+/** Splits znodes into groups whose values can be read at once in little memory. Keeps the order. */
+export async function* valueBatches(
+  zk: ZkClient,
+  paths: readonly string[],
+): AsyncGenerator<readonly string[]> {
+  for (let at = 0; at < paths.length; at += AT_ONCE) {
+    const sized = await mapMany(paths.slice(at, at + AT_ONCE), async path => {
+      const stat = await unless('noAuth', zk.exists(path))
+      return { path, bytes: path.length + (stat?.dataLength ?? 0) }
+    })
+    for (const batch of batchesOf(sized, AT_ONCE, ({ bytes }) => bytes))
+      yield batch.map(({ path }) => path)
+  }
+}
+
 /** Returns undefined if the znode was deleted in the meantime. */
 export async function unlessGone<T>(request: Promise<T>): Promise<T | undefined> {
   return await unless('noNode', request)

@@ -1,7 +1,7 @@
 /** Data and ACLs in JSON. Data is text if it is valid text, else Base64. */
 import { base64 as base64Of } from '../../lib/wire/digest-id.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
-import { decodeUtf8, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
+import { decodeUtf8, hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 import type { AclEntry } from '../znodes.ts'
 
 export interface DataJson {
@@ -13,7 +13,8 @@ export interface DataJson {
 export function dataJson(data: Uint8Array | null): DataJson {
   if (data === null) return { data }
   const text = decodeUtf8(data, 0, data.length)
-  return isSame(plainUtf8Bytes(text), data) ? { data: text } : { base64: base64Of(data) }
+  const isText = !hasReplacement(text) || isSame(plainUtf8Bytes(text), data)
+  return isText ? { data: text } : { base64: base64Of(data) }
 }
 
 export function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {

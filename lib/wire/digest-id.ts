@@ -4,14 +4,15 @@ import { decodeUtf8, hasReplacement, plainUtf8Bytes } from './utf8.ts'
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 
 export function base64(bytes: Uint8Array): string {
-  let text = ''
-  for (let i = 0; i < bytes.length; i += 3) {
+  const codes = new Uint8Array(4 * Math.ceil(bytes.length / 3)).fill('='.charCodeAt(0))
+  for (let i = 0, at = 0; i < bytes.length; i += 3, at += 4) {
     const word = (bytes[i]! << 16) | ((bytes[i + 1] ?? 0) << 8) | (bytes[i + 2] ?? 0)
-    text += ALPHABET[word >>> 18]! + ALPHABET[(word >>> 12) & 63]!
-    text += i + 1 < bytes.length ? ALPHABET[(word >>> 6) & 63]! : '='
-    text += i + 2 < bytes.length ? ALPHABET[word & 63]! : '='
+    codes[at] = ALPHABET.charCodeAt(word >>> 18)
+    codes[at + 1] = ALPHABET.charCodeAt((word >>> 12) & 63)
+    if (i + 1 < bytes.length) codes[at + 2] = ALPHABET.charCodeAt((word >>> 6) & 63)
+    if (i + 2 < bytes.length) codes[at + 3] = ALPHABET.charCodeAt(word & 63)
   }
-  return text
+  return decodeUtf8(codes, 0, codes.length)
 }
 
 /**

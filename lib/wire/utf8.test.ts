@@ -106,3 +106,17 @@ test('no text needs more bytes than reserved', () => {
     }),
   )
 })
+
+test('a long text is decoded like its parts', () => {
+  const parts = fc.oneof(fc.uint8Array(), fc.string({ unit: 'binary' }).map(plainUtf8Bytes))
+  fc.assert(
+    fc.property(parts, part => {
+      const long = new Uint8Array(8190 + part.length).fill(0x61)
+      long.set(part, 8190)
+      assert.equal(
+        decodeUtf8(long, 0, long.length),
+        'a'.repeat(8190) + decodeUtf8(part, 0, part.length),
+      )
+    }),
+  )
+})

@@ -28,6 +28,7 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
     // Shorter than concatenation, whose result V8 would have to flatten before reading it.
     if (all < 0x80) return String.fromCharCode.apply(null, codes)
   }
+  if (length > PART_LENGTH) return decodeLong(bytes, start, end)
   let text = ''
   let at = start
   // Eight bytes at a time while everything is ASCII, as in nearly every path.
@@ -53,6 +54,26 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
     const length = sequenceLength(bytes, at, end)
     text += length < 0 ? '\ufffd' : String.fromCodePoint(codePoint(bytes, at, length))
     at += Math.abs(length)
+  }
+  return text
+}
+
+const PART_LENGTH = 4096
+
+/** Each concatenation takes 32 bytes until V8 flattens the text, so this one joins long parts. */
+function decodeLong(bytes: Uint8Array, start: number, end: number): string {
+  let text = ''
+  for (let at = start; at < end; ) {
+    const codes: number[] = []
+    while (at < end && codes.length < PART_LENGTH) {
+      const lead = bytes[at]!
+      const length = lead < 0x80 ? 1 : sequenceLength(bytes, at, end)
+      const code = length === 1 ? lead : length < 0 ? REPLACEMENT : codePoint(bytes, at, length)
+      if (code < 0x10000) codes.push(code)
+      else codes.push(0xd7c0 + (code >> 10), 0xdc00 + (code & 0x3ff))
+      at += Math.abs(length)
+    }
+    text += String.fromCharCode.apply(null, codes)
   }
   return text
 }

@@ -1,0 +1,64 @@
+/** What our members report about their disk, their memory and a split. Apache's report nothing. */
+import { askWord, type TlsOptions } from '../../client/io/sockets.ts'
+import { shownBytes } from '../../lib/base/amounts.ts'
+import { askJson } from '../../lib/base/io/ask.ts'
+import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
+import { saysNotServing, srvrField } from '../../lib/wire/srvr.ts'
+import type { MemberAnswer } from '../status.ts'
+
+export const ADMIN_MS = 2000
+/** A firewall before the AdminServer of a member that serves must not slow `zk status` much. */
+const SERVING_MS = 500
+const TEXT_MAX = 4000
+
+type Reports = Pick<MemberAnswer, 'refusal' | 'disk' | 'memory' | 'split' | 'unchecked'>
+
+/** `srvr` is '' if the client port has not answered, which a lack of memory can cause. */
+export async function reportsOf(
+  place: HostPort,
+  adminPort: number,
+  srvr: string,
+  tls: TlsOptions | undefined,
+): Promise<Reports> {
+  const admin = printHostPort({ host: place.host, port: adminPort })
+  const isOut = saysNotServing(srvr)
+  const limitMs = isOut || srvr === '' ? ADMIN_MS : SERVING_MS
+  const state = await askJson(`http://${admin}/commands/zabstate`, limitMs)
+  if (state === undefined) {
+    const isOurs = srvrField(srvr, 'Zookeeper version')?.includes('zkcluster') === true
+    return isOurs ? await reportsOfMntr(place, admin, tls) : {}
+  }
+  const shortage = textOf(state['memory_trouble'])
+  const memory = shortage === undefined ? {} : { memory: { admin, reason: shortage } }
+  if (srvr === '') return memory
+  const reason = textOf(state['refusal'] ?? state['decision'])
+  const trouble = textOf(state['disk_trouble'])
+  const setAside = Array.isArray(state['set_aside']) ? state['set_aside'].map(String) : []
+  const split = textOf(state['split'])
+  return {
+    ...(split === undefined ? {} : { split: { admin, reason: split } }),
+    ...(isOut && reason !== undefined ? { refusal: { admin, reason } } : {}),
+    ...(setAside.length > 0 || trouble !== undefined ? { disk: { admin, setAside, trouble } } : {}),
+    ...memory,
+  }
+}
+
+/** `mntr` shows a full tree, if the whitelist has that word. */
+async function reportsOfMntr(
+  place: HostPort,
+  admin: string,
+  tls: TlsOptions | undefined,
+): Promise<Reports> {
+  const server = printHostPort(place)
+  const { text } = await askWord({ ...place, address: place.host, name: server }, 'mntr', tls)
+  const used = Number(/^zk_memory_used_bytes\t(\d+)/m.exec(text)?.[1])
+  const max = Number(/^zk_memory_refusal_bytes\t(\d+)/m.exec(text)?.[1])
+  const unchecked = { admin, what: max > 0 ? 'disk and memory for clients' : 'disk and memory' }
+  if (!(max > 0 && used >= max)) return { unchecked }
+  const reason = `the tree needs ${shownBytes(used)} of ${shownBytes(max)}: writes that add data are refused`
+  return { unchecked, memory: { admin, server, reason } }
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === 'string' ? value.slice(0, TEXT_MAX) : undefined
+}
