@@ -92,7 +92,7 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'a multi that fails is applied in part',
     file: 'node/pipeline/prepare.ts',
-    find: 'if (failed) changes.undo()',
+    find: 'if (failureOf(body) !== undefined) changes.undo()',
     replace: 'if (body.type === OpCode.error) changes.undo()',
   },
   {
