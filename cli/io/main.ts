@@ -1,5 +1,5 @@
 /** The programs `zk` and `zkCli.sh`. */
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { COMMANDS } from '../commands.ts'
 import { EXIT_STOPPED } from '../errors.ts'
@@ -15,7 +15,19 @@ import { runShell } from './shell.ts'
 import type { Terminal } from './terminal.ts'
 
 /** People run these in the pod of a full member, whose memory limit they share. */
-const WALKS = ['du', 'doctor', 'deleteall', 'rm', 'export', 'import', 'find', 'cp', 'mv', 'tree', 'ls']
+const WALKS = [
+  'du',
+  'doctor',
+  'deleteall',
+  'rm',
+  'export',
+  'import',
+  'find',
+  'cp',
+  'mv',
+  'tree',
+  'ls',
+]
 
 /** `isClassic`: prints exactly what zkCli.sh prints. */
 export async function main(args: readonly string[], isClassic: boolean): Promise<void> {
@@ -38,7 +50,7 @@ async function run(
     )
     return 0
   }
-  if (command.length === 0 || WALKS.includes(command[0] ?? '')) keepHeapSmall()
+  if (command.length === 0 || WALKS.includes(command[0] ?? '')) spareMember()
   const settings: Settings = await settingsOf(given, process.env)
   const isJson = given.flags.has('json')
   // A getter, because opening the standard input changes it for the other programs of a pipeline.
@@ -87,10 +99,16 @@ async function runCommand(
   return exitCode
 }
 
-/** V8 sizes its heap for the whole container, and would keep several times the live data. */
-function keepHeapSmall(): void {
+function spareMember(): void {
+  // V8 sizes its heap for the whole container, and would keep several times the live data.
   setFlagsFromString('--semi-space-growth-factor=1')
   setFlagsFromString('--heap-growing-percent=30')
+  try {
+    // Otherwise the kernel kills the largest process first (proc_pid_oom_score_adj(5)).
+    writeFileSync('/proc/self/oom_score_adj', '1000')
+  } catch {
+    // Only Linux has the file, and some sandboxes forbid it.
+  }
 }
 
 function nameOf(isClassic: boolean): string {

@@ -1,5 +1,6 @@
 /** The output of a connection while a reply with a `Listing` is on its way. */
 import { Writer } from '../../lib/wire/writer.ts'
+import { giveBack } from '../tree/give-back.ts'
 import type { Listing } from '../tree/listing.ts'
 
 /** A socket with this much reports when it has drained. */
@@ -60,7 +61,7 @@ export class LongReplies {
     const piece = first.listing.take()
     if (piece === undefined) this.#queue.shift()?.listing.close()
     const { bytes, length } = piece ?? first.after
-    if (length > 0) this.#sink.send(bytes, length)
+    if (length > 0 && this.#sink.send(bytes, length)) giveBack(bytes)
     return length
   }
 
