@@ -56,7 +56,7 @@ export class ProcessMemory implements SystemMemory {
 
   #isCollectionDue(bytes: number, safeBytes: number): boolean {
     if (bytes < safeBytes * NEAR) return false
-    if (bytes - this.#leastBytes > bytes * GROWN) return true
+    if (bytes - this.#leastBytes > bytes * (bytes > safeBytes ? GROWN / 2 : GROWN)) return true
     return bytes > safeBytes && performance.now() - this.#collectedAtMs > AGAIN_MS
   }
 }

@@ -37,6 +37,8 @@ const AS_LARGE: number = 7 / 8
 const SMALL_PART: number = 1 / 128
 /** The default of `client.unreadMaxBytes`, as a part of the limit. */
 const UNREAD_PART: number = 1 / 8
+/** More than one value of the longest usual size. */
+const REPLY_LEAST_BYTES: number = 3 << 19
 
 interface Ports {
   readonly clock: Clock
@@ -112,13 +114,12 @@ export class MemoryBudget {
 
   /** The longest reply that may be put together in memory. */
   get replyMaxBytes(): number {
-    return Math.max(this.#shares.clientBytes / 4, (this.#maxBytes - this.#usedBytes) / 4)
+    return Math.max(REPLY_LEAST_BYTES, (this.#maxBytes - this.#usedBytes) / 4)
   }
 
   /** For one learner. Rather than be killed, a leader drops the learners that are far behind. */
   get backlogMaxBytes(): number {
-    const { backlogBytes, limitBytes, safeBytes } = this.#shares
-    return this.#excessBytes > (limitBytes - safeBytes) / 2 ? backlogBytes / 4 : backlogBytes
+    return this.#shares.backlogBytes / (this.#isCritical ? 4 : 1)
   }
 
   /** For transactions that wait for the next write of the log. */
@@ -144,9 +145,10 @@ export class MemoryBudget {
    */
   beforeLargeOutput(holder: Holder, bytes: number): void {
     const holding = this.#holdings.get(holder)
-    if (holding === undefined || this.#pinnedBytes <= this.#shares.clientBytes) return
+    const maxBytes = Math.max(this.#shares.clientBytes / 4, -this.#excessBytes)
+    if (holding === undefined || this.#pinnedBytes <= maxBytes) return
     holding.replyBytes += bytes
-    this.#drop(holding, this.#usedBytes + this.#pinnedBytes, this.#shares.clientBytes)
+    this.#drop(holding, this.#usedBytes + this.#pinnedBytes, maxBytes)
   }
 
   add(holder: Holder): void {
@@ -212,7 +214,7 @@ export class MemoryBudget {
     )
     this.#usedBytes = this.#limit(
       each => each.lastingBytes + each.bufferBytes,
-      maxBytes,
+      this.#isCritical ? lasting + maxBytes * (1 - LASTING_PART) : maxBytes,
       all => byBuffers(all, maxBytes / 4, nowMs),
     )
     this.#findLargest(lasting >= maxBytes * REFUSED_PART)
@@ -230,6 +232,11 @@ export class MemoryBudget {
     const dropped = this.#dropped
     this.#dropped = []
     for (const { holder, reason } of dropped) holder.refuse(reason)
+  }
+
+  /** The process has used up half of the margin between `safeBytes` and its limit. */
+  get #isCritical(): boolean {
+    return this.#excessBytes > (this.#shares.limitBytes - this.#shares.safeBytes) / 2
   }
 
   get #smallBytes(): number {
