@@ -115,7 +115,13 @@ export function planRecovery(
   // The end of the log may hold a session that the database lacks.
   const closings = keepsSessions(isLeading, former, roles) ? 0 : Math.max(1, sessions)
   const newest = disks.map(({ last }) => last).reduce((a, b) => (b > a ? b : a))
-  const scope = { cutOffAt: isCutOff ? newest : zxid(-1n), closings, heard: ids.size }
+  // The file `recover` acts before any member is heard, and is meant for all of them.
+  const isBlind = own.isStarting && heard.length === 0 && !isCutOff
+  const scope = {
+    cutOffAt: isCutOff ? newest : zxid(-1n),
+    closings,
+    ...(isBlind ? {} : { heard: ids.size }),
+  }
   const decided = { epoch, timeMs, replaced, voters: roles, observers: others, scope }
   const membership = withRoles(isReconfigEnabled ? committed : filed, decided)
   const isRecorded = !isReconfigEnabled && membership !== filed
