@@ -14,7 +14,7 @@ import type { Entry } from '../zab/inputs.ts'
 import { attach } from './attach.ts'
 import { auditCommit } from './audit.ts'
 import type { Connection } from './connection.ts'
-import { txnWeight, UNWEIGHED_BYTES } from './limits/lanes.ts'
+import { isHugeMulti, txnWeight, UNWEIGHED_BYTES } from './limits/lanes.ts'
 import { isUnread, limitUnread } from './limits/unread-replies.ts'
 import {
   failureOf,
@@ -62,6 +62,11 @@ export function deliverEntry(pipeline: Pipeline, entry: Entry, isCommitted: bool
 function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
   invariant(pipeline.proposed.shift() === request, 'own proposals are committed in their order')
   pipeline.limits.answered(request)
+  if (isHugeMulti(request.txn.body.type, request.bytes.length)) {
+    pipeline.memory.review()
+    entryReader.resetToPart(request.bytes)
+    request.txn = readTxn(entryReader)
+  }
   const { txn, connection } = request
   if (connection !== undefined) answerSyncsBefore(pipeline, connection, request)
   const answers = connection !== undefined && connection.isOpen
@@ -71,6 +76,8 @@ function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
   if (pipeline.audit.isEnabled && connection !== undefined) auditCommit(pipeline, request, txn)
   settleSession(pipeline, txn, connection)
   if (answers) answer(pipeline, connection, request, txn)
+  // Consensus keeps the request for learners, and counts only its bytes.
+  request.frame = undefined
   if (request.sizeBytes > UNWEIGHED_BYTES) request.dropParsed()
 }
 

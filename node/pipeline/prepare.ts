@@ -13,7 +13,7 @@ import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { RecordWriter } from '../../lib/wire/writer.ts'
 import { ENDING_TIMEOUT_MS, LOCAL_OWNER, type Session } from '../sessions/tracker.ts'
 import type { Connection } from './connection.ts'
-import { txnWeight } from './limits/lanes.ts'
+import { isHugeMulti, txnWeight } from './limits/lanes.ts'
 import { closeSession, deleteEphemerals } from './ops/close-session.ts'
 import { deleteContainer } from './ops/delete.ts'
 import { failureOf, NoTransaction, refusedGrowth } from './ops/multi.ts'
@@ -41,6 +41,7 @@ export function prepareWrite(
   type: number,
 ): void {
   const { view, position, remaining } = pipeline.reader
+  if (isHugeMulti(type, remaining)) pipeline.memory.review()
   const frame = pipeline.audit.isEnabled ? frameOf(pipeline.reader) : undefined
   const kept = records.begin(remaining).rawRange(view, position, remaining)
   const keptReader = pipeline.checks.reader
@@ -88,6 +89,7 @@ export function prepareForwarded(
     proposeClose(pipeline, undefined, requester, xid)
     return
   }
+  if (isHugeMulti(type, reader.remaining)) pipeline.memory.review()
   let preparation: Preparation = operation
   let record: unknown
   try {
@@ -225,7 +227,9 @@ function propose<Request>(
   pipeline.limits.taken(request)
   const sizeBytes = pipeline.proposals.propose(request, proposedConfig(body))
   request.sizeBytes = sizeBytes
-  pipeline.memory.charge(txnWeight(body, sizeBytes))
+  // Each member may have one in flight, so the leader keeps only its entry.
+  if (isHugeMulti(body.type, request.bytes.length)) request.dropParsed()
+  else pipeline.memory.charge(txnWeight(body, sizeBytes))
   pipeline.stats.proposal.observe(sizeBytes)
   pipeline.metrics.proposal_count.value++
   return request

@@ -42,10 +42,9 @@ export class WriteRequest {
     this.receivedAtMs = receivedAtMs
   }
 
-  /** It is answered. Consensus keeps it for learners, and counts only its `bytes`. */
+  /** Only `bytes` hold the transaction afterwards. */
   dropParsed(): void {
     this.txn = { ...this.txn, body: { type: OpCode.multi, txns: [] } }
-    this.frame = undefined
   }
 }
 

@@ -40,6 +40,14 @@ export function txnWeight(body: TxnBody, sizeBytes: number): number {
   return TXN_BYTES + sizeBytes * (hasParts ? PARSED_PER_BYTE : 1)
 }
 
+/**
+ * Parsed, such a multi needs megabytes. The member reviews its memory before it parses one:
+ * afterwards a collection could not free the parts.
+ */
+export function isHugeMulti(type: number, sizeBytes: number): boolean {
+  return type === OpCode.multi && sizeBytes > HEAVY_BYTES
+}
+
 function afterField(bytes: Uint8Array, at: number, end: number): number {
   return at + 4 > end ? end : Math.min(end, at + 4 + Math.max(0, intAt(bytes, at)))
 }
