@@ -3,11 +3,13 @@
  * GREEDY_SEED chooses the acts, and GREEDY_ACTS their number.
  */
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { type Ensemble, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { ok, op } from '../harness/client.ts'
 import { until } from '../harness/wait.ts'
+import { run } from '../peers/command.ts'
 import { Bystanders } from './bystanders.ts'
 import { figures, isTreeFull, SLOW_MS } from './figures.ts'
 import { FILLING, GREEDS, LARGE, LONGEST, TOP } from './greed.ts'
@@ -41,6 +43,13 @@ function* actsOf(random: TestRandom, ports: readonly number[]): Generator<[strin
   }
 }
 
+/** The promise is for the build that users get. From its sources a member needs 15 MiB more. */
+async function builtMember(): Promise<string> {
+  const root = join(import.meta.dirname, '..', '..', '..')
+  await run('npm', ['--prefix', root, 'run', '-s', 'build'])
+  return join(root, 'dist', 'node', 'main.js')
+}
+
 async function deleteGreedyZnodes(ensemble: Ensemble): Promise<void> {
   const client = await ensemble.member(1).connect({ timeOut: SLOW_MS })
   const names = ok(await client.getChildren(TOP))
@@ -57,6 +66,7 @@ async function deleteGreedyZnodes(ensemble: Ensemble): Promise<void> {
 }
 
 void test(`greedy clients harm no member and no bystander, seed ${SEED}`, WITH_GROUPS, async t => {
+  process.env['ZKCLUSTER_ENTRY'] ??= await builtMember()
   const random = new TestRandom(SEED)
   const [greedy, bystanders] = [new GreedyClients(6000), new Bystanders()]
   t.after(() => [greedy.leave(), bystanders.stop()])
