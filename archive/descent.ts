@@ -28,7 +28,7 @@ export const RESTORED_EPOCH_MIN = 10_000
 /** A second archiver of the parent may write its last mark after the successor began. */
 const LATE_MARK_MS = 15_000
 
-/** Archivers before owner records wrote only a parent, whoever had written that. */
+/** Archivers before owner records wrote only a parent, also one of another ensemble. */
 export function hasOwnerRecord({ header }: Described): boolean {
   return header?.generation !== undefined
 }

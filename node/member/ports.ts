@@ -58,7 +58,7 @@ export interface NetworkMemory {
   readonly newDatabase: () => Database
   /** A link is closed when more than this waits for its other end. */
   readonly backlogBytes: () => number
-  /** The others commit faster than this member's disk writes: links are not read for now. */
+  /** While the quorum commits faster than its disk writes, this member reads no link. */
   readonly isLogBehind: () => boolean
 }
 
