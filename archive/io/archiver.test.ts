@@ -227,11 +227,9 @@ test('retention keeps the last copy before the window, and a refusal is only a w
   )
   equal(await valueAt(stage, old), 'old')
   stage.store.fault = undefined
-  const earlier = running.lines.length
   await running.copy()
   await running.until(each => each.restorableFrom === each.lastCopyTime)
-  await running.until(() => running.lines.slice(earlier).join().includes('deleted expired'))
-  equal((await newestWindow(stage)).copies.length, 1)
+  await running.until(async () => (await newestWindow(stage)).copies.length === 1)
   await rejects(valueAt(stage, old), /outside the window/)
   equal(await valueAt(stage, NEWEST), 'new')
 })

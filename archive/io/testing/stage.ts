@@ -34,7 +34,9 @@ export interface Running {
   readonly archiver: Archiver
   /** Its log. */
   readonly lines: readonly string[]
-  readonly until: (isSo: (status: ArchiverStatus) => boolean) => Promise<ArchiverStatus>
+  readonly until: (
+    isSo: (status: ArchiverStatus) => boolean | Promise<boolean>,
+  ) => Promise<ArchiverStatus>
   /** Waits until it is healthy, and the store has this transaction. */
   readonly reaches: (zxid: bigint) => Promise<ArchiverStatus>
   readonly copy: () => Promise<void>
@@ -99,13 +101,14 @@ export class Stage implements AsyncDisposable {
     }
     this.#ends.push(stop)
     const until: Running['until'] = async isSo => {
-      for (const endMs = Date.now() + WAIT_MS; !isSo(archiver.status()); await pause(10)) {
+      for (const endMs = Date.now() + WAIT_MS; ; await pause(10)) {
+        const status = archiver.status()
+        if (await isSo(status)) return status
         if (Date.now() < endMs) continue
         throw new Error(
           [String(isSo), JSON.stringify(archiver.status()), ...lines.slice(-20)].join('\n'),
         )
       }
-      return archiver.status()
     }
     let copies = 0
     return {
