@@ -7,7 +7,8 @@ import { largestSubtree, type Subtree } from '../tree/largest-subtree.ts'
 
 /** Use that wavers at the limit must not fill the log. */
 const RELIEVED = 0.95
-const TREE_REMEDY = 'zk du shows the subtrees; delete znodes, or give the voters more memory'
+const TREE_REMEDY =
+  "run zk du outside the member's container, and delete znodes. Or give the voters more memory"
 const CLIENT_REMEDY = 'correct or restart the client, or give this member more memory'
 
 export class MemoryReport {
