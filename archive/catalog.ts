@@ -106,7 +106,7 @@ interface Growing extends Window {
 /** The objects of one timeline, sorted by key, and so by zxid within each kind. */
 type Found = ReadonlyMap<Named, Listed>
 
-/** A copy or a mark says nothing about the time after its upload, whatever its name is. */
+/** A copy or a mark reaches no further than its upload, even if its name has a later time. */
 function reachMs(named: Named, found: Found): number {
   if (named.kind === 'header' || named.kind === 'owner') return 0
   const writtenMs = found.get(named)?.writtenMs || named.timeMs

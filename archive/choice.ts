@@ -30,7 +30,9 @@ export function timelineText(timeline: Timeline): string {
   const facts = [
     ...(znodes === undefined ? [] : [`${znodes} znodes in its last copy`]),
     `${bytes} bytes`,
-    lastMs === undefined ? 'no write' : `last write ${hex(end)} at ${timeText(lastMs)}`,
+    lastMs === undefined
+      ? `last write ${hex(end)} before its copies`
+      : `last write ${hex(end)} at ${timeText(lastMs)}`,
   ]
   return `${name} of ${ownerText(timeline)} (${facts.join(', ')})`
 }

@@ -88,6 +88,7 @@ const FILE_FAULTS: ReadonlyMap<unknown, string> = new Map([
   ['ENOENT', 'no such file or folder'],
   ['EEXIST', 'the file exists already, and stays as it is'],
   ['EACCES', 'you have no permission to open it'],
+  ['ENOSPC', 'the disk is full'],
 ])
 
 /** Converts any thrown value to a CommandError. */

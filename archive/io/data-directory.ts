@@ -100,6 +100,9 @@ export async function writeDataDirectory(
     await writeFile(join(dataDir, RESTORED_FROM_FILE), `${JSON.stringify(restored)}\n`, how)
     if (myid !== undefined) await writeFile(join(dataDir, 'myid'), `${myid}\n`, how)
     await rename(unfinished, join(dataDir, DATA))
+  } catch (error) {
+    // The error of a write names no file.
+    throw error instanceof Error ? Object.assign(error, { path: dataDir }) : error
   } finally {
     await rm(unfinished, { recursive: true, force: true })
   }
