@@ -4,7 +4,6 @@ import { type Catalog, CLOCK_SKEW_MS, type Timeline } from './catalog.ts'
 import { ownerText, timelineText } from './choice.ts'
 import { hasOwnerRecord, headsOf, lineOf, replacementOf } from './descent.ts'
 import type { HeaderFields } from './records.ts'
-import { oldestCopyMs } from './retention.ts'
 import { timeText } from './target.ts'
 
 /** What the user has told the archiver. */
@@ -149,16 +148,13 @@ export function placeInstead(catalog: Catalog, head: Timeline, identity: Identit
 /** The owner record for a timeline that continues. It may have had none. */
 export function adopted(
   timeline: Timeline,
-  { owner, intervalMs, retentionMs }: Pick<HeaderFields, 'owner' | 'intervalMs' | 'retentionMs'>,
+  { owner, intervalMs }: Pick<HeaderFields, 'owner' | 'intervalMs'>,
 ): HeaderFields {
   const { generation, history, follows, start, windows } = timeline
   const began = timeText(windows[0]?.fromMs ?? 0)
   const header = timeline.header ?? { cause: 'first', began }
   const descent = { generation, history, follows: endsOf(follows), firstZxid: hex(start) }
-  // What a shorter retention has deleted is no loss.
-  const keptFrom =
-    header.retentionMs === retentionMs ? header.keptFrom : timeText(oldestCopyMs(timeline) ?? 0)
-  return { ...header, ...descent, owner, intervalMs, retentionMs, keptFrom, pending: undefined }
+  return { ...header, ...descent, owner, intervalMs, pending: undefined }
 }
 
 /** A person has taken the archive over, or another archiver has begun a later timeline. */

@@ -33,6 +33,8 @@ export interface HeaderFields {
   readonly intervalMs?: number | undefined
   /** What its archiver has promised. It also binds the archivers of its successors. */
   readonly retentionMs?: number | undefined
+  /** A shorter one that an archiver asks for. An archiver that needs more removes it. */
+  readonly proposedRetentionMs?: number | undefined
   /** The time of its oldest copy when `retentionMs` was set. Absent: `began`. */
   readonly keptFrom?: string | undefined
   /** See `Descent` for these three. */

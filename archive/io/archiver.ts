@@ -98,7 +98,9 @@ export class Archiver {
     const { heard, caughtUp, linkFailure, refusal } = this.#recorder.report()
     const ageMs = (instant: Instant | undefined): number =>
       performance.now() - (instant?.monotonicMs ?? this.#startedMs)
-    if (outbox.failure !== undefined) return { reason: 'StoreFails', message: outbox.failure }
+    if (outbox.failure !== undefined) {
+      return { reason: 'StoreFails', message: [outbox.failure, warning].filter(Boolean).join('; ') }
+    }
     if (linkFailure !== undefined && ageMs(heard) > TOLERATED_MS && outbox.isEmpty) {
       return { reason: 'NoLeader', message: linkFailure }
     }
@@ -111,8 +113,11 @@ export class Archiver {
       const message = `${damage}; the newest full copy and what follows it are sound`
       return { reason: 'VerificationFailed', message }
     }
-    if (caughtUp === undefined || findings === undefined) {
+    if (findings === undefined) {
       return { reason: 'Starting', message: 'no chain of this timeline is stored and verified yet' }
+    }
+    if (caughtUp === undefined) {
+      return { reason: 'Starting', message: 'the first interval has not been uploaded yet' }
     }
     if (ageMs(caughtUp) > 2 * this.#options.intervalMs + TOLERATED_MS) {
       const message = `the store lacks the transactions since ${timeText(caughtUp.wallMs)}`

@@ -12,8 +12,13 @@ import { RemoteClock } from './remote-clock.ts'
 
 export interface PrunerOptions {
   readonly store: Store
-  readonly retentionMs: number
   readonly log: Log
+}
+
+/** The window of an archiver's own ensemble. Other histories keep theirs, if that is longer. */
+interface OwnWindow {
+  readonly history: string | undefined
+  readonly retentionMs: number
 }
 
 /** Each attempt restores a chain, so a store that refuses to delete is not asked often. */
@@ -46,16 +51,13 @@ export class Pruner {
     this.#notBeforeMs = 0
   }
 
-  /**
-   * Never rejects: a failure becomes the warning. The archiver may shorten only the window of
-   * `history`, that of its own ensemble.
-   */
-  async run(catalog: Catalog, own: Timeline, history: string | undefined): Promise<void> {
+  /** Never rejects: a failure becomes the warning. */
+  async run(catalog: Catalog, own: Timeline, window: OwnWindow): Promise<void> {
     const { store, log } = this.#options
     this.#storeClock.see(own.writtenMs)
     if (performance.now() < this.#notBeforeMs) return
     try {
-      const { rounds } = await this.#verifiedExpiry(catalog, own, history)
+      const { rounds } = await this.#verifiedExpiry(catalog, own, window)
       const gone = new Set(rounds.flat())
       for (const keys of rounds) await inGroups(keys, key => store.remove(key))
       for (const key of gone) this.#damaged.delete(key)
@@ -80,12 +82,12 @@ export class Pruner {
   async #verifiedExpiry(
     catalog: Catalog,
     own: Timeline,
-    history: string | undefined,
+    { history, retentionMs }: OwnWindow,
   ): Promise<Expiry> {
     const starts = new Map(
       catalog.timelines.map(each => {
         const owedMs = each.history === history ? 0 : promisedMs(each)
-        return [each, this.#sinceMs(Math.max(this.#options.retentionMs, owedMs))]
+        return [each, this.#sinceMs(Math.max(retentionMs, owedMs))]
       }),
     )
     const since = (timeline: Timeline): number => starts.get(timeline) ?? 0

@@ -6,11 +6,13 @@ import { randomInt } from 'node:crypto'
 import type { Log } from '../../lib/base/ports.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { counterOf, hex } from '../../lib/wire/ids.ts'
+import { timelineIn } from '../catalog.ts'
 import { messageOf, unlessDamage } from '../errors.ts'
 import { HistoryBreak, type Taken } from '../follower.ts'
 import { keyOf, OWNERS, timelineName } from '../names.ts'
 import { adopted, type Claimant, type Identity, ownTimeline, type Placement } from '../ownership.ts'
 import type { HeaderFields } from '../records.ts'
+import { firstTerms } from '../retention-agreement.ts'
 import { timeOf } from '../segment-log.ts'
 import type { Store } from '../store.ts'
 import { timeText } from '../target.ts'
@@ -261,6 +263,7 @@ export class Recorder {
     const [{ placement, catalog }, { name, tree }] = [admitted, candidate]
     const { cause, parent, follows } = placement
     this.#succession = follows && placement
+    const beforeGap = cause === 'gap' && parent ? timelineIn(catalog, parent.timeline) : undefined
     const header = {
       ...placement,
       began: timeText(tree.timeMs),
@@ -269,7 +272,7 @@ export class Recorder {
       members: ensemble.addresses().map(printHostPort).join(),
       owner,
       intervalMs,
-      retentionMs,
+      ...firstTerms(retentionMs, beforeGap?.header),
     }
     if (!(await claim(store, catalog, name, header))) return COLLISION
     const facts = { timeline: name, cause, zxid: header.firstZxid }

@@ -7,6 +7,7 @@ import type { Taken, Tip } from '../follower.ts'
 import { keyOf, type Mark, type Segment } from '../names.ts'
 import { encodeRecord, type HeaderFields } from '../records.ts'
 import { txnAt } from '../replay.ts'
+import type { RetentionTerms } from '../retention-agreement.ts'
 import { SegmentLog, visitEntries } from '../segment-log.ts'
 import type { Store } from '../store.ts'
 import {
@@ -170,6 +171,11 @@ export class TimelineWriter {
   /** Drops what waits in the outbox. */
   abandon(): void {
     this.#isAbandoned = true
+  }
+
+  /** For the next `writeRecords`. */
+  setTerms(terms: RetentionTerms): void {
+    this.#stored &&= { ...this.#stored, header: { ...this.#stored.header, ...terms } }
   }
 
   /** Writes the owner record again, and the header if it cannot be read. */

@@ -7,6 +7,7 @@ import { isDamage, messageOf } from '../errors.ts'
 import { type Copy, keyOf } from '../names.ts'
 import { type Claimant, type Fork, forkOf, mustLeave } from '../ownership.ts'
 import { lostBeginning } from '../retention.ts'
+import { hasTerms, RetentionAgreement } from '../retention-agreement.ts'
 import { timeText } from '../target.ts'
 import { type Findings, Health } from './health.ts'
 import { writeCopy } from './objects.ts'
@@ -29,6 +30,7 @@ export function parseSchedule(text: string): Schedule {
 
 export interface UpkeepOptions extends PrunerOptions, Claimant {
   readonly schedule: Schedule
+  readonly retentionMs: number
   /** Time between two checks of the store. */
   readonly checkMs: number
 }
@@ -70,6 +72,7 @@ export class Upkeep {
   readonly #options: UpkeepOptions
   readonly #recorder: Recorder
   readonly #pruner: Pruner
+  readonly #retention: RetentionAgreement
   readonly #requests = new Map<string, CopyStatus | null>()
   /** Each attempt may cost the leader a whole tree. */
   readonly #copyBackoff: Backoff = new Backoff(1000, 1_800_000)
@@ -82,6 +85,7 @@ export class Upkeep {
     this.#options = options
     this.#recorder = recorder
     this.#pruner = new Pruner(options, recorder.leaderClock)
+    this.#retention = new RetentionAgreement(options.retentionMs, options.checkMs)
     this.#checkBackoff = new Backoff(1000, options.checkMs)
   }
 
@@ -92,7 +96,7 @@ export class Upkeep {
       failure: tended?.checkFailure ?? tended?.copyFailure,
       fork: tended?.fork,
       loss: tended?.loss,
-      warning: this.#pruner.warning,
+      warning: this.#pruner.warning ?? this.#retention.warning,
       nextCopyMs: tended?.copiedMs && this.#options.schedule(tended.copiedMs),
       requests: Object.fromEntries(this.#requests),
     }
@@ -199,16 +203,23 @@ export class Upkeep {
     const own = timelineIn(catalog, writer.name)
     if (mustLeave(catalog, writer.name, this.#options)) return this.#recorder.leave(writer)
     tended.fork = own && forkOf(catalog, own)
+    const isRecorded = hasRecords(catalog, writer.name)
+    const record = isRecorded ? own?.header : writer.stored?.header
+    const terms = this.#retention.update(record, own, performance.now())
+    if (this.#retention.isProposing) this.#notBeforeMs.listing = 0
+    writer.setTerms(terms)
     tended.loss = own && lostBeginning(own, writer.stored?.header, Date.now())
     try {
-      if (tended.hasRecords !== true || !hasRecords(catalog, writer.name))
+      if (tended.hasRecords !== true || !isRecorded || !hasTerms(record, terms)) {
         await writer.writeRecords()
+        this.#retention.onWritten()
+      }
       tended.hasRecords = true
       await health.examine(catalog, confirmed)
       tended.copiedMs ??= health.findings?.newest.timeMs
     } finally {
       // Also after a failure: a full store takes nothing until expired objects are gone.
-      if (own !== undefined) await this.#pruner.run(catalog, own, own.history)
+      if (own) await this.#pruner.run(catalog, own, { ...terms, history: own.history })
     }
   }
 
@@ -221,7 +232,10 @@ export class Upkeep {
     // The outbox reports a store that fails.
     const catalog = await readCatalog(store).catch(() => undefined)
     const parent = catalog && timelineIn(catalog, name)
-    if (catalog && parent) await this.#pruner.run(catalog, parent, blocked?.history)
+    if (catalog && parent) {
+      const terms = this.#retention.update(parent.header, parent, performance.now())
+      await this.#pruner.run(catalog, parent, { ...terms, history: blocked?.history })
+    }
     this.#notBeforeMs.check = performance.now() + checkMs
   }
 }

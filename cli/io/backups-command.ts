@@ -12,6 +12,7 @@ import { dataOf, keyOf, type Named } from '../../archive/names.ts'
 import { lostBeginning } from '../../archive/retention.ts'
 import type { Store } from '../../archive/store.ts'
 import { timeText } from '../../archive/target.ts'
+import { shownDuration } from '../../lib/base/amounts.ts'
 import { shownName, shownText } from '../../lib/base/shown.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import type { Given, Result } from '../command.ts'
@@ -84,17 +85,18 @@ function jsonOf({ name, header, windows, bytes }: Timeline): object {
 }
 
 function linesOf(catalog: Catalog, timeline: Timeline): readonly string[] {
-  const { name, windows, objects, bytes } = timeline
+  const { name, header, windows, objects, bytes } = timeline
   const cold = objects.filter(each => isCold(catalog, each)).length
   const replacement = replacementOf(catalog.timelines, name)
   const ending = replacement && !succeeds(replacement, timeline) ? ', until a take-over' : ''
+  const retention = header?.retentionMs ? `; retention ${shownDuration(header.retentionMs)}` : ''
   return [
     `timeline ${name}${originText(timeline)}`,
     ...windows.map(
       each =>
         `  ${windowText(each)}: ${each.copies.length} full copies, ${each.segments.length} segments`,
     ),
-    `  ${bytes} bytes from ${ownerText(timeline)}${ending}`,
+    `  ${bytes} bytes from ${ownerText(timeline)}${ending}${retention}`,
     ...(cold > 0 ? [`  ${cold} objects are in a cold storage class`] : []),
   ]
 }

@@ -76,9 +76,9 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'retention deletes every other timeline that is old',
     file: 'archive/io/pruner.ts',
-    find: 'const { rounds } = await this.#verifiedExpiry(catalog, own, history)',
+    find: 'const { rounds } = await this.#verifiedExpiry(catalog, own, window)',
     replace:
-      'const rounds = [...(await this.#verifiedExpiry(catalog, own, history)).rounds, catalog.timelines.flatMap(each => each !== own && each.untilMs < this.#sinceMs(this.#options.retentionMs) ? each.objects.map(keyOf) : [])]',
+      'const rounds = [...(await this.#verifiedExpiry(catalog, own, window)).rounds, catalog.timelines.flatMap(each => each !== own && each.untilMs < this.#sinceMs(window.retentionMs) ? each.objects.map(keyOf) : [])]',
     scene: 'is restored',
   },
   {
@@ -100,7 +100,14 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: 'archive/io/pruner.ts',
     find: 'promisedMs(each)',
     replace: '0',
-    scene: 'shorter retention',
+    scene: 'successor has a shorter',
+  },
+  {
+    name: 'each archiver deletes by its own retention',
+    file: 'archive/retention-agreement.ts',
+    find: 'retentionMs < wantedMs ||',
+    replace: 'retentionMs !== wantedMs ||',
+    scene: 'second archiver',
   },
   {
     name: 'a lost window leaves no trace',

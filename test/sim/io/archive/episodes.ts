@@ -84,6 +84,35 @@ export const EPISODES: Readonly<Record<string, (stage: Stage) => Promise<void>>>
     checker.expect(one?.timeline === other?.timeline, 'ownership', 'one ensemble has two timelines')
   },
 
+  async 'a second archiver has a shorter retention'(stage) {
+    const { production, checker, random } = stage
+    await stage.pass(COPY_MS)
+    const second = stage.site(production.ensemble, PRODUCTION)
+    second.startArchiver({ retentionMs: MINUTE_MS })
+    await stage.pass(2 * MINUTE_MS)
+    if (random.chance(50)) await production.endArchivers()
+    await stage.pass(RETENTION_MS)
+    const { message = '' } = second.statuses()[0] ?? {}
+    checker.expect(message.includes('another archiver'), 'retention', `it reports: ${message}`)
+    await second.endArchivers()
+  },
+
+  async 'the retention is shortened'(stage) {
+    const { production, checker, bucket, random } = stage
+    await production.endArchivers()
+    production.startArchiver({ retentionMs: DAY_MS })
+    await stage.pass(RETENTION_MS + 2 * COPY_MS)
+    const [oldest = ''] = ownKeys(stage, 'copies/')
+    if (random.chance(50)) bucket.capacityBytes = 0
+    await production.endArchivers()
+    production.startArchiver()
+    await stage.pass(3 * MINUTE_MS)
+    checker.expect(bucket.objects.has(oldest), 'retention', 'a shorter retention counts at once')
+    await stage.pass(4 * MINUTE_MS)
+    checker.expect(!bucket.objects.has(oldest), 'progress', `${oldest} does not expire`)
+    bucket.capacityBytes = Number.POSITIVE_INFINITY
+  },
+
   async 'another ensemble gets the same destination'(stage) {
     await perhapsEndArchivers(stage)
     await intrude(stage, stage.site(stage.ensemble('stranger'), PRODUCTION))
