@@ -2225,7 +2225,7 @@ spec:
                   properties:
                     confined:
                       description: Its ZkUsers can read, change and watch only its
-                        `paths`, whatever ACLs allow.
+                        `paths`, even if an ACL grants more.
                       type: boolean
                     namespace:
                       description: Its name, or `*` for all namespaces without an
@@ -4295,8 +4295,8 @@ spec:
                 type: object
               paths:
                 description: 'The user can read, change and watch only these subtrees,
-                  whatever ACLs allow. Absent: the paths of a tenant that is `confined`,
-                  otherwise the whole tree.'
+                  even if an ACL grants more. Absent: the paths of a tenant that is
+                  `confined`, otherwise the whole tree.'
                 items:
                   description: The top of a subtree.
                   maxLength: 100

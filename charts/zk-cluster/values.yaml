@@ -340,7 +340,7 @@ pdb:
 
 recover:
   # The voter whose data is right, after a quorum of disks was lost or when disks hold different
-  # histories: docs/operations/quorum-lost.md.
+  # histories: docs/operations/wrong-disk.md.
   member: ""
   # status.recovery.token of the ZkCluster. It has effect once, so both values may stay.
   token: ""

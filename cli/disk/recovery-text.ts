@@ -40,7 +40,7 @@ export function noticesOf(disks: readonly MemberDisk[]): readonly string[] {
   const wayBack =
     'That data is not in the table, and --member does not bring it back. To return to it: stop ' +
     'that member, replace its version-2 by the one in the folder, write the ids of the voters ' +
-    '(such as 1,2,3) into a file `recover` beside it, and start it (docs/operations/set-aside.md).'
+    '(such as 1,2,3) into a file `recover` beside it, and start it (docs/operations/wrong-disk.md#set-aside-data).'
   return [
     waiting.map(({ member }) => standingText(member)),
     folders.length === 0 ? [] : [...folders, wayBack],

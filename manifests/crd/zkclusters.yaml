@@ -1583,7 +1583,7 @@ spec:
                           Absent: `/tenants/<namespace>`."
                       confined:
                         type: boolean
-                        description: Its ZkUsers can read, change and watch only its `paths`, whatever ACLs allow.
+                        description: Its ZkUsers can read, change and watch only its `paths`, even if an ACL grants more.
                       quota:
                         type: object
                         properties:

@@ -120,8 +120,8 @@ spec:
                     x-kubernetes-validations:
                       - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                         message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
-                  description: "The user can read, change and watch only these subtrees, whatever ACLs allow. Absent:
-                    the paths of a tenant that is `confined`, otherwise the whole tree."
+                  description: "The user can read, change and watch only these subtrees, even if an ACL grants more.
+                    Absent: the paths of a tenant that is `confined`, otherwise the whole tree."
                 rotatedAt:
                   type: string
                   format: date-time

@@ -25,7 +25,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.zk_cluster }} has no leader"
-            description: No writes are possible. Read docs/operations/quorum-lost.md before you change anything.
+            description: No writes are possible. Read docs/operations/wrong-disk.md before you change anything.
         - alert: ZkTwoLeaders
           expr: count by (namespace, zk_cluster) (leader_uptime{zk_cluster!=""}) > 1
           for: 1m
@@ -49,7 +49,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.pod }} stays out: its disk and those of the others hold different data"
-            description: The status shows the disks. Read docs/operations/quorum-lost.md before you delete
+            description: The status shows the disks. Read docs/operations/wrong-disk.md before you delete
               anything.
         - alert: ZkDataSetAside
           expr: zkcluster_set_aside_folders{zk_cluster!=""} > 0
@@ -58,7 +58,8 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.pod }} keeps data that the ensemble does not serve"
-            description: "Save what you need, then remove the folder: see docs/operations/set-aside.md."
+            description: "Save what you need, then remove the folder: see
+              docs/operations/wrong-disk.md#set-aside-data."
         - alert: ZkDiskHangs
           expr: zkcluster_log_write_stalled_seconds{zk_cluster!=""} > 10
           for: 0m
@@ -207,7 +208,8 @@ spec:
           annotations:
             summary: "{{ $labels.pod }} had different data from its leader"
             description: "It asks the leader for a snapshot, and sets its old data aside: see
-              docs/operations/set-aside.md. The alert ends when the member restarts."
+              docs/operations/wrong-disk.md#set-aside-data. The alert ends when the member
+              restarts."
         - alert: ZkEnsembleAuthFailed
           expr: increase(ensemble_auth_fail{zk_cluster!=""}[5m]) > 0
           for: 0m
@@ -400,7 +402,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.cluster }}: a voter has lost its disk, or will when it stops"
-            description: The operator repairs one lost disk. See docs/operations/lost-disk.md.
+            description: The operator repairs one lost disk. See docs/operations/wrong-disk.md#one-lost-disk.
         - alert: ZkBackupFails
           expr: zkcluster_backup_healthy == 0
           for: 10m

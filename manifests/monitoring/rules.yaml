@@ -18,7 +18,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.zk_cluster }} has no leader"
-          description: No writes are possible. Read docs/operations/quorum-lost.md before you change anything.
+          description: No writes are possible. Read docs/operations/wrong-disk.md before you change anything.
       - alert: ZkTwoLeaders
         expr: count by (namespace, zk_cluster) (leader_uptime{zk_cluster!=""}) > 1
         for: 1m
@@ -42,7 +42,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.pod }} stays out: its disk and those of the others hold different data"
-          description: The status shows the disks. Read docs/operations/quorum-lost.md before you delete
+          description: The status shows the disks. Read docs/operations/wrong-disk.md before you delete
             anything.
       - alert: ZkDataSetAside
         expr: zkcluster_set_aside_folders{zk_cluster!=""} > 0
@@ -51,7 +51,8 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.pod }} keeps data that the ensemble does not serve"
-          description: "Save what you need, then remove the folder: see docs/operations/set-aside.md."
+          description: "Save what you need, then remove the folder: see
+            docs/operations/wrong-disk.md#set-aside-data."
       - alert: ZkDiskHangs
         expr: zkcluster_log_write_stalled_seconds{zk_cluster!=""} > 10
         for: 0m
@@ -200,7 +201,7 @@ groups:
         annotations:
           summary: "{{ $labels.pod }} had different data from its leader"
           description: "It asks the leader for a snapshot, and sets its old data aside: see
-            docs/operations/set-aside.md. The alert ends when the member restarts."
+            docs/operations/wrong-disk.md#set-aside-data. The alert ends when the member restarts."
       - alert: ZkEnsembleAuthFailed
         expr: increase(ensemble_auth_fail{zk_cluster!=""}[5m]) > 0
         for: 0m
@@ -392,7 +393,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.cluster }}: a voter has lost its disk, or will when it stops"
-          description: The operator repairs one lost disk. See docs/operations/lost-disk.md.
+          description: The operator repairs one lost disk. See docs/operations/wrong-disk.md#one-lost-disk.
       - alert: ZkBackupFails
         expr: zkcluster_backup_healthy == 0
         for: 10m

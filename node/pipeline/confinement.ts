@@ -1,6 +1,6 @@
 /**
- * Confines a SASL user to its subtrees (sasl.md "Subtrees"), whatever the ACLs of other znodes
- * allow. Only paths decide, so the member of the connection refuses a request without the leader.
+ * Confines a SASL user to its subtrees (sasl.md "Subtrees"), even if the ACL of another znode
+ * grants access. Only paths decide, so a member refuses a request without asking the leader.
  */
 
 import { ErrorCode } from '../../lib/wire/errors.ts'

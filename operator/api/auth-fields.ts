@@ -162,7 +162,7 @@ export const TENANTS: Field = {
       confined: {
         kind: 'boolean',
         description:
-          'Its ZkUsers can read, change and watch only its `paths`, whatever ACLs allow.',
+          'Its ZkUsers can read, change and watch only its `paths`, even if an ACL grants more.',
       },
       quota: {
         ...QUOTA,

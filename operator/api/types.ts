@@ -428,7 +428,9 @@ export interface Tenant {
    * Its ZkNodes may have these paths and those below them, and take over the data there.
    */
   readonly paths?: readonly string[]
-  /** Its ZkUsers can read, change and watch only its `paths`, whatever ACLs allow. */
+  /**
+   * Its ZkUsers can read, change and watch only its `paths`, even if an ACL grants more.
+   */
   readonly confined?: boolean
   /** The limits of each of its paths. */
   readonly quota?: TenantQuota
@@ -969,7 +971,9 @@ export interface ZkUserSpec {
   readonly username?: string
   /** A password in a Secret of your own. */
   readonly password?: PasswordSource
-  /** The user can read, change and watch only these subtrees, whatever ACLs allow. */
+  /**
+   * The user can read, change and watch only these subtrees, even if an ACL grants more.
+   */
   readonly paths?: readonly string[]
   /** A time such as `2026-11-25T14:05:59Z`. */
   readonly rotatedAt?: string

@@ -44,7 +44,7 @@ export const ZK_USER: Resource = {
         maxItems: 4,
         items: { ...PATH, maxLength: 100, description: 'The top of a subtree.' },
         description:
-          'The user can read, change and watch only these subtrees, whatever ACLs allow. Absent: ' +
+          'The user can read, change and watch only these subtrees, even if an ACL grants more. Absent: ' +
           'the paths of a tenant that is `confined`, otherwise the whole tree.',
       },
       rotatedAt: {

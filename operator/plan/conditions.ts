@@ -201,7 +201,10 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     const all = [...found, ...setAsideByAbsent(observed)]
     return all.length === 0
       ? no('NoFolders', 'no member reports data that it has set aside')
-      : yes('FoldersExist', `${all.sort().join('; ')}; see docs/operations/set-aside.md`)
+      : yes(
+          'FoldersExist',
+          `${all.sort().join('; ')}; see docs/operations/wrong-disk.md#set-aside-data`,
+        )
   },
   MemoryShort: ({ pods }) => {
     // The leader knows which voter has the least memory.
@@ -300,7 +303,7 @@ const ELECTION_MS = 30_000
 /**
  * Separates an unavailable quorum from a lost one. If a quorum of disks exists, starting the pods
  * brings the ensemble back. If not, acknowledged writes may be lost, and an administrator must
- * decide (docs/operations/quorum-lost.md).
+ * decide (docs/operations/wrong-disk.md).
  */
 function noLeader(observed: Observed): Finding {
   const text = `there is no leader: ${membersText(observed)}`

@@ -131,7 +131,7 @@ function choiceText(observed: Observed): string {
   const choices = all
     .filter(pod => all.find(each => hasSameHistory(pod, each)) === pod)
     .map(pod => `to keep the data of ${diskText(pod)}: ${commandFor(observed, pod)}`)
-  return [whyIgnored(observed) ?? [], choices, 'see docs/operations/quorum-lost.md']
+  return [whyIgnored(observed) ?? [], choices, 'see docs/operations/wrong-disk.md']
     .flat()
     .join('; ')
 }

@@ -1,6 +1,6 @@
 /**
  * A quorum of the disks is lost. The operator must repair nothing by itself, and the recovery of
- * docs/operations/quorum-lost.md must work.
+ * docs/operations/wrong-disk.md must work.
  */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'

@@ -192,7 +192,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     for: '1m',
     summary: '{{ $labels.zk_cluster }} has no leader',
     description:
-      'No writes are possible. Read docs/operations/quorum-lost.md before you change anything.',
+      'No writes are possible. Read docs/operations/wrong-disk.md before you change anything.',
     fires: { [`up${M}`]: '1x20' },
   },
   {
@@ -224,7 +224,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     for: '1m',
     summary: '{{ $labels.pod }} stays out: its disk and those of the others hold different data',
     description:
-      'The status shows the disks. Read docs/operations/quorum-lost.md before you delete anything.',
+      'The status shows the disks. Read docs/operations/wrong-disk.md before you delete anything.',
     fires: { [`zkcluster_refused${M}`]: '1x20' },
   },
   {
@@ -233,7 +233,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     expr: `zkcluster_set_aside_folders${ZK} > 0`,
     for: '0m',
     summary: '{{ $labels.pod }} keeps data that the ensemble does not serve',
-    description: 'Save what you need, then remove the folder: see docs/operations/set-aside.md.',
+    description:
+      'Save what you need, then remove the folder: see docs/operations/wrong-disk.md#set-aside-data.',
     fires: { [`zkcluster_set_aside_folders${M}`]: '1x20' },
   },
   {
@@ -379,7 +380,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     summary: '{{ $labels.pod }} had different data from its leader',
     description:
       'It asks the leader for a snapshot, and sets its old data aside: see ' +
-      'docs/operations/set-aside.md. The alert ends when the member restarts.',
+      'docs/operations/wrong-disk.md#set-aside-data. The alert ends when the member restarts.',
     fires: { [`digest_mismatches_count${M}`]: '1x20' },
   },
   counted(

@@ -62,7 +62,8 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     expr: 'zkcluster_condition{type="DataAtRisk"} == 1',
     for: '0m',
     summary: '{{ $labels.cluster }}: a voter has lost its disk, or will when it stops',
-    description: 'The operator repairs one lost disk. See docs/operations/lost-disk.md.',
+    description:
+      'The operator repairs one lost disk. See docs/operations/wrong-disk.md#one-lost-disk.',
     fires: { [`zkcluster_condition${OP},type="DataAtRisk"}`]: '1x20' },
   },
   {

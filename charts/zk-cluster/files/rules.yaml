@@ -17,7 +17,7 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.zk_cluster }} has no leader"
-      description: No writes are possible. Read docs/operations/quorum-lost.md before you change anything.
+      description: No writes are possible. Read docs/operations/wrong-disk.md before you change anything.
   - alert: ZkTwoLeaders
     expr: count by (namespace, zk_cluster) (leader_uptime{%own%}) > 1
     for: 1m
@@ -41,7 +41,7 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.pod }} stays out: its disk and those of the others hold different data"
-      description: The status shows the disks. Read docs/operations/quorum-lost.md before you delete anything.
+      description: The status shows the disks. Read docs/operations/wrong-disk.md before you delete anything.
   - alert: ZkDataSetAside
     expr: zkcluster_set_aside_folders{%own%} > 0
     for: 0m
@@ -49,7 +49,8 @@ rules:
       severity: warning
     annotations:
       summary: "{{ $labels.pod }} keeps data that the ensemble does not serve"
-      description: "Save what you need, then remove the folder: see docs/operations/set-aside.md."
+      description: "Save what you need, then remove the folder: see
+        docs/operations/wrong-disk.md#set-aside-data."
   - alert: ZkDiskHangs
     expr: zkcluster_log_write_stalled_seconds{%own%} > %hangSeconds%
     for: 0m
@@ -198,7 +199,7 @@ rules:
     annotations:
       summary: "{{ $labels.pod }} had different data from its leader"
       description: "It asks the leader for a snapshot, and sets its old data aside: see
-        docs/operations/set-aside.md. The alert ends when the member restarts."
+        docs/operations/wrong-disk.md#set-aside-data. The alert ends when the member restarts."
   - alert: ZkEnsembleAuthFailed
     expr: increase(ensemble_auth_fail{%own%}[5m]) > 0
     for: 0m

@@ -49,7 +49,7 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.cluster }}: a voter has lost its disk, or will when it stops"
-      description: The operator repairs one lost disk. See docs/operations/lost-disk.md.
+      description: The operator repairs one lost disk. See docs/operations/wrong-disk.md#one-lost-disk.
   - alert: ZkBackupFails
     expr: zkcluster_backup_healthy == 0
     for: 10m

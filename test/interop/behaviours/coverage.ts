@@ -1,6 +1,6 @@
 /**
  * Lists the behaviours of the checklist from the names of their tests. `node
- * test/interop/behaviours/coverage.ts --write` writes the table into docs/internals/behaviours.md,
+ * test/interop/behaviours/coverage.ts --write` writes the table into test/interop/README.md,
  * and coverage.test.ts compares it.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -10,7 +10,7 @@ export const LAST_ITEM = 243
 
 const FOLDERS = ['behaviours', 'clients', 'ensemble']
 const INTEROP = join(import.meta.dirname, '..')
-export const DOCUMENT: string = join(INTEROP, '..', '..', 'docs', 'internals', 'behaviours.md')
+export const DOCUMENT: string = join(INTEROP, 'README.md')
 
 const BEGIN = '<!-- tested: written by test/interop/behaviours/coverage.ts -->'
 const END = '<!-- end of tested -->'

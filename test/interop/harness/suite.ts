@@ -27,7 +27,7 @@ interface SuiteOptions extends ServerOptions {
 
 /**
  * Starts one server of each kind and runs the tests of `declare` against it. A test's name begins
- * with its number in the checklist of docs/internals/behaviours.md: `NN: promise`.
+ * with its number in the checklist of test/interop/README.md: `NN: promise`.
  */
 export function suite(
   name: string,
