@@ -1,10 +1,8 @@
 /**
  * Shows that the simulator can fail, with `npm run sim:mutants`. Each run loads the production code
  * with one mistake (`test/sim/mutants`), and plays seeds until a property does not hold. Exits with 1 if
- * a mistake stays unnoticed. The results go into the table of docs/internals/simulator.md, unless a
- * scene is given.
+ * a mistake stays unnoticed.
  */
-import { readFileSync, writeFileSync } from 'node:fs'
 import process from 'node:process'
 import { Worker } from 'node:worker_threads'
 import { readOptions } from '../../../lib/base/io/options.ts'
@@ -25,9 +23,6 @@ const HELP = `npm run sim:mutants -- [options]
   --seeds N      seeds until a mistake counts as unnoticed (300)
   --jobs N       threads (1)
 `
-const DOCS = 'docs/internals/simulator.md'
-const BEGIN = '<!-- written by npm run sim:mutants -->\n'
-const END = '<!-- end -->\n'
 
 function play(mutant: Mutant, seeds: number, scene: string): Promise<Result> {
   const workerData: MutantJob = { mutant, seeds, scene }
@@ -54,25 +49,6 @@ function play(mutant: Mutant, seeds: number, scene: string): Promise<Result> {
   })
 }
 
-function rowOf({ name, seeds, by }: Result): string {
-  return `| ${name} | ${seeds ?? 'not caught'} | ${by.split(': ')[0]} |`
-}
-
-/** Replaces the rows of these mistakes, and drops those of former ones. */
-function document(results: readonly Result[]): void {
-  const text = readFileSync(DOCS, 'utf8')
-  const [before = '', rest = ''] = text.split(BEGIN)
-  const [table = '', after] = rest.split(END)
-  if (after === undefined) throw new Error(`${DOCS} has no place for the table`)
-  const rows = MUTANTS.flatMap(({ name }) => {
-    const result = results.find(each => each.name === name)
-    if (result !== undefined) return [rowOf(result)]
-    return table.split('\n').filter(row => row.startsWith(`| ${name} |`))
-  })
-  const lines = ['', '| mistake | seeds | caught by |', '|---|---|---|', ...rows, '', '']
-  writeFileSync(DOCS, `${before}${BEGIN}${lines.join('\n')}${END}${after}`)
-}
-
 const options = readOptions(HELP, { only: '', scene: '', seeds: 300, jobs: 1 })
 const chosen = MUTANTS.filter(({ name }) => name.includes(options.only))
 const waiting = [...chosen]
@@ -83,7 +59,6 @@ async function work(): Promise<void> {
     results.push(result)
     const end = result.seeds === undefined ? 'NOT CAUGHT' : `${result.seeds} seeds, ${result.by}`
     process.stdout.write(`${result.name}: ${end}\n`)
-    if (options.scene === '') document(results)
   }
 }
 await Promise.all(Array.from({ length: Math.max(1, options.jobs) }, work))
