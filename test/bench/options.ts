@@ -7,6 +7,8 @@ export interface BenchOptions {
   readonly hasFloor: boolean
   /** A command that keeps the machine busy during the loads. */
   readonly beside: string | undefined
+  /** For paired rounds: the entry point of another build of ours. */
+  readonly against: string | undefined
   /** Regular expressions for the names of loads and scenarios. Empty: all. */
   readonly only: readonly RegExp[]
   readonly rounds: number
@@ -41,6 +43,9 @@ export const HELP = `npm run bench -- [options]
   --nodes N          znodes of the data set (default 1000000)
   --work FOLDER      where the servers keep their data (default test/bench/.work)
   --out FOLDER       where the results go (default test/bench/results)
+npm run bench -- paired [options]
+  light loads in 8 alternating rounds of 10 seconds, with intervals and a control
+  --against FILE     compares with the dist/node/main.js of another build instead
 npm run bench -- clients
   compares clients for Node.js instead of servers
 npm run bench -- kerberos
@@ -56,6 +61,7 @@ export function parseOptions(args: readonly string[], folder: string): BenchOpti
       quick: { type: 'boolean', default: false },
       floor: { type: 'boolean', default: false },
       beside: { type: 'string' },
+      against: { type: 'string' },
       only: { type: 'string', default: '' },
       rounds: { type: 'string' },
       seconds: { type: 'string' },
@@ -72,6 +78,7 @@ export function parseOptions(args: readonly string[], folder: string): BenchOpti
     isQuick,
     hasFloor: values.floor,
     beside: values.beside,
+    against: values.against,
     only: values.only
       .split(',')
       .filter(part => part !== '')

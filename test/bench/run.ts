@@ -10,11 +10,12 @@ import { ENSEMBLE_SCENARIOS } from './ensemble-scenarios.ts'
 import type { ScenarioName } from './goals.ts'
 import { LARGE_SCENARIO } from './large-scenario.ts'
 import type { LoadResult } from './load/measure.ts'
-import { applyLoad, runLoad } from './load/run-load.ts'
+import { prime, runLoad } from './load/run-load.ts'
 import { ENSEMBLE_LOADS, WORKLOADS } from './load/workloads.ts'
 import { MEMORY_SCENARIOS } from './memory-scenarios.ts'
 import { type BenchOptions, HELP, parseOptions } from './options.ts'
 import { startOtherWork } from './other-work.ts'
+import { benchPaired, PAIRED_DEFAULTS } from './paired.ts'
 import { watchSteal } from './proc.ts'
 import { type Results, thisMachine, toMarkdown } from './report.ts'
 import { SCENARIOS } from './scenarios.ts'
@@ -22,7 +23,6 @@ import { build, KINDS, type Kind, type LoadedKind } from './servers.ts'
 import { writeSummaries } from './summary.ts'
 
 const STANDALONE_SCENARIOS = [...SCENARIOS, ...MEMORY_SCENARIOS, LARGE_SCENARIO]
-const PRIME_WITH = ['get-d16', 'set-d16', 'mixed-50']
 
 async function main(args: readonly string[]): Promise<void> {
   if (args.includes('--help')) {
@@ -44,6 +44,12 @@ async function main(args: readonly string[]): Promise<void> {
     await benchBackups(join(import.meta.dirname, 'results'))
     return
   }
+  const words = args.length > 0 ? ['--', ...args.map(quoted)] : []
+  const command = ['npm run bench', ...words].join(' ')
+  if (args[0] === 'paired') {
+    const all = [...PAIRED_DEFAULTS, ...args.slice(1)]
+    return await benchPaired(parseOptions(all, import.meta.dirname), command)
+  }
   const options = parseOptions(args, import.meta.dirname)
   const startedAt = new Date().toISOString()
   const machine = thisMachine()
@@ -53,9 +59,6 @@ async function main(args: readonly string[]): Promise<void> {
   const loads = await runLoads(options)
   const scenarios = options.beside === undefined ? await runScenarios(options) : []
   rmSync(options.work, { recursive: true, force: true })
-  const command = ['npm run bench', ...(args.length > 0 ? ['--', ...args.map(quoted)] : [])].join(
-    ' ',
-  )
   const { members, observers } = options
   const isBusy = options.beside !== undefined
   const results: Results = {
@@ -104,7 +107,7 @@ async function runLoads(options: BenchOptions): Promise<Results['loads']> {
   )
   for (const server of servers) await server.start()
   const found: { kind: LoadedKind; result: LoadResult }[] = []
-  for (const server of servers) await prime(server, options)
+  for (const server of servers) await prime(server, options.primeMs)
   const endOtherWork = options.beside === undefined ? undefined : startOtherWork(options.beside)
   for (let round = 0; round < options.rounds; round++) {
     for (const workload of wanted) {
@@ -124,11 +127,6 @@ async function runLoads(options: BenchOptions): Promise<Results['loads']> {
   endOtherWork?.()
   for (const server of servers) await server.remove()
   return found
-}
-
-async function prime(server: BenchEnsemble, { primeMs }: BenchOptions): Promise<void> {
-  const timeMs = primeMs / PRIME_WITH.length
-  for (const name of PRIME_WITH) await applyLoad(name, server, `/prime-${name}`, timeMs)
 }
 
 async function runScenarios(options: BenchOptions): Promise<Results['scenarios']> {

@@ -51,6 +51,8 @@ export class BenchServer {
   readonly folder: string
   /** For Apache's next start. */
   heapMb: number = JVM_HEAP_MB
+  /** For our next start. */
+  entry: string = ENTRY
   #child: ChildProcess | undefined = undefined
   #exited: Promise<void> = Promise.resolve()
   #startedMs = 0
@@ -187,7 +189,8 @@ export class BenchServer {
 
   async #command(): Promise<readonly [string, readonly string[]]> {
     const config = join(this.folder, 'zoo.cfg')
-    if (this.kind === 'ours') return ['env', [ALLOCATOR_SETTING, process.execPath, ENTRY, config]]
+    if (this.kind === 'ours')
+      return ['env', [ALLOCATOR_SETTING, process.execPath, this.entry, config]]
     if (this.kind === 'bare') return [process.execPath, [BARE, config]]
     const { classPath } = await apachePeer()
     const heap = `-Xmx${this.heapMb}m`

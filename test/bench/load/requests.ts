@@ -10,6 +10,7 @@ import {
   getFrame,
   multiSetFrame,
   NOTHING,
+  PING,
   setFrame,
   syncFrame,
 } from './frames.ts'
@@ -65,6 +66,8 @@ function nextOf(
       return inTurn(perSession(childrenFrame))
     case 'sync':
       return inTurn(perSession(syncFrame))
+    case 'ping':
+      return inTurn(perSession(() => PING))
     case 'multi':
       return inTurn(perSession(parent => multiSetFrame(keysOf(parent, OPERATIONS_PER_MULTI), data)))
     case 'mixed':

@@ -30,6 +30,18 @@ export async function applyLoad(
   return runLoad(workloadNamed(name), { ports, pids, root, warmupMs: 0, timeMs })
 }
 
+const PRIME_WITH = ['get-d16', 'set-d16', 'mixed-50']
+
+/** Warms up the compilers of the servers. */
+export async function prime(
+  servers: Pick<LoadOptions, 'ports' | 'pids'>,
+  timeMs: number,
+): Promise<void> {
+  for (const name of PRIME_WITH) {
+    await applyLoad(name, servers, `/prime-${name}`, timeMs / PRIME_WITH.length)
+  }
+}
+
 async function runRequests(workload: Workload, options: LoadOptions): Promise<LoadResult> {
   const window = new Window()
   const requests = makeRequests(workload, options.root)

@@ -5,6 +5,7 @@ export type Kind =
   | 'exists'
   | 'children'
   | 'sync'
+  | 'ping'
   | 'set'
   | 'create'
   | 'createdelete'
