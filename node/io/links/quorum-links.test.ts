@@ -1,6 +1,7 @@
 /** Where a member accepts learners. */
 import { deepEqual, equal, notEqual } from 'node:assert/strict'
 import { after, test } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Log } from '../../../lib/base/ports.ts'
 import { type Membership, parseMembership } from '../../../lib/wire/config-string.ts'
 import { type Zxid, zxid } from '../../../lib/wire/ids.ts'
@@ -35,7 +36,7 @@ after(() => {
   for (const each of all) each.closeAll()
 })
 
-function links(me: number, port: number): QuorumLinks {
+function links(me: number, port: number, isLogBehind = () => false): QuorumLinks {
   const options = {
     me,
     listenOnAllIps: false,
@@ -48,7 +49,7 @@ function links(me: number, port: number): QuorumLinks {
     multiAddress: ONE_ADDRESS,
     newDatabase: () => undefined as never,
     backlogBytes: () => 2 ** 30,
-    isLogBehind: () => false,
+    isLogBehind,
     log: LOG,
   }
   const made = new QuorumLinks(options, leaderAt(port))
@@ -85,8 +86,11 @@ async function until(what: string, holds: () => boolean): Promise<void> {
   }
 }
 
-function pair(before: number): readonly [QuorumLinks, Events, QuorumLinks, Events] {
-  const [leader, learner] = [links(1, before), links(2, before)]
+function pair(
+  before: number,
+  isLogBehind?: () => boolean,
+): readonly [QuorumLinks, Events, QuorumLinks, Events] {
+  const [leader, learner] = [links(1, before), links(2, before, isLogBehind)]
   const [ofLeader, ofLearner] = [new Events(), new Events()]
   leader.reportTo(ofLeader as unknown as NetworkEvents)
   learner.reportTo(ofLearner as unknown as NetworkEvents)
@@ -146,6 +150,31 @@ test('packets leave at the end of the turn, or at once if urgent', async () => {
   equal(leader.traffic(link)?.queuedBytes, 0)
   learner.closeAll()
   leader.closeAll()
+})
+
+test('a learner reads no further proposals while its log is behind', {
+  timeout: 30_000,
+}, async () => {
+  const [port = 0] = await freePorts(1)
+  const counts: number[] = []
+  const isLogBehind = (): boolean => counts.length < 10 && counts.push(ofLearner.zxids.length) > 0
+  const [leader, ofLeader, learner, ofLearner] = pair(port, isLogBehind)
+  leader.listen('quorum')
+  await reachLeader(learner, ofLearner)
+  await until('a link', () => ofLeader.accepted.length === 1)
+  const sent = {
+    type: PacketType.proposal,
+    zxid: zxid(1n),
+    data: new Uint8Array(900),
+    authinfo: null,
+  }
+  leader.send(
+    ofLeader.accepted[0]!,
+    Array.from({ length: PACKETS }, () => sent),
+  )
+  leader.flush(true)
+  while (ofLearner.zxids.length < PACKETS) await pause(1, undefined, { ref: false })
+  deepEqual([counts.length, new Set(counts).size], [10, 1])
 })
 
 test('a long history arrives in pieces, and other work runs in between', async () => {

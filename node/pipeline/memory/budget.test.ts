@@ -118,6 +118,17 @@ test('clients get less when the process is larger than the sums explain', () => 
   assert.deepEqual([large.isOpen, small.isOpen], [false, true])
 })
 
+test('near its limit, a member keeps less for slow learners and for a slow disk', () => {
+  let usedBytes = 0
+  const { memory, review } = smallMember({ ...fixedMemory(256 * MIB), usedBytes: () => usedBytes })
+  review()
+  const { backlogMaxBytes, unwrittenMaxBytes } = memory
+  usedBytes = 255 * MIB
+  review()
+  assert.equal(memory.backlogMaxBytes, backlogMaxBytes / 4)
+  assert.ok(memory.unwrittenMaxBytes < unwrittenMaxBytes)
+})
+
 test('an address that floods the member with connections is refused, and pays first', () => {
   const { member, memory } = smallMember()
   const first = member.open('127.0.0.2')
