@@ -8,7 +8,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { hostname, setPriority, tmpdir } from 'node:os'
+import { setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
@@ -49,8 +49,7 @@ const BACKLOG_STEPS = 6
 type Row = readonly [string, string, string, boolean | undefined]
 
 export async function benchBackups(out: string): Promise<void> {
-  const startedAt = new Date().toISOString()
-  const { cpu, cores, loadAverage } = thisMachine()
+  const { cpu, cores } = thisMachine()
   await build()
   const rows: Row[] = []
   for (const measure of [restore, memory, costAndLoss]) {
@@ -61,9 +60,9 @@ export async function benchBackups(out: string): Promise<void> {
     rows.push(...found)
   }
   const page = [
-    `# Backups, ${startedAt}`,
+    '# Backups',
     '',
-    `${cpu}, ${cores} cores; load average ${loadAverage.toFixed(1)} at the start. \`npm run bench -- backups\``,
+    `${cpu}, ${cores} cores. \`npm run bench -- backups\``,
     '',
     'The archive is a folder. Archiver, members and load share the cores. Four ensembles take turns; figures are medians of the rounds.',
     '',
@@ -76,7 +75,7 @@ export async function benchBackups(out: string): Promise<void> {
     '',
   ].join('\n')
   process.stdout.write(`\n${page}`)
-  writeFileSync(join(out, `${startedAt.slice(0, 10)}-${hostname()}-backups.md`), page)
+  writeFileSync(join(out, 'backups.md'), page)
 }
 
 async function archiverOf(

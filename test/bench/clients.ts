@@ -4,7 +4,6 @@
  * the same zkcluster member.
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { connect } from '../../client/io/index.ts'
 import { startServer } from '../interop/harness/server.ts'
@@ -27,8 +26,7 @@ interface Sample extends ClientCost {
 
 export async function benchClients(out: string): Promise<void> {
   await build()
-  const startedAt = new Date().toISOString()
-  const { cpu, cores, loadAverage } = thisMachine()
+  const { cpu, cores } = thisMachine()
   const native = await nativeClient()
   const modules: readonly (readonly [ClientName, string])[] = [
     ['zkcluster', join(import.meta.dirname, '..', '..', 'dist', 'client', 'index.js')],
@@ -57,10 +55,10 @@ export async function benchClients(out: string): Promise<void> {
     await server.stop()
   }
   const page = [
-    `# Clients for Node.js, ${startedAt}`,
+    '# Clients for Node.js',
     '',
-    `${cpu}, ${cores} cores; Node.js ${native.nodeVersion}, for which the addon can be built; load`,
-    `average ${loadAverage.toFixed(1)} at the start. \`npm run bench -- clients\``,
+    `${cpu}, ${cores} cores; Node.js ${native.nodeVersion}, for which the addon can be built.`,
+    '`npm run bench -- clients`',
     '',
     `CPU per request in microseconds, user and system, of all threads; median of ${ROUNDS} rounds. Values`,
     'have 100 bytes. Goal: at most the CPU of the best other client, and half of it at 64 in flight.',
@@ -70,8 +68,7 @@ export async function benchClients(out: string): Promise<void> {
   ].join('\n')
   process.stdout.write(`\n${page}`)
   mkdirSync(out, { recursive: true })
-  const name = join(out, `${startedAt.slice(0, 10)}-${hostname()}-clients`)
-  writeFileSync(`${name}.md`, page)
+  writeFileSync(join(out, 'clients.md'), page)
 }
 
 function tableOf(samples: readonly Sample[]): readonly string[] {

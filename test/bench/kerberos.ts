@@ -4,7 +4,6 @@
  */
 import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { Tickets } from '../../lib/kerberos/io/tickets.ts'
@@ -99,13 +98,12 @@ function tableOf({ ours, apache }: Record<Kind, readonly Storm[]>): readonly str
 
 export async function benchKerberos(out: string): Promise<void> {
   await build()
-  const startedAt = new Date().toISOString()
-  const { cpu, cores, loadAverage } = thisMachine()
+  const { cpu, cores } = thisMachine()
   await Kdc.during({}, async kdc => {
     const page = [
-      `# Log-ins with Kerberos, ${startedAt}`,
+      '# Log-ins with Kerberos',
       '',
-      `${cpu}, ${cores} cores; load average ${loadAverage.toFixed(1)} at the start. \`npm run bench -- kerberos\``,
+      `${cpu}, ${cores} cores. \`npm run bench -- kerberos\``,
       '',
       `${CLIENTS} clients connect, open a session and log in at once: the first time after the server's start,`,
       `and ${WARM_ROUNDS} more times. Goals: at most Apache's CPU, and pings below 50 ms.`,
@@ -115,7 +113,7 @@ export async function benchKerberos(out: string): Promise<void> {
     ].join('\n')
     process.stdout.write(`\n${page}`)
     mkdirSync(out, { recursive: true })
-    writeFileSync(join(out, `${startedAt.slice(0, 10)}-${hostname()}-kerberos.md`), page)
+    writeFileSync(join(out, 'kerberos.md'), page)
   })
 }
 

@@ -53,20 +53,16 @@ export function thisMachine(): Machine {
 }
 
 export function toMarkdown(results: Results): string {
-  const { machine, stolen } = results
+  const { machine } = results
   const facts = [
     `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGb} GB`,
     `Linux ${machine.kernel}`,
     `Node.js ${machine.node}`,
-    `load average ${machine.loadAverage.toFixed(1)} at the start`,
-    ...(stolen === undefined ? [] : [`steal time ${(stolen * 100).toFixed(1)} %`]),
   ]
   return [
-    `# zkcluster ("ours") and Apache ZooKeeper 3.9.6, ${results.startedAt}`,
+    `## \`${results.command}\``,
     '',
-    `${facts.join('; ')}. \`${results.command}\``,
-    '',
-    ...introduction(results),
+    `${facts.join('; ')}.`,
     '',
     ...loadTable(results),
     ...floorTable(results),
@@ -74,16 +70,11 @@ export function toMarkdown(results: Results): string {
   ].join('\n')
 }
 
-function introduction({ members, observers }: Results): string[] {
-  const who = members === 1 ? 'Both servers' : 'Both ensembles'
-  const size = members === 1 ? '' : ` (each: ${members} voters, ${observers} observers)`
-  const whose = members === 1 ? 'of the server' : 'of all its members'
-  return [
-    `${who}${size} run at the same time with the same zoo.cfg and take turns. Every write is`,
-    `synced to disk. CPU is that ${whose} per operation (per notification for watch`,
-    'loads, per cycle for storm and ephemeral). On a busy machine only CPU and ratios are',
-    'meaningful. Goals are ratios ours / Apache unless they have a unit.',
-  ]
+export function configurationOf({ members, observers, isBusy }: Results): string {
+  const words = [members === 1 ? 'standalone' : `${members} voters`]
+  if (observers > 0) words.push(`${observers} observers`)
+  if (isBusy === true) words.push('busy')
+  return words.join(', ')
 }
 
 /** The goal, and whether it is met. */

@@ -2,8 +2,7 @@
  * `npm run bench`: compares our built server with Apache ZooKeeper. They take turns for each load.
  * Prints a table, and writes it to test/bench/results with every single run as JSON.
  */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { hostname } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { BenchEnsemble } from './ensemble.ts'
 import { ENSEMBLE_SCENARIOS } from './ensemble-scenarios.ts'
@@ -20,6 +19,7 @@ import { watchSteal } from './proc.ts'
 import { type Results, thisMachine, toMarkdown } from './report.ts'
 import { SCENARIOS } from './scenarios.ts'
 import { build, KINDS, type Kind, type LoadedKind } from './servers.ts'
+import { storeResults } from './stored-results.ts'
 import { writeSummaries } from './summary.ts'
 
 const STANDALONE_SCENARIOS = [...SCENARIOS, ...MEMORY_SCENARIOS, LARGE_SCENARIO]
@@ -72,16 +72,8 @@ async function main(args: readonly string[]): Promise<void> {
     loads,
     scenarios,
   }
-  const markdown = toMarkdown(results)
-  process.stdout.write(`\n${markdown}`)
-  mkdirSync(options.out, { recursive: true })
-  const size = members === 1 ? '' : `-${members}${observers === 0 ? '' : `+${observers}`}`
-  // With the time, a run of a few loads does not overwrite a whole run of the same day.
-  const when = startedAt.slice(0, 16).replace('T', '-').replace(':', '')
-  const name = join(options.out, `${when}-${hostname()}${size}${isBusy ? '-busy' : ''}`)
-  writeFileSync(`${name}.md`, markdown)
-  writeFileSync(`${name}.json`, `${JSON.stringify(results, undefined, 2)}\n`)
-  note(`written to ${name}.md and .json`)
+  process.stdout.write(`\n${toMarkdown(results)}`)
+  note(`written to ${storeResults(options.out, results)}`)
   writeSummaries()
 }
 

@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict'
-import { globSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { toMarkdown } from './report.ts'
-import { headline, missedGoals, type Run, summaryPages } from './summary.ts'
+import { withRun } from './stored-results.ts'
+import { headline, missedGoals, readRuns, summaryPages } from './summary.ts'
 
 /** These tests take the runs that are in the tree, so that a new measurement breaks none. */
-const RUNS = globSync(join(import.meta.dirname, 'results', '*.json')).map(
-  path => ({ ...JSON.parse(readFileSync(path, 'utf8')), page: path }) as Run,
-)
+const RUNS = readRuns()
 
 test('the pages show the results that are in the tree', () => {
   for (const [path, text] of summaryPages()) {
@@ -24,7 +22,7 @@ test('the list has a row for each goal that the page of a run marks as missed', 
   }
 })
 
-test('a range begins with the worst load, and a newer run replaces an older one', () => {
+test('a range begins with the worst load', () => {
   const run = RUNS.find(({ loads, isBusy }) => loads.length > 20 && isBusy !== true)!
   const rangeOf = (row: string): number[] => {
     const found = new RegExp(`${row}.*?([\\d.]+) \\([\\w-]+\\) to ([\\d.]+)`).exec(headline([run]))
@@ -33,10 +31,14 @@ test('a range begins with the worst load, and a newer run replaces an older one'
   const [slowest, fastest] = rangeOf('writes per second')
   const [longest, shortest] = rangeOf('p99')
   assert.ok(slowest! < fastest! && longest! > shortest!)
-  const swapped = run.loads.map(({ kind, result }) => ({
-    kind: kind === 'ours' ? ('apache' as const) : ('ours' as const),
-    result,
-  }))
-  const newer = { ...run, startedAt: '2027-01-01', loads: swapped }
-  assert.equal(headline([newer, run]), headline([newer]))
+})
+
+test('a run replaces the loads and scenarios that it has measured, and keeps the others', () => {
+  const { loads, ...rest } = RUNS.find(each => each.loads.length > 20)!
+  const { scenarios } = RUNS.find(each => each.scenarios.length > 0)!
+  const whole = { ...rest, loads, scenarios }
+  const partial = { ...rest, loads: loads.slice(0, 1), scenarios: [] }
+  const others = loads.filter(({ result }) => result.name !== loads[0]?.result.name)
+  assert.deepEqual(withRun([whole], partial), [{ ...whole, loads: others }, partial])
+  assert.deepEqual(withRun([whole, partial], whole), [whole])
 })

@@ -1,12 +1,13 @@
 /**
- * Writes the headline figures of the README and the list of missed goals from results/. Of several
- * runs of a load or scenario, the newest counts. `npm run bench` and `npm run docs` run this.
+ * Writes the headline figures of the README and the list of missed goals from results/.
+ * `npm run bench` and `npm run docs` run this.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { figureGoal, isRead, loadGoal } from './goals.ts'
 import { type Workload, workloadNamed } from './load/workloads.ts'
-import { digits, loadRatio, type NumberField, type Results } from './report.ts'
+import { configurationOf, digits, loadRatio, type NumberField, type Results } from './report.ts'
+import { readResults } from './stored-results.ts'
 
 const RESULTS = join(import.meta.dirname, 'results')
 
@@ -28,50 +29,33 @@ interface Figure {
   readonly apache: number
 }
 
-function readRuns(): readonly Run[] {
-  return globSync('*.json', { cwd: RESULTS }).map(file => ({
-    ...(JSON.parse(readFileSync(join(RESULTS, file), 'utf8')) as Results),
-    page: `${basename(file, '.json')}.md`,
-  }))
-}
-
-/** The items of all runs. An item replaces that of an older run with the same size and key. */
-function newest<Item>(
-  runs: readonly Run[],
-  itemsOf: (run: Run) => readonly (readonly [string, Item])[],
-): readonly Item[] {
-  const sorted = runs.toSorted((a, b) => a.startedAt.localeCompare(b.startedAt))
-  const keyed = sorted.flatMap(run =>
-    itemsOf(run).map(([key, item]) => [`${sizeOf(run)} ${key}`, item] as const),
-  )
-  return [...new Map(keyed).values()]
+export function readRuns(): readonly Run[] {
+  const files = globSync('*.json', { cwd: RESULTS }).sort()
+  return files.flatMap(file => {
+    const page = `${basename(file, '.json')}.md`
+    return readResults(join(RESULTS, file)).map(run => ({ ...run, page }))
+  })
 }
 
 function loadsOf(runs: readonly Run[]): readonly Load[] {
-  return newest(runs, run =>
-    run.loads.map(({ result: { name } }) => [name, { run, workload: workloadNamed(name) }]),
-  )
+  return runs.flatMap(run => {
+    const names = new Set(run.loads.map(({ result }) => result.name))
+    return [...names].map(name => ({ run, workload: workloadNamed(name) }))
+  })
 }
 
 function figuresOf(runs: readonly Run[]): readonly Figure[] {
-  return newest(runs, run =>
+  return runs.flatMap(run =>
     run.scenarios
       .filter(({ kind }) => kind === 'ours')
       .flatMap(({ name: scenario, figures }) => {
         const other = run.scenarios.find(one => one.name === scenario && one.kind === 'apache')
         return Object.entries(figures).map(([name, ours]) => {
           const apache = other?.figures[name] ?? Number.NaN
-          return [`${scenario} ${name}`, { run, scenario, name, ours, apache }] as const
+          return { run, scenario, name, ours, apache }
         })
       }),
   )
-}
-
-function sizeOf({ members, observers, isBusy }: Results): string {
-  const words = [members === 1 ? 'standalone' : `${members} voters`]
-  if (observers > 0) words.push(`${observers} observers`)
-  if (isBusy === true) words.push('busy')
-  return words.join(', ')
 }
 
 const rowOf = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`
@@ -83,7 +67,7 @@ function tableOf(head: readonly string[], rows: readonly (readonly string[])[]):
 export function missedGoals(runs: readonly Run[]): string {
   const rows: string[][] = []
   const add = (run: Run, what: string, result: string, goal: string): void =>
-    void rows.push([`[${sizeOf(run)}](results/${run.page})`, what, result, goal])
+    void rows.push([`[${configurationOf(run)}](results/${run.page})`, what, result, goal])
   for (const { run, workload } of loadsOf(runs)) {
     const { name } = workload
     const { cpu = Infinity, throughput = 0, p99 = Infinity } = loadGoal(workload, run)
@@ -154,11 +138,13 @@ export function headline(runs: readonly Run[]): string {
   const ranges = RANGES.map(([words, field, counts]) => [
     words,
     ...sizes.map(size => {
-      const chosen = loads.filter(({ run, workload }) => sizeOf(run) === size && counts(workload))
+      const chosen = loads.filter(
+        ({ run, workload }) => configurationOf(run) === size && counts(workload),
+      )
       return rangeOf(chosen, field)
     }),
   ])
-  const figures = figuresOf(runs).filter(({ run }) => sizes.includes(sizeOf(run)))
+  const figures = figuresOf(runs).filter(({ run }) => sizes.includes(configurationOf(run)))
   const events = EVENTS.flatMap(([scenario, name, words]) =>
     figures
       .filter(figure => figure.scenario === scenario && figure.name === name)
