@@ -16,6 +16,8 @@ export interface Claimant {
 
 /** What a leader says about its ensemble. */
 export interface Identity {
+  /** Its quorum ports, as in a header. */
+  readonly members: string
   /** Apache's ensembles have none. */
   readonly ensemble: string | undefined
   readonly epoch: number
@@ -46,6 +48,11 @@ export function seemsWrittenBy(timeline: Timeline, identity: Identity): boolean 
   return elections >= 0 && elections < ELECTIONS_MAX
 }
 
+/** Clones of an ensemble's disks have its identity and its zxids, but other addresses. */
+export function isElsewhere({ header }: Timeline, members: string): boolean {
+  return header?.members?.split(',').every(each => !members.split(',').includes(each)) ?? false
+}
+
 function isOpenTo({ header }: Timeline, { owner }: Claimant): boolean {
   return header?.owner === undefined || header.owner === owner
 }
@@ -54,20 +61,20 @@ function headToReplace({ timelines }: Catalog, { takeOver }: Claimant): Timeline
   return headsOf(timelines).find(({ name }) => name === takeOver)
 }
 
-/** The timeline that the archiver tries to continue. Undefined `identity`: no leader has answered. */
+/** The timeline that the archiver tries to continue. Until a leader answers, it knows only `members`. */
 export function ownTimeline(
   catalog: Catalog,
   claimant: Claimant,
-  identity: Identity | undefined,
+  known: Identity | Identity['members'],
 ): Timeline | undefined {
-  const { timelines } = catalog
   if (headToReplace(catalog, claimant) !== undefined) return undefined
-  return timelines.findLast(
-    each =>
-      isOpenTo(each, claimant) &&
-      (identity === undefined || seemsWrittenBy(each, identity)) &&
-      replacementOf(timelines, each.name) === undefined,
+  // An ensemble that fits only an earlier timeline of a history has left that history.
+  const open = catalog.timelines.filter(
+    each => isOpenTo(each, claimant) && !mustLeave(catalog, each.name, claimant),
   )
+  if (typeof known === 'string') return open.findLast(each => !isElsewhere(each, known))
+  const own = open.filter(each => seemsWrittenBy(each, known))
+  return own.findLast(each => !isElsewhere(each, known.members)) ?? own.at(-1)
 }
 
 export function entryOf(catalog: Catalog, claimant: Claimant, identity: Identity): Entry {
@@ -139,7 +146,9 @@ export function placeAfter({ timelines }: Catalog, parent: Timeline, isGap: bool
 /** Of a timeline that ends all lines. Only that of its own ensemble still expires. */
 export function placeInstead(catalog: Catalog, head: Timeline, identity: Identity): Placement {
   const { timelines } = catalog
-  const own = timelines.findLast(each => hasIdentity(each, identity))
+  const own = timelines.findLast(
+    each => hasIdentity(each, identity) && !isElsewhere(each, identity.members),
+  )
   const placement = placeAfter(catalog, own ?? head, false)
   const replaces = timelines.map(({ name }) => name)
   return { ...placement, follows: own && placement.follows, replaces }

@@ -10,6 +10,7 @@ import {
   hasIdentity,
   hasOutlived,
   type Identity,
+  isElsewhere,
   type Placement,
   placeAfter,
   placeInstead,
@@ -98,18 +99,21 @@ async function admitAfter(
   if (!descends && (await lacksData(store, line, candidate))) {
     return refused('whose data this ensemble does not have', true)
   }
-  const isGap =
-    descends &&
-    seemsWrittenBy(parent, candidate) &&
-    contradicts !== parent.name &&
-    tree.database.lastZxid >= parent.end
   const hasSeenItEnd = former?.name === parent.name && parent.end <= former.tip.zxid
+  const isAlike = descends && seemsWrittenBy(parent, candidate)
+  const mayBeClone = isAlike && !hasSeenItEnd && isElsewhere(parent, candidate.members)
+  const isGap =
+    isAlike &&
+    !mayBeClone &&
+    contradicts !== parent.name &&
+    line.every(each => each.history !== parent.history || each.end <= tree.database.lastZxid)
   if (!hasSeenItEnd && !(isSame && isGap)) {
     if (descends && hasOutlived(parent, candidate, Date.now())) {
       return refused('which still served after this ensemble began', true)
     }
     if (!(await areSilent(options, catalog, [parent]))) {
-      return refused('whose archiver still writes', false)
+      // A clone that kept asking would get in at the next restart of that archiver.
+      return refused('whose archiver still writes', mayBeClone)
     }
   }
   return { catalog, placement: placeAfter(catalog, parent, isGap) }

@@ -10,7 +10,14 @@ import { timelineIn } from '../catalog.ts'
 import { messageOf, unlessDamage } from '../errors.ts'
 import { HistoryBreak, type Taken } from '../follower.ts'
 import { keyOf, OWNERS, timelineName } from '../names.ts'
-import { adopted, type Claimant, type Identity, ownTimeline, type Placement } from '../ownership.ts'
+import {
+  adopted,
+  type Claimant,
+  type Identity,
+  isElsewhere,
+  ownTimeline,
+  type Placement,
+} from '../ownership.ts'
 import type { HeaderFields } from '../records.ts'
 import { firstTerms } from '../retention-agreement.ts'
 import { timeOf } from '../segment-log.ts'
@@ -147,12 +154,21 @@ export class Recorder {
     this.#link?.close(new Error(`another timeline has taken the place of ${writer.name}`))
   }
 
+  #members(): string {
+    return this.#options.ensemble.addresses().map(printHostPort).join()
+  }
+
+  #identityOf({ follower: { ensemble, epoch } }: Link): Identity {
+    return { ensemble, epoch, members: this.#members() }
+  }
+
   /** Finds the timeline to continue. Without one, the next link asks for a whole tree. */
   async #resume(): Promise<void> {
     const { store, log } = this.#options
-    const own = ownTimeline(await readCatalog(store), this.#options, this.#identity)
+    const members = this.#members()
+    const own = ownTimeline(await readCatalog(store), this.#options, this.#identity ?? members)
     const broken = this.#broken?.writer
-    if (own === undefined || own.name === broken?.name) return
+    if (own === undefined || own.name === broken?.name || isElsewhere(own, members)) return
     const place = { store, outbox: this.#outbox }
     const header = adopted(own, this.#options)
     this.#writer = await TimelineWriter.resume(place, own, header).catch(unlessDamage)
@@ -184,7 +200,7 @@ export class Recorder {
     this.#linkFailure = `the link to the leader ${leader} has ended: ${messageOf(error)}`
     log[signal.aborted ? 'info' : 'warn']('the link has ended', { leader, why: messageOf(error) })
     if (!(error instanceof HistoryBreak)) return follower.isUpToDate
-    this.#identity = { ensemble: follower.ensemble, epoch: follower.epoch }
+    this.#identity = this.#identityOf(link)
     this.#broken = writer && { writer, error }
     this.#writer = undefined
     return true
@@ -200,9 +216,9 @@ export class Recorder {
       this.#isFull = this.#outbox.bytes + writer.heldBytes > this.#options.bufferBytes
     },
     upToDate: (link, tree) => {
-      const { ensemble, epoch, members } = link.follower
-      this.#identity = { ensemble, epoch }
+      const { epoch, members } = link.follower
       this.#options.onMembers(members)
+      this.#identity = this.#identityOf(link)
       if (tree !== undefined) this.#begin(link, tree)
       else if (this.#writer !== undefined) this.#accept(this.#writer)
       else return link.close(new Error('the archiver has left its timeline'))
@@ -228,17 +244,17 @@ export class Recorder {
 
   /** Transactions wait in the outbox until the timeline is admitted. */
   #begin(link: Link, tree: Taken): void {
-    const { ensemble, epoch } = link.follower
+    const identity = this.#identityOf(link)
     const writtenMs = Math.max(tree.timeMs, tree.database.lastWrite().timeMs)
     const timeMs = Math.max(Date.now(), writtenMs)
     const name = timelineName(timeMs, randomInt(2 ** 31))
     const broken = this.#broken
     const contradicts = broken?.error.cause === 'other-history' ? broken.writer.name : undefined
     const first = { database: tree.database, timeMs }
-    const candidate = { name, ensemble, epoch, tree: first, contradicts, former: this.#proven }
+    const candidate = { ...identity, name, tree: first, contradicts, former: this.#proven }
     const place = { store: this.#options.store, outbox: this.#outbox }
     this.leaderClock.see(writtenMs)
-    this.#writer = TimelineWriter.begin(place, name, ensemble, first, async writer => {
+    this.#writer = TimelineWriter.begin(place, name, identity.ensemble, first, async writer => {
       const result = await this.#enter(candidate)
       if ('began' in result) {
         this.#accept(writer)
@@ -257,7 +273,7 @@ export class Recorder {
   }
 
   async #enter(candidate: Candidate): Promise<HeaderFields | Refusal> {
-    const { store, owner, intervalMs, retentionMs, ensemble, log } = this.#options
+    const { store, owner, intervalMs, retentionMs, log } = this.#options
     const admitted = await admit(this.#options, candidate)
     if ('refusal' in admitted) return admitted
     const [{ placement, catalog }, { name, tree }] = [admitted, candidate]
@@ -269,7 +285,7 @@ export class Recorder {
       began: timeText(tree.timeMs),
       firstZxid: hex(tree.database.lastZxid),
       ensemble: candidate.ensemble,
-      members: ensemble.addresses().map(printHostPort).join(),
+      members: candidate.members,
       owner,
       intervalMs,
       ...firstTerms(retentionMs, beforeGap?.header),

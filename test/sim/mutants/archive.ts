@@ -110,6 +110,13 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     scene: 'second archiver',
   },
   {
+    name: 'a clone of the disks passes for its original',
+    file: 'archive/ownership.ts',
+    find: "!members.split(',').includes(each)",
+    replace: 'false',
+    scene: 'are cloned',
+  },
+  {
     name: 'a lost window leaves no trace',
     file: 'archive/retention.ts',
     find: 'oldestMs > dueMs',

@@ -76,11 +76,11 @@ export class SimEnsemble {
   #epoch: number
   #counter = 0
 
-  constructor(world: World, line: string, database: Database, isApache: boolean) {
+  constructor(world: World, line: string, database: Database, id: bigint | undefined) {
     this.#world = world
     this.line = line
     this.database = database
-    this.#id = isApache ? undefined : BigInt(world.random.int(2 ** 30)) * 2n + 3n
+    this.#id = id
     this.#epoch = epochOf(database.lastZxid) + 1
     this.moments = [
       { zxid: database.lastZxid, timeMs: 0, digest: database.tree.digest, entry: null },
@@ -90,6 +90,14 @@ export class SimEnsemble {
       else if (!this.isIdle && world.random.chance(20)) this.write()
       else this.#broadcast(PacketType.ping, null)
     })
+  }
+
+  /** Starts on a copy of the disks, which hold this earlier tree and the same identity. */
+  fromDisks(line: string, database: Database): SimEnsemble {
+    const copy = new SimEnsemble(this.#world, line, database, this.#id)
+    copy.moments.unshift(...this.moments.filter(({ zxid }) => zxid <= database.lastZxid))
+    copy.moments.pop()
+    return copy
   }
 
   write(body: TxnBody = this.#change()): void {

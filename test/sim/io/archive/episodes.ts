@@ -60,6 +60,11 @@ async function copyOfProduction(stage: Stage, line: string): Promise<SimEnsemble
   return stage.ensemble(line, (await stage.restore(stage.production.ensemble)).database)
 }
 
+async function cloneOfProduction(stage: Stage, line: string): Promise<SimEnsemble> {
+  const { ensemble } = stage.production
+  return ensemble.fromDisks(line, (await stage.restore(ensemble)).database)
+}
+
 function ownKeys({ bucket, production }: Stage, rest: string): readonly string[] {
   return bucket.keys(new RegExp(`${production.statuses()[0]?.timeline}/${rest}`))
 }
@@ -130,11 +135,33 @@ export const EPISODES: Readonly<Record<string, (stage: Stage) => Promise<void>>>
     await intrude(stage, site)
   },
 
+  async 'the disks are cloned'(stage) {
+    await intrude(stage, stage.site(await cloneOfProduction(stage, 'clone'), PRODUCTION))
+  },
+
+  async 'older disks are put back after two gaps'(stage) {
+    const { production } = stage
+    const { ensemble } = production
+    const { database } = await stage.restore(ensemble)
+    for (let gaps = 0; gaps < 2; gaps++) {
+      ensemble.elect()
+      for (let i = 0; i < 25; i++) ensemble.write()
+      await stage.settle()
+    }
+    await loseProduction(stage)
+    production.ensemble = ensemble.fromDisks(PRODUCTION, database)
+    for (let i = 0; i < 40; i++) production.ensemble.write()
+    stage.resume()
+    await sleep(2 * MINUTE_MS)
+    if (production.statuses()[0]?.reason === 'NotOwner') await stage.takeOver()
+  },
+
   async 'a copy passes for a successor, and the original returns'(stage) {
     const { production, checker } = stage
     await production.endArchivers()
     production.ensemble.isIdle = stage.random.chance(50)
-    const drill = stage.site(await copyOfProduction(stage, 'drill'), PRODUCTION)
+    const copy = stage.random.pick([copyOfProduction, cloneOfProduction])
+    const drill = stage.site(await copy(stage, 'drill'), PRODUCTION)
     checker.owners.add('drill')
     drill.startArchiver({ retentionMs: DAY_MS })
     await sleep(MINUTE_MS)
@@ -144,9 +171,7 @@ export const EPISODES: Readonly<Record<string, (stage: Stage) => Promise<void>>>
     const answer = await checker.restore(NEWEST)
     const asks = typeof answer === 'string' && /znodes.*last write/.test(answer)
     checker.expect(asks, 'descent', 'a restore has chosen one side of a fork')
-    const [, takeOver] = /--take-over (\S+)/.exec(production.statuses()[0]?.message ?? '') ?? []
-    await production.endArchivers()
-    production.startArchiver({ takeOver })
+    await stage.takeOver()
     await stage.pass(2 * MINUTE_MS)
     checker.owners.delete('drill')
     await stage.pass(MINUTE_MS)

@@ -23,6 +23,7 @@ export class Site {
   readonly #world: World
   readonly #owner: string | undefined
   readonly #store: Store
+  readonly #hostName: string
   readonly #processes: Process[] = []
   #clockErrorMs = 0
 
@@ -31,6 +32,7 @@ export class Site {
     this.ensemble = ensemble
     this.#owner = owner
     this.#store = store
+    this.#hostName = ensemble.line
   }
 
   get hasRightClock(): boolean {
@@ -55,7 +57,7 @@ export class Site {
       after(1, onReady)
       return new Connection(host, this.ensemble) as unknown as Socket
     }
-    const addresses = [{ host: this.ensemble.line, port: 2888 }]
+    const addresses = [{ host: this.#hostName, port: 2888 }]
     onHost(host, () => {
       const archiver = new Archiver({
         store: this.#store,

@@ -42,7 +42,8 @@ export class Stage {
   /** An empty one, or one that is restored or recovered with this tree. */
   ensemble(line: string, database?: Database): SimEnsemble {
     if (database) database.lastZxid = makeZxid(unseenEpoch(epochOf(database.lastZxid), trueMs()), 0)
-    return new SimEnsemble(this.#world, line, database ?? newDatabase(), this.#isApache)
+    const id = this.#isApache ? undefined : BigInt(this.random.int(2 ** 30)) * 2n + 3n
+    return new SimEnsemble(this.#world, line, database ?? newDatabase(), id)
   }
 
   site(ensemble: SimEnsemble, owner: string): Site {
@@ -88,6 +89,14 @@ export class Stage {
     const state = await this.checker.expectNewest('descent', ensemble, this.#archived)
     if (state === undefined) throw new DeadEnd()
     return state
+  }
+
+  /** Restarts the archiver of production with the option that its status advises. */
+  async takeOver(): Promise<void> {
+    const { production } = this
+    const [, takeOver] = /--take-over (\S+)/.exec(production.statuses()[0]?.message ?? '') ?? []
+    await production.endArchivers()
+    production.startArchiver({ takeOver })
   }
 
   /** Starts the archiver of production, unless one runs. */
