@@ -33,7 +33,7 @@ void test('a member that refuses the connection is shown with its lack of memory
 
 void test('without an AdminServer, status asks mntr and says what it has not checked', async () => {
   const srvr = 'Zookeeper version: 3.9.6-zkcluster-1\nMode: standalone\n'
-  const mntr = 'zk_memory_used_bytes\t9\nzk_memory_refusal_bytes\t9\n'
+  const mntr = `${'zk_other\t0\n'.repeat(20_000)}zk_memory_used_bytes\t9\nzk_memory_refusal_bytes\t9\n`
   assert.match(await printed('status', { srvr, mntr }), /is short of memory: the tree needs 9 B/)
   assert.match(await printed('status', { srvr }), /^Not checked: disk and memory\. /m)
   const apache = await printed('status', { srvr: srvr.replace('zkcluster', 'abc') })

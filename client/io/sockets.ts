@@ -95,7 +95,8 @@ function reasonOf(error: Error & { readonly library?: string; readonly reason?: 
 }
 
 const PROBE_MS = 2000
-const ANSWER_MAX_BYTES = 10_000
+/** Enough for `mntr`, and for `cons` with thousands of clients. */
+const ANSWER_MAX_BYTES: number = 4 << 20
 
 /**
  * The state that a server reports. `isServing` is also true if the server does not allow the query.
