@@ -26,7 +26,11 @@ const IDLE: Workload = {
   keys: 0,
 }
 
-const FIGURES: readonly (readonly [title: string, field: NumberField, divisor: number])[] = [
+const FIGURES: readonly (readonly [
+  title: string,
+  field: NumberField | 'rssBytes',
+  divisor: number,
+])[] = [
   ['requests a second', 'operationsPerSecond', 1],
   ['CPU per request, us', 'cpuUs', 1],
   ['median latency, us', 'p50Us', 1],
