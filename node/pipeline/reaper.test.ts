@@ -88,6 +88,17 @@ test('196, 197, 199: an emptied container is deleted with an event, an unused on
   member.checkRecovery()
 })
 
+test('deletions of long paths wait for those that are in flight', () => {
+  const { member, client, timers } = world(10_000)
+  for (let i = 0; i < 4; i++) used(client, `/${i}`.padEnd(300_000, 'x'))
+  timers.look()
+  for (const left of [2, 0]) {
+    timers.later.shift()!.callback()
+    member.settle()
+    assert.equal(member.database.tree.containers.size, left)
+  }
+})
+
 function createTtl(client: TestClient, path: string): void {
   client.ask(OpCode.createTtl, writer => {
     proto.createRequest.write(writer, { path, data: null, acl: ACL, flags: 5 })
@@ -185,7 +196,9 @@ test('containers and TTL znodes are due at the specified time', () => {
   const apply = (timeMs: number, body: Parameters<Database['apply']>[0]['body']) =>
     database.apply({ clientId: SESSION, cxid: 1, zxid: zxid(next++), timeMs, body, digest: null })
   const due = (nowMs: number, neverUsedMs: number = 0): string[] =>
-    reapable(database.tree, { nowMs, neverUsedMs }).sort()
+    reapable(database.tree, { nowMs, neverUsedMs })
+      .map(id => database.tree.path(id))
+      .sort()
   apply(1000, createTxn('/used', OpCode.createContainer, 0, 1))
   apply(1000, createTxn('/unused', OpCode.createContainer, 0, 2))
   apply(1000, createTxn('/ttl', OpCode.createTtl, 500, 3))

@@ -1,13 +1,15 @@
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import type { Config } from '../config/config.ts'
 import { Field } from '../tree/columns.ts'
-import { type DataTree, NOT_FOUND } from '../tree/data-tree.ts'
+import type { DataTree } from '../tree/data-tree.ts'
 import { ttlOf } from '../tree/owner.ts'
 import type { Pipeline } from './pipeline.ts'
 import { proposeReap } from './prepare.ts'
 
 /** Deletions are spread evenly; one wake-up makes those of this many milliseconds. */
 const WAKE_UP_MS = 100
+/** Of the paths whose deletions are in flight. */
+const IN_FLIGHT_CHARACTERS_MAX = 500_000
 
 /**
  * Deletes containers that became empty and TTL znodes that have expired (client.md "Container and
@@ -18,7 +20,9 @@ export class Reaper {
   readonly #timers: Timers
   readonly #options: Config['limits']['containers']
   readonly #check: Alarm
-  #due: string[] = []
+  /** Ids, because the paths may be as large as the tree. */
+  #due: number[] = []
+  readonly #inFlight = { characters: 0, untilZxid: 0n }
   #next: Alarm | undefined = undefined
 
   constructor(pipeline: Pipeline, timers: Timers) {
@@ -36,7 +40,7 @@ export class Reaper {
 
   #look(): void {
     if (this.#due.length > 0) return
-    this.#due = reapable(this.#pipeline.database.tree, this.#rules())
+    this.#due = reapable(this.#pipeline.database.tree, this.#rules()).reverse()
     if (this.#due.length > 0) this.#reapSome()
   }
 
@@ -47,20 +51,26 @@ export class Reaper {
 
   #reapSome(): void {
     const perWakeUp = Math.max(1, Math.floor((this.#options.maxPerMinute * WAKE_UP_MS) / 60_000))
-    // Minutes may pass between the scan and the deletion. A TTL znode that was written since then
-    // has not expired.
-    const { tree } = this.#pipeline.database
-    const rules = this.#rules()
-    const batch = this.#due.splice(0, perWakeUp).filter(path => {
-      const node = tree.find(path)
-      return node !== NOT_FOUND && isReapable(tree, node, rules)
-    })
-    this.#pipeline.turn(() => {
-      for (const path of batch) proposeReap(this.#pipeline, path)
-    })
+    this.#pipeline.turn(() => this.#propose(perWakeUp))
     if (this.#due.length === 0) return
     const pauseMs = Math.max(1, (60_000 * perWakeUp) / Math.max(1, this.#options.maxPerMinute))
     this.#next = this.#timers.after(pauseMs, () => this.#reapSome())
+  }
+
+  #propose(count: number): void {
+    const { tree, lastZxid } = this.#pipeline.database
+    const [rules, inFlight] = [this.#rules(), this.#inFlight]
+    if (lastZxid >= inFlight.untilZxid) inFlight.characters = 0
+    for (let i = 0; i < count && inFlight.characters < IN_FLIGHT_CHARACTERS_MAX; i++) {
+      const node = this.#due.pop()
+      if (node === undefined) return
+      // Minutes may pass after the scan. The znode may have changed, or its id may be another's.
+      if (!tree.columns.has(node) || !isReapable(tree, node, rules)) continue
+      const path = tree.path(node)
+      proposeReap(this.#pipeline, path)
+      inFlight.characters += path.length
+      inFlight.untilZxid = this.#pipeline.lastProposed
+    }
   }
 }
 
@@ -71,14 +81,14 @@ interface ReapRules {
 }
 
 /**
- * Paths of containers and TTL znodes that are due for deletion (client.md "Container and TTL
+ * Ids of containers and TTL znodes that are due for deletion (client.md "Container and TTL
  * nodes"). The caller proposes a deleteContainer for each; its preparation checks the state
  * again.
  */
-export function reapable(tree: DataTree, rules: ReapRules): string[] {
-  const due: string[] = []
+export function reapable(tree: DataTree, rules: ReapRules): number[] {
+  const due: number[] = []
   for (const nodes of [tree.containers, tree.ttlNodes]) {
-    for (const node of nodes) if (isReapable(tree, node, rules)) due.push(tree.path(node))
+    for (const node of nodes) if (isReapable(tree, node, rules)) due.push(node)
   }
   return due
 }

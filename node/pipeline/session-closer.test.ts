@@ -60,6 +60,20 @@ for (const [at, where] of ['the leader', 'a learner'].entries()) {
   })
 }
 
+test('a session with few but long paths ends in steps too', () => {
+  const ensemble = new TestEnsemble(1)
+  lead(ensemble.leader)
+  const client = owner(ensemble, 0, 0)
+  for (let i = 0; i < 30; i++) {
+    client.create(`/${i}`.padEnd(100_000, 'x'), null, CreateMode.ephemeral)
+    ensemble.settle()
+  }
+  client.ask(OpCode.closeSession)
+  ensemble.settle()
+  assert.equal(step(ensemble), 3)
+  finish(ensemble)
+})
+
 test('sessions that expire together end in turns, each in one transaction', () => {
   const ensemble = new TestEnsemble(1)
   lead(ensemble.leader)

@@ -5,11 +5,15 @@
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import { Ring } from '../../lib/base/ring.ts'
 import { NO_ZXID, type SessionId } from '../../lib/wire/ids.ts'
+import { Field } from '../tree/columns.ts'
+import type { DataTree } from '../tree/data-tree.ts'
 import type { Closer, Pipeline } from './pipeline.ts'
 import { proposeEnding, proposeEphemeralDeletion } from './prepare.ts'
 
 /** So many deletions are in flight at most. A session with no more ends in one transaction. */
 export const CLOSED_AT_ONCE_MAX = 5000
+/** A deletion holds several copies of its path, so a longer path counts as several deletions. */
+const USUAL_PATH_BYTES = 256
 const POLL_MS = 1
 
 interface Closing {
@@ -17,6 +21,16 @@ interface Closing {
   /** Proposes the closeSession. */
   readonly close: () => void
   isRecorded: boolean
+}
+
+/** The number of deletions that the end of the session counts as. It is exact up to the maximum. */
+function weightOf({ columns, ephemerals }: DataTree, session: SessionId): number {
+  let weight = ephemerals.countOf(session)
+  for (const node of ephemerals.of(session)) {
+    if (weight > CLOSED_AT_ONCE_MAX) break
+    weight += Math.floor(columns.get(node, Field.pathLength) / USUAL_PATH_BYTES)
+  }
+  return weight
 }
 
 export class SessionCloser implements Closer {
@@ -65,7 +79,7 @@ export class SessionCloser implements Closer {
   #closeAtOnce(id: SessionId, close: () => void): boolean {
     const { database } = this.#pipeline
     if (database.lastZxid >= this.#untilZxid) this.#inFlight = 0
-    const count = database.tree.ephemerals.countOf(id)
+    const count = weightOf(database.tree, id)
     if (this.#inFlight + count > CLOSED_AT_ONCE_MAX) return false
     close()
     if (count > 0) this.#proposed(count)

@@ -107,6 +107,9 @@ function compareOldZnodes(
   return result
 }
 
+/** The paths of a deep chain of ancestors may be as large as the tree. */
+const ANCESTOR_PATH_MAX = 2048
+
 /** A znode as the former tree has it. */
 interface Witness {
   readonly path: string
@@ -134,6 +137,7 @@ function newestChanges(tree: DataTree, committed: bigint): readonly Witness[] {
   while (ids[0] !== ROOT) ids.unshift(ancestorOf(tree, tree.path(ids[0]!)))
   return ids
     .filter(id => changedAt(id) <= committed)
+    .filter(id => id === newest || tree.columns.get(id, Field.pathLength) <= ANCESTOR_PATH_MAX)
     .map(id => ({ path: tree.path(id), stat: tree.stat(id) }))
 }
 

@@ -72,7 +72,7 @@ export class DataTree extends Znodes {
   }
 
   override get footprintBytes(): number {
-    return super.footprintBytes + this.acls.footprintBytes
+    return super.footprintBytes + this.acls.footprintBytes + this.quotas.footprintBytes
   }
 
   acl(id: number): readonly Acl[] {

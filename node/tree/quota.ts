@@ -25,8 +25,9 @@ interface Size {
   bytes: number
 }
 
-/** Subtrees whose size is cached. When there are more, the cache starts again. */
+/** Subtrees whose size is cached, and the length of their paths. Above either, the cache starts again. */
 const SIZES_MAX = 1000
+const SIZES_CHARACTERS_MAX = 1_000_000
 
 /** Which subtrees have a quota, and what they use (client.md "Quotas"). */
 export class Quotas {
@@ -39,6 +40,8 @@ export class Quotas {
    * members, and every later replay of their logs.
    */
   readonly #sizes = new Map<string, Size>()
+  #sizesCharacters = 0
+  #subjectsCharacters = 0
 
   constructor(znodes: Znodes, replaceData: (id: number, data: Uint8Array) => void) {
     this.#znodes = znodes
@@ -48,6 +51,11 @@ export class Quotas {
   /** Changes need not be reported here. */
   get isEmpty(): boolean {
     return this.#subjects.size === 0 && this.#sizes.size === 0
+  }
+
+  /** The paths of the subjects are a second copy, with up to two bytes for a character. */
+  get footprintBytes(): number {
+    return 2 * this.#subjectsCharacters
   }
 
   get subjects(): Iterable<string> {
@@ -77,7 +85,7 @@ export class Quotas {
   created(path: string, dataLength: number): void {
     this.#resize(path, 1, dataLength)
     const limited = quotaSubject(path, LIMITS_NAME)
-    if (limited !== undefined) this.#subjects.add(limited)
+    if (limited !== undefined) this.#addSubject(limited)
     const counted = quotaSubject(path, STATS_NAME)
     if (counted !== undefined) this.#recount(counted)
     this.#charge(path, 1, dataLength)
@@ -86,7 +94,9 @@ export class Quotas {
   deleted(path: string, dataLength: number): void {
     this.#resize(path, -1, -dataLength)
     const limited = quotaSubject(path, LIMITS_NAME)
-    if (limited !== undefined) this.#subjects.delete(limited)
+    if (limited !== undefined && this.#subjects.delete(limited)) {
+      this.#subjectsCharacters -= limited.length
+    }
     this.#charge(path, -1, -dataLength)
   }
 
@@ -99,13 +109,14 @@ export class Quotas {
   /** After a load: registers every path with a limits znode, and counts its usage again. */
   rebuild(): void {
     this.#subjects.clear()
-    this.#sizes.clear()
+    this.#subjectsCharacters = 0
+    this.#clearSizes()
     const top = this.#znodes.find(QUOTA_PATH)
     if (top < 0) return
     for (const id of subtree(this.#znodes, top)) {
       const subject = quotaSubject(this.#znodes.path(id), LIMITS_NAME)
       if (subject === undefined) continue
-      this.#subjects.add(subject)
+      this.#addSubject(subject)
       this.#recount(subject)
     }
   }
@@ -150,10 +161,23 @@ export class Quotas {
     this.#store(subject, { ...usage, count: usage.count + count, bytes: usage.bytes + bytes })
   }
 
+  #addSubject(subject: string): void {
+    if (!this.#subjects.has(subject)) this.#subjectsCharacters += subject.length
+    this.#subjects.add(subject)
+  }
+
+  #clearSizes(): void {
+    this.#sizes.clear()
+    this.#sizesCharacters = 0
+  }
+
   #recount(subject: string): void {
     let size = this.#sizes.get(subject)
     if (size === undefined) {
-      if (this.#sizes.size === SIZES_MAX) this.#sizes.clear()
+      if (this.#sizes.size === SIZES_MAX || this.#sizesCharacters > SIZES_CHARACTERS_MAX) {
+        this.#clearSizes()
+      }
+      this.#sizesCharacters += subject.length
       size = this.#count(subject)
       this.#sizes.set(subject, size)
     }

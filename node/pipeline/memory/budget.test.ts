@@ -118,6 +118,21 @@ test('clients get less when the process is larger than the sums explain', () => 
   assert.deepEqual([large.isOpen, small.isOpen], [false, true])
 })
 
+test('the path of a quota counts for the tree until the quota is deleted', () => {
+  const { member } = smallMember()
+  const [client, { tree }] = [member.connect(), member.database]
+  const folder = '/zookeeper/quota/'.padEnd(100_000, 'q')
+  client.create(folder)
+  member.settle()
+  const before = tree.footprintBytes
+  client.create(`${folder}/zookeeper_limits`)
+  member.settle()
+  assert.ok(tree.footprintBytes > before + 290_000)
+  client.delete(`${folder}/zookeeper_limits`)
+  member.settle()
+  assert.equal(tree.footprintBytes, before)
+})
+
 test('near its limit, a member keeps less for slow learners and for a slow disk', () => {
   let usedBytes = 0
   const { memory, review } = smallMember({ ...fixedMemory(256 * MIB), usedBytes: () => usedBytes })

@@ -45,7 +45,7 @@ export const GREEDS: Readonly<Record<string, (random: TestRandom) => Greed>> = {
   'small znodes': random => creates(0, 0, CreateMode.persistent, anySize(random, LONGEST)),
   ephemerals: random =>
     creates(
-      anySize(random, 2000),
+      anySize(random, 100_000),
       anySize(random, 20_000),
       CreateMode.ephemeral,
       anySize(random, LONGEST),

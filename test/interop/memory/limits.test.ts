@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
+import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { Client, ok, op } from '../harness/client.ts'
 import { type Server, startServer } from '../harness/server.ts'
 import { until } from '../harness/wait.ts'
@@ -42,6 +43,15 @@ void describe('a member whose parent group has 256 MiB', WITH_GROUPS, () => {
     bystander.destroy()
     await server.stop()
     groups.stop()
+  })
+
+  void test('ends a session whose long paths fill the tree', async () => {
+    const owner = await Client.connect(server.port, { timeOut: TIMEOUT_MS })
+    for (let i = 0; i < 1100; i++) {
+      ok(await owner.create(`/${i}`.padEnd(100_000, 'x'), { flags: CreateMode.ephemeral }))
+    }
+    await owner.close()
+    assert.equal(await figure('ephemerals_count'), 0)
   })
 
   void test('lists a tree that is full of long names', async () => {
