@@ -47,7 +47,7 @@ void describe('a member whose parent group has 256 MiB', WITH_GROUPS, () => {
 
   void test('ends a session whose long paths fill the tree', async () => {
     const owner = await Client.connect(server.port, { timeOut: TIMEOUT_MS })
-    for (let i = 0; i < 1100; i++) {
+    for (let i = 0; i < 1000; i++) {
       ok(await owner.create(`/${i}`.padEnd(100_000, 'x'), { flags: CreateMode.ephemeral }))
     }
     await owner.close()

@@ -150,7 +150,7 @@ export const EPISODES: Readonly<Record<string, (stage: Stage) => Promise<void>>>
     }
     await loseProduction(stage)
     production.ensemble = ensemble.fromDisks(PRODUCTION, database)
-    for (let i = 0; i < 40; i++) production.ensemble.write()
+    for (let i = 0; i < 80; i++) production.ensemble.write()
     stage.resume()
     await sleep(2 * MINUTE_MS)
     if (production.statuses()[0]?.reason === 'NotOwner') await stage.takeOver()
