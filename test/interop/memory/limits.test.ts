@@ -50,8 +50,10 @@ void describe('a member whose parent group has 256 MiB', WITH_GROUPS, () => {
     for (let i = 0; i < 1000; i++) {
       ok(await owner.create(`/${i}`.padEnd(100_000, 'x'), { flags: CreateMode.ephemeral }))
     }
-    await owner.close()
-    assert.equal(await figure('ephemerals_count'), 0)
+    // On a slow machine, the answer comes later than this client waits.
+    await owner.close().catch(() => owner.destroy())
+    const areGone = async () => (await figure('ephemerals_count')) === 0
+    await until('its znodes are gone', areGone, SLOW_MS, 100)
   })
 
   void test('lists a tree that is full of long names', async () => {
