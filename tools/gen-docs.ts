@@ -26,7 +26,7 @@ const TOPICS: readonly (readonly [title: string, ...tables: object[]])[] = [
   ['TLS', TABLES.certReload, TABLES.tls, TABLES.memberTls],
   ['AdminServer', TABLES.admin],
   ['Dashboard', TABLES.dashboard],
-  ['Metrics', TABLES.metrics],
+  ['Metrics', TABLES.metrics, TABLES.metricsTls],
   ['Features', TABLES.features],
 ]
 

@@ -30,6 +30,8 @@ export interface Member {
   readonly role: MemberRole
   /** Undefined unless the line itself contains it: clientPort may be in the static file. */
   readonly clientAddress: HostPort | undefined
+  /** For TLS clients. Apache's master branch reads such a line, and 3.9 refuses it. */
+  readonly secureClientAddress?: HostPort
 }
 
 /** A hierarchical quorum: `group.<id>=1:2:3`. */
@@ -70,7 +72,7 @@ export const ANY_HOST = '0.0.0.0'
 
 const MEMBER_FORM =
   'host:quorumPort:electionPort[:participant|observer][|host:quorumPort:electionPort...]' +
-  '[;[clientHost:]clientPort]'
+  '[;[clientHost:]clientPort][;[clientHost:]secureClientPort]'
 
 /**
  * The value of a `server.<id>=` line. If `multiAddress` is false, more than one address is refused.
@@ -78,7 +80,7 @@ const MEMBER_FORM =
  */
 export function parseMember(id: PeerId, value: string, multiAddress: boolean): Member {
   const parts = splitAt(value.trim(), ';')
-  if (parts.length > 2) throw badMember(id, value, 'it has more than one ";"')
+  if (parts.length > 3) throw badMember(id, value, 'it has more than two ";"')
   const addresses: QuorumAddress[] = []
   let role: MemberRole | undefined
   for (const text of parts[0]!.split('|')) {
@@ -93,12 +95,13 @@ export function parseMember(id: PeerId, value: string, multiAddress: boolean): M
     throw badMember(id, value, 'several addresses need multiAddress.enabled=true')
   }
   addresses.sort((a, b) => (a.host < b.host ? -1 : a.host > b.host ? 1 : 0))
-  const client = parts[1]
+  const [, client, secure] = parts
   return {
     id,
     addresses,
     role: role ?? 'participant',
-    clientAddress: client === undefined ? undefined : parseClient(id, value, client.trim()),
+    clientAddress: client ? parseClient(id, value, client.trim()) : undefined,
+    ...(secure ? { secureClientAddress: parseClient(id, value, secure.trim()) } : {}),
   }
 }
 
@@ -364,8 +367,11 @@ export function printMember(member: Member): string {
   const addresses = member.addresses
     .map(a => `${printHost(a.host)}:${a.quorumPort}:${a.electionPort}`)
     .join('|')
-  const client = member.clientAddress
-  return `${addresses}:${member.role}${client === undefined ? '' : `;${printHostPort(client)}`}`
+  const { clientAddress: plain, secureClientAddress: secure } = member
+  const parts = [`${addresses}:${member.role}`]
+  if (plain ?? secure) parts.push(plain === undefined ? '' : printHostPort(plain))
+  if (secure !== undefined) parts.push(printHostPort(secure))
+  return parts.join(';')
 }
 
 /** All lines except the version, in the order in which Apache prints them. */
@@ -456,6 +462,7 @@ function endpointsOf(member: Member): string[] {
     endpoints.push({ host, port: quorumPort }, { host, port: electionPort })
   }
   if (member.clientAddress !== undefined) endpoints.push(member.clientAddress)
+  if (member.secureClientAddress !== undefined) endpoints.push(member.secureClientAddress)
   return endpoints.filter(({ host }) => !isAnyHost(host) && !isLoopback(host)).map(printHostPort)
 }
 

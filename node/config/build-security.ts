@@ -12,13 +12,18 @@ import type { Given } from './settings.ts'
 /** The SASL user whose password may be set outside the JAAS file. */
 const SUPER_USER = 'super'
 
-export function buildAuth(read: Read, sections: SaslSections, findings: Findings): AuthConfig {
-  const { auth, client, clientPort } = read
+export function buildAuth(
+  read: Read,
+  sections: SaslSections,
+  hasSecurePort: boolean,
+  findings: Findings,
+): AuthConfig {
+  const { auth, client } = read
   const { digest, sasl, enforce } = auth
   if (sasl.isRequired && enforce.schemes.some(scheme => scheme !== 'sasl')) {
     findings.warn('sessionRequireClientSASLAuth=true: enforce.auth.schemes has no effect with it')
   }
-  const hasTlsPort = client.portUnification || (clientPort.securePort ?? 0) > 0
+  const hasTlsPort = client.portUnification || hasSecurePort
   const isKerberos = sections.isKerberos(sasl.section)
   return {
     ...auth,
@@ -87,6 +92,35 @@ export function buildTls(
     // Disabling the first disables both, as in Apache.
     clientHostnameVerification: keys.clientHostnameVerification && hostnameVerification,
     reloadCertFiles: read.certReload[side],
+  }
+}
+
+/** For `metricsProvider.httpsPort`. Scrapers are not checked by their host names. */
+export function buildMetricsTls({ metricsTls: keys, tls }: Read, findings: Findings): TlsConfig {
+  const prefix = 'metricsProvider.ssl.'
+  const keyStore = buildStore(keys.keyStore, `${prefix}keyStore`, findings)
+  const trustStore = buildStore(keys.trustStore, `${prefix}trustStore`, findings)
+  if (keyStore === undefined) {
+    findings.problem(`metricsProvider.httpsPort: expected ${prefix}keyStore.location`)
+  }
+  if (trustStore === undefined && keys.needsCertificate) {
+    findings.problem(
+      `metricsProvider.httpsPort: expected ${prefix}trustStore.location, or ${prefix}need.client.auth=false`,
+    )
+  }
+  const isWanted = keys.wantsCertificate && trustStore !== undefined
+  return {
+    ...keys,
+    keyStore,
+    trustStore,
+    clientAuth: keys.needsCertificate ? 'need' : isWanted ? 'want' : 'none',
+    protocol: undefined,
+    hostnameVerification: false,
+    clientHostnameVerification: false,
+    allowReverseDnsLookup: false,
+    handshakeDetectionTimeoutMs: tls.handshakeDetectionTimeoutMs,
+    trustsPublicAuthorities: false,
+    reloadCertFiles: true,
   }
 }
 

@@ -1,11 +1,13 @@
 /** Builds the parts of Config that differ from the values of the tables. */
 import { memberOf } from '../../lib/wire/config-string.ts'
-import { buildQuorumSasl } from './build-security.ts'
+import { buildMetricsTls, buildQuorumSasl } from './build-security.ts'
 import type { AdminConfig, Config, LimitsConfig, MetricsConfig, QuorumConfig } from './config.ts'
 import type { Ensemble } from './ensemble.ts'
 import { PROMETHEUS_PROVIDER } from './keys/admin.ts'
 import type { Read } from './keys.ts'
+import type { Findings } from './problems.ts'
 import type { SaslSections } from './sasl-users.ts'
+import type { Given } from './settings.ts'
 
 /** A standalone member has no local sessions: Apache reads these keys in an ensemble only. */
 export function buildSessions({ sessions, basic }: Read, hasOthers: boolean): Config['sessions'] {
@@ -45,9 +47,19 @@ export function buildAdmin({ admin, dashboard: keys }: Read): AdminConfig {
   return { ...admin, dashboard, hasTls: hasPort && (admin.forceHttps || admin.portUnification) }
 }
 
-export function buildMetrics({ metrics }: Read): MetricsConfig {
-  const isPrometheus = metrics.provider === PROMETHEUS_PROVIDER
-  return { ...metrics, provider: isPrometheus ? 'prometheus' : 'default' }
+export function buildMetrics(read: Read, given: Given, findings: Findings): MetricsConfig {
+  const { metrics } = read
+  if (metrics.provider !== PROMETHEUS_PROVIDER) {
+    return { ...metrics, provider: 'default', ports: [], tls: undefined }
+  }
+  const https = metrics.httpsPort < 0 ? undefined : metrics.httpsPort
+  const hasHttp = https === undefined || given.has('metricsProvider.httpPort')
+  const http = hasHttp ? metrics.address.port : undefined
+  const ports = [...new Set([http, https])]
+    .filter(port => port !== undefined)
+    .map(port => ({ port, hasTls: port === https, isPlaintextAllowed: port === http }))
+  const tls = https === undefined ? undefined : buildMetricsTls(read, findings)
+  return { ...metrics, provider: 'prometheus', ports, tls }
 }
 
 /** Id of a member without a myid; validation has reported that. */

@@ -95,6 +95,16 @@ export interface AdminConfig extends Values<AdminKeys> {
 
 export interface MetricsConfig extends Omit<Values<MetricsKeys>, 'provider'> {
   readonly provider: 'default' | 'prometheus'
+  /** Empty unless the provider is Prometheus. */
+  readonly ports: readonly MetricsPort[]
+  /** Undefined: no port has HTTPS. */
+  readonly tls: TlsConfig | undefined
+}
+
+interface MetricsPort {
+  readonly port: number
+  readonly hasTls: boolean
+  readonly isPlaintextAllowed: boolean
 }
 
 export interface StoreConfig {

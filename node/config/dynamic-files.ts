@@ -22,20 +22,22 @@ export function nextConfigPath(configPath: string): string {
 
 /**
  * zoo.cfg after the members have moved to a file of their own. It has no server, group, weight
- * and peerType lines. It also has no clientPort and clientPortAddress if the server line of this
- * member has the client address. Comments are lost, the order of keys is kept. `text` is the
+ * and peerType lines. It also has no keys for those client addresses that the server line of this
+ * member has. Comments are lost, the order of keys is kept. `text` is the
  * content of the file, not Config.configText, which lacks the secrets.
  */
 export function rewriteZooCfg(
   text: string,
   dynamicPath: string,
   hasClientAddressInLine: boolean,
+  hasSecureAddressInLine: boolean = false,
 ): string {
   const lines: string[] = []
   for (const [key, value] of parseProperties(text).entries) {
     if (/^(server\.|group|weight)/.test(key)) continue
     if (key === 'peerType' || key === 'dynamicConfigFile' || key === 'version') continue
     if (hasClientAddressInLine && /^clientPort(Address)?$/.test(key)) continue
+    if (hasSecureAddressInLine && /^secureClientPort(Address)?$/.test(key)) continue
     lines.push(printProperty(key, value))
   }
   lines.push(printProperty('dynamicConfigFile', dynamicPath))

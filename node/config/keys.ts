@@ -10,7 +10,14 @@ import {
   QuorumSectionKeys,
   QuorumTlsKeys,
 } from './keys/quorum.ts'
-import { AuditKeys, AuthKeys, CertReloadKeys, MemberTlsKeys, TlsKeys } from './keys/security.ts'
+import {
+  AuditKeys,
+  AuthKeys,
+  CertReloadKeys,
+  MemberTlsKeys,
+  MetricsTlsKeys,
+  TlsKeys,
+} from './keys/security.ts'
 import { StorageKeys } from './keys/storage.ts'
 import { UNUSED_KEYS } from './keys/unused.ts'
 
@@ -36,6 +43,7 @@ class Tables {
   admin: AdminKeys = new AdminKeys()
   dashboard: DashboardKeys = new DashboardKeys()
   metrics: MetricsKeys = new MetricsKeys()
+  metricsTls: MetricsTlsKeys = prefixed('metricsProvider.ssl.', new MetricsTlsKeys())
   features: FeatureKeys = new FeatureKeys()
 }
 

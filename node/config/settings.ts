@@ -102,10 +102,13 @@ export class Settings {
     { min, max, raiseTo }: Extract<KeyType, { kind: 'integer' }>,
   ): number | undefined {
     if (text === '' && (isProperty(key) || !this.#given.has(key.name))) return undefined
+    const intervalMs = key.unit === 'hours' ? parseInterval(text) : undefined
+    if (intervalMs !== undefined) return intervalMs
     const parsed = isProperty(key) ? decode(text) : parse(text)
     const isValid = parsed !== undefined && parsed >= min && parsed <= max
     if (!isValid) {
-      const valid = `expected a whole number from ${min} to ${max}`
+      const units = key.unit === 'hours' ? ', alone or with ms, s, m, h or d' : ''
+      const valid = `expected a whole number from ${min} to ${max}${units}`
       this.#findings.problem(`${shown(key.name, text)}: ${valid}`)
       if (key.default === '') return undefined
     } else if (parsed < raiseTo) {
@@ -167,6 +170,21 @@ export class Settings {
 /** Whether Apache reads the value with the lenient rules for system properties. */
 function isProperty({ source }: Key): boolean {
   return source === 'property' || source === 'jvm'
+}
+
+const SUFFIX_MS: ReadonlyMap<string, number> = new Map([
+  ['ms', 1],
+  ['s', 1000],
+  ['m', 60_000],
+  ['h', 3_600_000],
+  ['d', 86_400_000],
+])
+
+/** A time with a unit, such as `30m`, in milliseconds (Apache's `Time.parseTimeInterval`). */
+function parseInterval(text: string): number | undefined {
+  const [, count, suffix = ''] = /^([+-]?\d{1,10})([a-z]+)$/.exec(text.toLowerCase()) ?? []
+  const unitMs = SUFFIX_MS.get(suffix)
+  return unitMs === undefined ? undefined : Number(count) * unitMs
 }
 
 /** As Java's Integer.parseInt. */

@@ -286,8 +286,9 @@ function portsAreDistinct({ config, findings }: Facts): void {
   }
   add('the client port', config.client.plain)
   add('secureClientPort', config.client.secure)
-  if (config.metrics.provider === 'prometheus') {
-    add('metricsProvider.httpPort', config.metrics.address)
+  for (const { port, isPlaintextAllowed } of config.metrics.ports) {
+    const key = isPlaintextAllowed ? 'httpPort' : 'httpsPort'
+    add(`metricsProvider.${key}`, { ...config.metrics.address, port })
   }
   const { dashboard, address } = config.admin
   if (dashboard?.port !== undefined) add('dashboard.port', { ...address, port: dashboard.port })
@@ -375,6 +376,7 @@ function dataIsSafe({ config, findings }: Facts): void {
  * are not resolved here.
  */
 export function resolveClientAddress(
+  portKey: string,
   fromKeys: HostPort | undefined,
   line: HostPort,
   serverId: number,
@@ -384,7 +386,7 @@ export function resolveClientAddress(
   const isSamePort = fromKeys.port === line.port
   if (isSamePort && (isAnyHost(fromKeys.host) || fromKeys.host === line.host)) return line
   const both =
-    `clientPort and clientPortAddress say ${printHostPort(fromKeys)}, server.${serverId} ` +
+    `${portKey} and ${portKey}Address say ${printHostPort(fromKeys)}, server.${serverId} ` +
     `says ${printHostPort(line)}`
   const mayBeSame = !isAnyHost(line.host) && (isName(fromKeys.host) || isName(line.host))
   if (isSamePort && mayBeSame) {

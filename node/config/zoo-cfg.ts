@@ -58,6 +58,7 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
   const hasOthers = isDistributed(ensemble, features.standaloneEnabled)
   const quorum = hasOthers ? buildQuorum(read, ensemble, sections) : undefined
   const { port, host, securePort, secureHost } = clientPort
+  const secure = clientAddress('secureClientPort', securePort, secureHost, ensemble, findings)
   const asked: Config = {
     configPath: input.path,
     configText: redactProperties(input.text, isSecret, HIDDEN),
@@ -66,16 +67,16 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
     tickTimeMs: basic.tickTimeMs,
     client: {
       ...read.client,
-      plain: plainAddress(listenAddress('clientPort', port, host, findings), ensemble, findings),
-      secure: listenAddress('secureClientPort', securePort, secureHost, findings),
+      plain: clientAddress('clientPort', port, host, ensemble, findings),
+      secure,
     },
     sessions: buildSessions(read, hasOthers),
     storage: buildStorage(read),
     limits: buildLimits(read),
     throttle: read.throttle,
-    auth: buildAuth(read, sections, findings),
+    auth: buildAuth(read, sections, secure !== undefined, findings),
     admin: buildAdmin(read),
-    metrics: buildMetrics(read),
+    metrics: buildMetrics(read, given, findings),
     audit: read.audit,
     tls: {
       client: buildTls(read, 'client', given, findings),
@@ -102,22 +103,23 @@ function isDistributed({ membership }: Ensemble, standaloneEnabled: boolean): bo
   return voters > 1 || (voters === 1 && (!standaloneEnabled || isRecovered))
 }
 
-/**
- * The server line has precedence over clientPort and clientPortAddress, which must not contradict
- * it.
- */
-function plainAddress(
-  fromKeys: HostPort | undefined,
+/** The server line has precedence over the keys, which must not contradict it. */
+function clientAddress(
+  portKey: 'clientPort' | 'secureClientPort',
+  port: number | undefined,
+  host: string | undefined,
   ensemble: Ensemble,
   findings: Findings,
 ): HostPort | undefined {
+  const fromKeys = listenAddress(portKey, port, host, findings)
   if (ensemble.serverId === undefined) return fromKeys
-  const line = memberOf(ensemble.membership, ensemble.serverId)?.clientAddress
+  const own = memberOf(ensemble.membership, ensemble.serverId)
+  const line = portKey === 'clientPort' ? own?.clientAddress : own?.secureClientAddress
   if (line === undefined) return fromKeys
   // A reconfig may have changed the address since. It removes these keys only from a writable
   // zoo.cfg.
   if (ensemble.isKept) return line
-  return resolveClientAddress(fromKeys, line, ensemble.serverId, findings)
+  return resolveClientAddress(portKey, fromKeys, line, ensemble.serverId, findings)
 }
 
 function listenAddress(

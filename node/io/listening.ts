@@ -44,15 +44,15 @@ export async function listenToHttp(
   pod: PodFacts | undefined,
 ): Promise<HttpPorts> {
   const { config } = member
-  const metrics = config.metrics.provider === 'prometheus' ? await startMetrics(member) : undefined
+  const metrics = config.metrics.provider === 'prometheus' ? await startMetrics(member) : []
   const gateway = await gatewayOf(member)
   const ownPort = config.admin.dashboard?.port
   const shared = ownPort === undefined ? gateway : undefined
   const admin = config.admin.enabled ? await startAdmin(member, pod, shared) : undefined
   const dashboard =
     ownPort === undefined ? undefined : await startDashboard(member, gateway, ownPort)
-  const http = [metrics, admin, dashboard].filter(running => running !== undefined)
-  return { http, adminPort: admin?.port, metricsPort: metrics?.port }
+  const http = [...metrics, admin, dashboard].filter(running => running !== undefined)
+  return { http, adminPort: admin?.port, metricsPort: metrics[0]?.port }
 }
 
 /**
@@ -60,13 +60,13 @@ export async function listenToHttp(
  * after it has joined its ensemble, and would join and leave with each restart.
  */
 export async function checkMetricsPort({ config, isLaptop, log }: OpenMember): Promise<void> {
-  const { metrics } = config
-  if (metrics.provider !== 'prometheus' || isLaptop) return
-  const { host, port } = metrics.address
-  try {
-    await (await listen(createServer(), host, port)).close()
-  } catch (error) {
-    endWithoutMetrics(port, error, log)
+  if (isLaptop) return
+  for (const { port } of config.metrics.ports) {
+    try {
+      await (await listen(createServer(), config.metrics.address.host, port)).close()
+    } catch (error) {
+      endWithoutMetrics(port, error, log)
+    }
   }
 }
 
@@ -76,7 +76,8 @@ function endWithoutMetrics(port: number, error: unknown, log: Log): never {
 }
 
 /** Loads the exporter only if configured, since it takes longer to load than all the rest here. */
-async function startMetrics({ config, isLaptop, server, log }: OpenMember): Promise<RunningServer> {
+async function startMetrics(member: OpenMember): Promise<readonly RunningServer[]> {
+  const { config, isLaptop, server, security, log } = member
   const { metrics } = config
   const { makePrometheusExporter, startPrometheusServer } = await import('./http/prometheus.ts')
   const exporter = await makePrometheusExporter(
@@ -87,14 +88,22 @@ async function startMetrics({ config, isLaptop, server, log }: OpenMember): Prom
     server.view,
   )
   server.view.prometheus = exporter
-  const { host, port: wanted } = metrics.address
-  try {
-    return await fromPort(isLaptop, wanted, port =>
-      startPrometheusServer(exporter, server.pipeline.ports.slices, host, port),
-    )
-  } catch (error) {
-    endWithoutMetrics(wanted, error, log)
-  }
+  const { slices } = server.pipeline.ports
+  return Promise.all(
+    metrics.ports.map(({ port: wanted, hasTls, isPlaintextAllowed }) => {
+      const tls = hasTls ? security.metrics : undefined
+      return fromPort(isLaptop, wanted, port =>
+        startPrometheusServer(
+          exporter,
+          slices,
+          metrics.address.host,
+          port,
+          tls,
+          isPlaintextAllowed,
+        ),
+      ).catch((error: unknown) => endWithoutMetrics(wanted, error, log))
+    }),
+  )
 }
 
 export async function listenToClients(member: OpenMember): Promise<MovingPort | undefined> {
@@ -117,7 +126,7 @@ export async function listenToClients(member: OpenMember): Promise<MovingPort | 
   }
 }
 
-/** This port never moves, because no server line lists it. */
+/** If a reconfig changes this port in the server line, it moves at the next start. */
 export async function listenToSecureClients(member: OpenMember): Promise<Listening | undefined> {
   const { config, server, security, log } = member
   const { secure } = config.client

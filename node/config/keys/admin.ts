@@ -86,6 +86,14 @@ export class MetricsKeys {
     choice(DEFAULT_PROVIDER, [DEFAULT_PROVIDER, NULL_PROVIDER, PROMETHEUS_PROVIDER]),
   )
   address: MetricsAddressKeys = new MetricsAddressKeys()
+  /**
+   * Port for HTTPS, as in Apache's master branch; -1: none. With it, plain HTTP is served only if
+   * `httpPort` is set. Both may be the same port.
+   */
+  httpsPort: Key<number> = zooCfg(
+    'metricsProvider.httpsPort',
+    integerValue(-1, '', { ...PORTS, min: -1 }),
+  )
   /** Include metrics of the process and of Node.js. */
   exportRuntimeInfo: Key<boolean> = zooCfg('metricsProvider.exportJvmInfo', booleanValue(true))
 }

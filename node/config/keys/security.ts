@@ -217,6 +217,21 @@ export class MemberTlsKeys extends TlsKeys {
   )
 }
 
+const TLS_KEYS = new TlsKeys()
+
+/** The names follow `metricsProvider.ssl.`. */
+export class MetricsTlsKeys {
+  keyStore: StoreKeys = TLS_KEYS.keyStore
+  trustStore: StoreKeys = TLS_KEYS.trustStore
+  /** Scrapers must present a certificate. */
+  needsCertificate: Key<boolean> = property('need.client.auth', booleanValue(true))
+  /** Scrapers are asked for a certificate. */
+  wantsCertificate: Key<boolean> = property('want.client.auth', booleanValue(true))
+  enabledProtocols: Key<readonly string[]> = TLS_KEYS.enabledProtocols
+  cipherSuites: Key<readonly string[]> = TLS_KEYS.cipherSuites
+  allowWeakCertificates: Key<boolean> = TLS_KEYS.allowWeakCertificates
+}
+
 export class CertReloadKeys {
   /** Reload key and trust store of the client port when their files change. */
   client: Key<boolean> = property('client.certReload', booleanValue(true))

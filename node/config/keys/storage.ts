@@ -18,7 +18,7 @@ class PurgeKeys {
   )
   /**
    * Time between purges of old snapshots and logs. There is also one after each snapshot. 0 or
-   * less: never.
+   * less: never. The number may have a unit, as in Apache's master branch: ms, s, m, h or d.
    */
   intervalMs: Key<number> = zooCfg('autopurge.purgeInterval', signedInteger(0, 'hours'))
 }

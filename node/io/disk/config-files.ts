@@ -118,7 +118,12 @@ export class DynamicConfigFiles implements ConfigFiles {
     if (isFirst) await copyFile(this.#configPath, backup)
     const own = membership.members.find(member => member.id === this.#quorum.serverId)
     const text = readText(this.#configPath)
-    const rewritten = rewriteZooCfg(text, path, own?.clientAddress !== undefined)
+    const rewritten = rewriteZooCfg(
+      text,
+      path,
+      own?.clientAddress !== undefined,
+      own?.secureClientAddress !== undefined,
+    )
     // zoo.cfg may contain passwords, so keep its permissions.
     const { mode } = await stat(this.#configPath)
     await writeDurably(this.#configPath, rewritten, mode & 0o777)

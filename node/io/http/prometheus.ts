@@ -21,9 +21,10 @@ import { escapeLabel, prometheusSamples } from '../../admin/mntr.ts'
 import { readStateGauges, STATE_GAUGES } from '../../admin/state-gauges.ts'
 import type { AdminView, PrometheusSample, PrometheusView } from '../../admin/view.ts'
 import { openDescriptors } from '../process/system-info.ts'
+import type { TlsPort } from '../tls/acceptor.ts'
 import { EventLoopLag, LAG_NAMES } from './event-loop-lag.ts'
 import { sendPieces, sendWhole } from './http-answers.ts'
-import { createHttpServer, listen, type RunningServer } from './http-listen.ts'
+import { createHttpServer, listen, listenTls, type RunningServer } from './http-listen.ts'
 import { ScrapeWindow, STEP_MS } from './scrape-window.ts'
 
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
@@ -277,11 +278,14 @@ export function startPrometheusServer(
   slices: Slices,
   host: string,
   port: number,
+  tls?: TlsPort,
+  isPlaintextAllowed: boolean = false,
 ): Promise<RunningServer> {
   const server = createHttpServer((request, response) => {
     answer(exporter, slices, request, response).catch(() => response.destroy())
   })
-  return listen(server, host, port)
+  if (tls === undefined) return listen(server, host, port)
+  return listenTls(server, host, port, tls, isPlaintextAllowed ? () => {} : undefined)
 }
 
 async function answer(

@@ -9,6 +9,7 @@ const NO_TLS: MemberSecurity = {
   links: PLAINTEXT,
   clients: undefined,
   admin: undefined,
+  metrics: undefined,
   adminSubject: () => undefined,
   certificate: () => undefined,
 }
@@ -19,6 +20,7 @@ export async function memberSecurity(config: Config, log: Log): Promise<MemberSe
   const usesTls = [
     client.secure !== undefined || client.portUnification,
     admin.hasTls,
+    config.metrics.tls !== undefined,
     quorum?.tls.enabled === true || quorum?.tls.portUnification === true,
   ]
   if (!usesTls.includes(true)) return NO_TLS

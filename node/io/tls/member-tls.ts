@@ -17,6 +17,7 @@ export interface MemberSecurity {
   /** Undefined: clients can only use plaintext. */
   readonly clients: TlsPort | undefined
   readonly admin: TlsPort | undefined
+  readonly metrics: TlsPort | undefined
   /**
    * The subject under which a client certificate may use the AdminServer; undefined: it may not.
    */
@@ -42,14 +43,21 @@ export async function loadMemberTls(
   const clientAuth = admin.needClientAuth ? 'need' : 'none'
   const neededBy = 'admin.needClientAuth=true'
   const adminRules: PeerRules = { clientAuth, clientHostnameVerification: false, neededBy }
+  const metrics = config.metrics.tls && (await load(config.metrics.tls, 'metricsProvider.ssl.'))
   return {
     links: hasLinks && peer !== undefined ? secureLinks(peer, quorum.tls, log) : PLAINTEXT,
     clients: own && tlsPort(own, log),
     admin: admin.hasTls && peer ? tlsPort(peer, log, adminRules) : undefined,
+    metrics:
+      metrics &&
+      tlsPort(metrics, log, {
+        ...metrics.config,
+        neededBy: 'metricsProvider.ssl.need.client.auth=true',
+      }),
     // The authorities of members decide who may connect. The authorities of clients decide which
     // subjects have permissions.
     adminSubject: socket => (own?.vouchFor(socket) === true ? peerSubject(socket) : undefined),
-    certificate: () => firstToEnd([own, peer].filter(each => each !== undefined)),
+    certificate: () => firstToEnd([own, peer, metrics].filter(each => each !== undefined)),
   }
 }
 
