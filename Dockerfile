@@ -1,5 +1,5 @@
 # `docker build .` gives the member, `--target operator` the operator, and `--target kerberos` a
-# member with Kerberos.
+# member with Kerberos. `as-bitnami` and `as-official` stand in for other images (docs/user/charts.md).
 # BASE is any image with Node.js 24.9 or newer as `node`. BUILDER also needs npm and the network,
 # unless `npm run build && npm run stage:images` has prepared build/images/ from the same sources.
 ARG BASE=node:24-bookworm-slim
@@ -76,5 +76,35 @@ RUN apt-get update -qq \
  && rm -rf /var/lib/apt/lists/*
 COPY --from=ffi /ffi/node_modules/ /app/node_modules/
 USER 1000:1000
+
+# What the probes and scripts of other people's charts call. Like Kerberos, this needs the network,
+# and a BASE with apt.
+FROM member AS stand-in
+USER 0
+RUN apt-get update -qq \
+ && apt-get install -qq -y --no-install-recommends curl netcat-openbsd openssl \
+ && rm -rf /var/lib/apt/lists/* \
+ && if id node; then userdel node; fi \
+ && groupadd --non-unique --gid 1000 zookeeper \
+ && useradd --non-unique --uid 1000 --gid zookeeper zookeeper
+
+# It starts as root, and its entry point continues as the user zookeeper.
+FROM stand-in AS as-official
+ENV ZK_STANDS_IN_FOR=official ZOOCFGDIR=/conf \
+    ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog ZOO_LOG_DIR=/logs
+COPY --from=content /as-official/ /
+# For ./bin/zkCli.sh.
+WORKDIR /app
+ENTRYPOINT ["/docker-entrypoint.sh"]
+CMD ["zkServer.sh", "start-foreground"]
+
+FROM stand-in AS as-bitnami
+ENV ZK_STANDS_IN_FOR=bitnami HOME=/
+COPY --from=content /as-bitnami/ /
+RUN install -d -m 775 -o 1001 -g 0 /bitnami/zookeeper /bitnami/zookeeper/data \
+      /opt/bitnami/zookeeper/conf /opt/bitnami/zookeeper/logs
+USER 1001
+ENTRYPOINT ["/opt/bitnami/scripts/zookeeper/entrypoint.sh"]
+CMD ["/opt/bitnami/scripts/zookeeper/run.sh"]
 
 FROM member AS node

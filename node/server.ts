@@ -29,6 +29,7 @@ import type { ConfigFiles, Network, NetworkMemory } from './member/ports.ts'
 import { startOrRecover } from './member/recovery-marker.ts'
 import { readRestored, restore, withinMemory } from './member/restore.ts'
 import { closeRestoredSessions } from './member/restored-sessions.ts'
+import { giveRootToUsers } from './member/root-users.ts'
 import { openStandaloneDisk, type StandaloneDisk } from './member/standalone-branch.ts'
 import type { TreeLimitStore } from './member/voter-limits.ts'
 import { deliver } from './pipeline/commit.ts'
@@ -208,6 +209,7 @@ export class Server {
     this.snapshots.startIfOwed()
     this.pipeline.isServing = true
     adoptSessions(this.pipeline)
+    giveRootToUsers(this.pipeline)
     this.#duties.begin('standalone')
   }
 
@@ -380,7 +382,10 @@ export class Server {
       }),
       metrics: this.metrics,
       onServe: role => {
-        if (role === 'leader') closeRestoredSessions(this.pipeline, restoredSessions)
+        if (role === 'leader') {
+          closeRestoredSessions(this.pipeline, restoredSessions)
+          giveRootToUsers(this.pipeline)
+        }
         this.#duties.begin(role)
         this.snapshots.resume()
         // Not before: a disk that does not belong to the ensemble stays untouched.

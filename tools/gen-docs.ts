@@ -1,7 +1,8 @@
 /** Writes docs/user/configuration.md from the tables of keys: `npm run docs`. */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { VARIABLES } from '../node/config/env.ts'
+import { BITNAMI_GROUPS } from '../node/config/image/bitnami-zoo-cfg.ts'
+import { VARIABLES } from '../node/config/image/official.ts'
 import { type Key, type KeyType, keysOf } from '../node/config/key.ts'
 import { UNUSED_KEYS } from '../node/config/keys/unused.ts'
 import { DOCUMENTED_NAMES, KEYS, TABLES } from '../node/config/keys.ts'
@@ -40,8 +41,8 @@ and does not start.
 
 \`-Dname=value\` sets a property in \`JAVA_TOOL_OPTIONS\`, \`JDK_JAVA_OPTIONS\`,
 \`SERVER_JVMFLAGS\`, \`JVMFLAGS\` and \`_JAVA_OPTIONS\`. As in a JVM, the last variable in this order
-overrides the others. A warning names other variables with such flags, like \`JAVA_OPTS\`. The member
-does not run \`java.env\` beside zoo.cfg.
+overrides the others. A warning names other variables with such flags, like \`JAVA_OPTS\`. Only the
+[stand-in images](charts.md) run \`java.env\` beside zoo.cfg.
 
 **Where a key may be set**
 
@@ -61,7 +62,7 @@ Some keys of Apache [have no effect](#keys-without-effect) or [are refused](#ref
 
 /** Returns the whole page. */
 export function renderConfiguration(): string {
-  const parts = [HEAD, renderVariables()]
+  const parts = [HEAD, renderVariables(), renderBitnami()]
   const meanings = readMeanings()
   for (const [title, ...tables] of TOPICS) {
     parts.push(
@@ -99,7 +100,7 @@ function renderVariables(): string {
     '## Variables of the official image\n',
     'Without a path a member reads `$ZOO_CONF_DIR/zoo.cfg` (`/conf`). If that file is missing, the',
     'member writes it from these variables. If it exists, they are ignored with a warning. Variables of',
-    'other images (`ZOO_ENABLE_AUTH`, `ZOOKEEPER_SERVERS` …) have no effect, and a warning names them.\n',
+    'other images have no effect, and a warning names them. Some [stop the start](charts.md#if-a-member-does-not-start).\n',
     'The official image starts as root and gives its directories to user 1000. This image starts as',
     'user 1000, so a mounted folder of the host must belong to that user (`chown 1000:1000`).',
     'In both images `/conf` is lost with the container. After a `reconfig`, a member therefore keeps the',
@@ -113,6 +114,32 @@ function renderVariables(): string {
     '| `ZOO_CFG_EXTRA` | - | lines between blanks |',
     '| `ZOO_MY_ID` | `1` | the file `myid`, unless it exists |',
     '| `ZK_LOG_LEVEL` | `info` | trace, debug, info, warn or error; not of the image |',
+    '',
+  ].join('\n')
+}
+
+function renderBitnami(): string {
+  const code = (text: string): string => (text === '' ? '-' : `\`${text}\``)
+  const rows = BITNAMI_GROUPS.flatMap(({ needs, fixed = [], rows = [] }) => [
+    ...(needs ? [row(code(needs), '`no`', fixed.map(([key]) => code(key)).join(', '))] : []),
+    ...rows.map(cells => row(...cells.map(code))),
+  ])
+  return [
+    "## Variables of Bitnami's image\n",
+    'Only [`zkcluster-as-bitnami`](charts.md) reads these. `NAME_FILE` names a file with the value of `NAME`.\n',
+    '| variable | default | key |',
+    '|---|---|---|',
+    ...rows,
+    '| `ZOO_SERVERS` | - | `host:2888:3888[:observer][::id]` for each server; one entry means standalone |',
+    '| `ZOO_SERVER_ID` | `1` | the file `myid`, unless it exists |',
+    '| `ZOO_CFG_a_b` | - | the key `a.b` |',
+    '| `ZOO_ENABLE_ADMIN_SERVER`, `ZOO_ADMIN_SERVER_ADDRESS` | on 127.0.0.1; with `yes` on all addresses | `admin.enableServer`, `admin.serverAddress` |',
+    '| `ALLOW_ANONYMOUS_LOGIN` or `ALLOW_EMPTY_PASSWORD` | `no` | must be `yes` without `ZOO_ENABLE_AUTH` |',
+    '| `ZOO_SERVER_USERS`, `ZOO_SERVER_PASSWORDS` | - | the SASL users of clients, and `sasl.rootUsers` |',
+    '| `ZOO_CLIENT_USER`, `ZOO_CLIENT_PASSWORD` | - | the login of `zkCli.sh` and `zk` in the container |',
+    '| `ZOO_QUORUM_SERVER_USERS`, `ZOO_QUORUM_SERVER_PASSWORDS`, `ZOO_QUORUM_LEARNER_USER`, `ZOO_QUORUM_LEARNER_PASSWORD` | - | SASL between members |',
+    '| `ZOO_FIPS_MODE` | `yes`; with SASL `no` | `fips-mode` |',
+    '| `ZOO_LOG_LEVEL` | `INFO` | as `ZK_LOG_LEVEL`, but warnings are always logged |',
     '',
   ].join('\n')
 }

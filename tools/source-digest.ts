@@ -10,6 +10,7 @@ const SOURCES = [
   'package*.json',
   '{lib,archive,node,client,cli,operator,dashboard}/**/*.{ts,tsx,css,html}',
   'tools/*.{ts,sh}',
+  'tools/stand-ins/*',
 ]
 
 export const STAGED_DIGEST: string = join(ROOT, 'build', 'images', 'sources.sha256')

@@ -17,6 +17,7 @@ import { createRequire } from 'node:module'
 import { dirname, join, relative, resolve } from 'node:path'
 import { buildSync } from 'esbuild'
 import { STAGED_DIGEST, sourceDigest } from './source-digest.ts'
+import { stageStandIns } from './stage-stand-ins.ts'
 
 const ROOT: string = resolve(import.meta.dirname, '..')
 const OUT: string = join(ROOT, 'build', 'images')
@@ -196,6 +197,7 @@ function stageKoffi(): void {
 
 for (const image of IMAGES) stage(image)
 stageKoffi()
+stageStandIns(OUT)
 // Folders of the member in its image. Their mode must not depend on the local umask.
 for (const name of ['data', 'datalog', 'conf', 'logs']) {
   const folder = join(OUT, 'folders', name)

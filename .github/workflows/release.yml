@@ -38,5 +38,5 @@ jobs:
         run: |
           buildah login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
-      - run: npm run release -- --kerberos --builder buildah --registry "ghcr.io/${GITHUB_REPOSITORY,,}"
+      - run: npm run release -- --kerberos --stand-ins --builder buildah --registry "ghcr.io/${GITHUB_REPOSITORY,,}"
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md build/release/*

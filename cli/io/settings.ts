@@ -11,6 +11,7 @@ import { parseProperties } from '../../node/config/properties.ts'
 import { JAAS_KEY, SaslSections } from '../../node/config/sasl-users.ts'
 import { Secret } from '../../node/config/secret.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
+import { withShellFiles } from '../../node/io/image/shell-files.ts'
 import { isCurrent, judgeCertificate } from '../../node/io/tls/certificate-path.ts'
 import { issuersOf } from '../../node/io/tls/peer-certificates.ts'
 import { readKeyStore, readTrustStore } from '../../node/io/tls/stores.ts'
@@ -87,8 +88,11 @@ function propertiesOf(file: string | undefined, env: Environment): ReadonlyMap<s
     if (problem !== undefined) throw new CommandError(`${file}: ${problem}`)
     for (const [key, value] of entries) properties.set(key, value)
   }
+  const flags = withShellFiles(
+    new Map(Object.entries(env).map(([name, text]) => [name, text ?? ''])),
+  )
   for (const variable of ['CLIENT_JVMFLAGS', 'JVMFLAGS']) {
-    for (const word of splitWords(env[variable] ?? '') ?? []) {
+    for (const word of splitWords(flags.get(variable) ?? '') ?? []) {
       const [, key, value = ''] = /^-D([^=]+)=(.*)$/s.exec(word) ?? []
       if (key !== undefined) properties.set(key, value)
     }

@@ -3,7 +3,9 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { confDirOf } from '../../node/config/image/layout.ts'
 import { inPackage } from '../../node/io/package-root.ts'
+import { environmentOf } from '../../node/io/process/member-config.ts'
 import { replaceProcess } from '../../node/io/process/run-program.ts'
 import { CommandError } from '../errors.ts'
 import { runProgram } from './program.ts'
@@ -27,6 +29,6 @@ await runProgram(async terminal => {
 /** As in Apache's script, a name without a folder is looked for in the configuration folder. */
 function configOf(folder: string | undefined, name: string | undefined): readonly string[] {
   if (name === undefined) return folder === undefined ? [] : [join(folder, 'zoo.cfg')]
-  const inFolder = join(folder ?? (process.env['ZOO_CONF_DIR'] || '/conf'), name)
+  const inFolder = join(folder ?? confDirOf(environmentOf(process.env)), name)
   return [name.includes('/') || !existsSync(inFolder) ? name : inFolder]
 }

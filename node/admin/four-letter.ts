@@ -43,7 +43,7 @@ const WORDS: ReadonlyMap<string, Word> = new Map<string, Word>([
   ['hash', serving(hashText)],
   ['isro', { whenNotServing: 'null', answer: view => (isReadOnly(view) ? 'ro' : 'rw') }],
   ['mntr', serving(mntrText)],
-  ['ruok', always(() => 'imok')],
+  ['ruok', always(view => view.ruokFailure() ?? 'imok')],
   ['srst', serving(resetStats)],
   ['srvr', serving(view => `${versionLine(view)}${serverText(view)}`)],
   ['stat', serving(statText)],

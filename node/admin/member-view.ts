@@ -146,6 +146,14 @@ export class MemberView implements AdminView {
     return this.#pipeline.isServing && this.#ensemble?.isWithoutLease !== true
   }
 
+  ruokFailure(): string | undefined {
+    if (!this.#pipeline.config.client.failsRuokInConflict || this.isServing()) return undefined
+    const kind = this.#ensemble?.describe().question?.kind
+    // The other questions can end when another pod restarts, which a failed probe would prevent.
+    if (kind !== 'stays out' && kind !== 'histories conflict') return undefined
+    return `This member waits for a decision (${kind}): see its log, or zk recover\n`
+  }
+
   mode(): ServerMode {
     if (this.#pipeline.role === 'readOnly' && this.#pipeline.isServing) return 'read-only'
     switch (this.#ensemble?.describe().role) {

@@ -25,6 +25,8 @@ export interface AdminView {
 
   /** False while the member looks for a leader, synchronises or starts. */
   isServing(): boolean
+  /** The answer to `ruok` in place of `imok`, if `ruok.failsInConflict` applies. */
+  ruokFailure(): string | undefined
   mode(): ServerMode
   uptimeMs(): number
   lastProcessedZxid(): Zxid

@@ -136,6 +136,8 @@ export interface QuorumConfig extends Values<QuorumKeys> {
   readonly lastSeen: Membership | undefined
   /** The server lines are in zoo.cfg itself: the first reconfig writes the dynamic file. */
   readonly membershipIsStatic: boolean
+  /** Another voter is known to hold data: while empty, this member keeps waiting for it. */
+  readonly awaitsAllVoters?: boolean
   /** TLS between members. */
   readonly tls: Values<QuorumTlsKeys>
   readonly sasl: QuorumSaslConfig

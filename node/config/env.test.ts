@@ -90,7 +90,7 @@ test('the server list of the Bitnami image is understood', () => {
 test('variables of other images cause a warning, those of Kubernetes Services do not', () => {
   const { config } = setup({
     ZOOKEEPER_SERVERS: 'a:2888:3888;b:2888:3888',
-    ZOO_ENABLE_AUTH: 'yes',
+    ZOO_HEAP_SIZE: '1024',
     ZOO_TICK_TIME: '2000',
     ZOOKEEPER_SERVICE_HOST: '10.0.0.1',
     ZOOKEEPER_SERVICE_PORT: '2181',
@@ -98,7 +98,7 @@ test('variables of other images cause a warning, those of Kubernetes Services do
     ZOOKEEPER_PORT_2181_TCP_ADDR: '10.0.0.1',
   })
   deepEqual(config.warnings, [
-    'without effect: ZOOKEEPER_SERVERS, ZOO_ENABLE_AUTH; ' +
+    'without effect: ZOOKEEPER_SERVERS, ZOO_HEAP_SIZE; ' +
       'the variables are those of the official image',
   ])
 })

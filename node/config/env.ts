@@ -1,7 +1,18 @@
-/** Turns the environment variables of the official Docker image into files and a Config. */
+/** Turns the environment variables of a container into files and a Config. */
 import type { Config } from './config.ts'
 import { myIdPath, type ReadFile } from './ensemble.ts'
-import { systemPropertiesOf } from './jvm-flags.ts'
+import { bitnamiLayout } from './image/bitnami.ts'
+import { BitnamiVariables } from './image/bitnami-variables.ts'
+import { checkKnownPlaces, type ListFolder } from './image/known-places.ts'
+import {
+  type Environment,
+  type Layout,
+  type NewFile,
+  standsInFor,
+  withStandInDefaults,
+} from './image/layout.ts'
+import { officialLayout } from './image/official.ts'
+import { checkProtections, warnOfAnonymous } from './image/protections.ts'
 import { Findings, shown } from './problems.ts'
 import { parseZooCfg } from './zoo-cfg.ts'
 
@@ -24,50 +35,7 @@ export interface EnvironmentSetup {
   readonly files: readonly NewFile[]
 }
 
-interface NewFile {
-  readonly path: string
-  readonly text: string
-}
-
-const DATA_DIR = '/data'
-const DATA_LOG_DIR = '/datalog'
-
-/** A variable, its default and the key it is written as, in the order of the file. */
-export const VARIABLES: readonly (readonly [string, string, string])[] = [
-  ['ZOO_DATA_DIR', DATA_DIR, 'dataDir'],
-  ['ZOO_DATA_LOG_DIR', DATA_LOG_DIR, 'dataLogDir'],
-  ['ZOO_TICK_TIME', '2000', 'tickTime'],
-  ['ZOO_INIT_LIMIT', '5', 'initLimit'],
-  ['ZOO_SYNC_LIMIT', '2', 'syncLimit'],
-  ['ZOO_AUTOPURGE_SNAPRETAINCOUNT', '3', 'autopurge.snapRetainCount'],
-  ['ZOO_AUTOPURGE_PURGEINTERVAL', '0', 'autopurge.purgeInterval'],
-  ['ZOO_MAX_CLIENT_CNXNS', '60', 'maxClientCnxns'],
-  ['ZOO_STANDALONE_ENABLED', 'true', 'standaloneEnabled'],
-  ['ZOO_ADMINSERVER_ENABLED', 'true', 'admin.enableServer'],
-]
-
-const SERVERS = 'server.1=localhost:2888:3888;2181'
 const SERVER_ID = '1'
-const CLIENT_PORT = '2181'
-
-/** Variables that go into a generated zoo.cfg. They are ignored if a zoo.cfg exists. */
-const WRITTEN: readonly string[] = [
-  ...VARIABLES.map(([name]) => name).filter(name => name !== 'ZOO_DATA_DIR'),
-  'ZOO_SERVERS',
-  'ZOO_4LW_COMMANDS_WHITELIST',
-  'ZOO_CFG_EXTRA',
-]
-
-/** All variables that are read here or in jvm-flags.ts. */
-const READ: ReadonlySet<string> = new Set([
-  ...WRITTEN,
-  'ZOO_DATA_DIR',
-  'ZOO_CONF_DIR',
-  'ZOO_LOG_DIR',
-  'ZOO_MY_ID',
-  'ZOO_SERVER_ID',
-  'ZOO_DATADIR_AUTOCREATE_DISABLE',
-])
 
 /**
  * Does the work of the image's entry point, but returns the result as data. An existing zoo.cfg
@@ -76,22 +44,18 @@ const READ: ReadonlySet<string> = new Set([
  */
 export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup {
   const findings = new Findings()
-  const variable = (name: string, otherwise: string): string =>
-    input.environment.get(name) || otherwise
-  const confDir = variable('ZOO_CONF_DIR', '/conf')
-  const path = `${confDir}/zoo.cfg`
-  const files: NewFile[] = []
-  const generated = generate(variable)
-  const existing = input.readFile(path)
-  const text = existing ?? generated
-  if (existing === undefined) files.push({ path, text })
+  const { environment, readFile } = input
+  const layout =
+    standsInFor(environment) === 'bitnami'
+      ? bitnamiLayout(environment, readFile, findings)
+      : officialLayout(environment, findings)
+  const { path, text: generated } = layout.zooCfg
+  const files = [...layout.files, layout.zooCfg].filter(file => readFile(file.path) === undefined)
+  const text = readFile(path) ?? generated
   // After a restart the file is the one that an earlier start has generated.
-  else if (existing !== generated) {
-    warnIgnored(path, input.environment, findings)
-  }
-  warnUnread(input.environment, findings)
-  const dataDir = variable('ZOO_DATA_DIR', DATA_DIR)
-  const id = serverId(input, dataDir, findings)
+  if (text !== generated) warnIgnored(layout, environment, findings)
+  warnUnread(layout, environment, findings)
+  const id = serverId(layout, readFile, findings)
   if (id !== undefined) files.push(id)
   const config = parseZooCfg(
     {
@@ -99,40 +63,32 @@ export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup
       path,
       systemProperties: new Map([
         ...input.javaProperties,
-        ...systemPropertiesOf(input.environment, findings),
+        ...withStandInDefaults(environment, layout.systemProperties),
       ]),
-      readFile: wanted => files.find(file => file.path === wanted)?.text ?? input.readFile(wanted),
+      readFile: wanted => files.find(file => file.path === wanted)?.text ?? readFile(wanted),
     },
     findings,
   )
-  const dataLogDir = variable('ZOO_DATA_LOG_DIR', DATA_LOG_DIR)
-  const logDir = variable('ZOO_LOG_DIR', '/logs')
-  return { config, directories: [confDir, dataDir, dataLogDir, logDir], files }
-}
-
-function generate(variable: (name: string, otherwise: string) => string): string {
-  const lines = VARIABLES.map(([name, otherwise, key]) => `${key}=${variable(name, otherwise)}`)
-  lines.push(...serverLines(variable('ZOO_SERVERS', SERVERS)))
-  const words = variable('ZOO_4LW_COMMANDS_WHITELIST', '')
-  if (words !== '') lines.push(`4lw.commands.whitelist=${words}`)
-  lines.push(...variable('ZOO_CFG_EXTRA', '').split(/\s+/).filter(Boolean))
-  return `${lines.join('\n')}\n`
+  return { config, directories: layout.directories, files }
 }
 
 /**
- * Server lines, separated by blanks. The format of another image is accepted as well:
- * `host:2888:3888::1`, separated by commas or blanks. Its clients connect to port 2181.
+ * The checks of a container's start, before any file is written. Returns `config` with further
+ * warnings. Throws ConfigError.
  */
-function serverLines(text: string): string[] {
-  if (/\bserver\.\d+\s*=/.test(text)) return text.split(/\s+/).filter(Boolean)
-  return text
-    .split(/[\s,]+/)
-    .filter(Boolean)
-    .map((item, i) => {
-      const match = /^(.*)::(\d+)$/.exec(item)
-      const [address, id] = match === null ? [item, String(i + 1)] : [match[1]!, match[2]!]
-      return `server.${id}=${address}${address.includes(';') ? '' : `;${CLIENT_PORT}`}`
-    })
+export function checkStart(
+  config: Config,
+  environment: Environment,
+  readFile: ReadFile,
+  list: ListFolder,
+): Config {
+  const findings = new Findings()
+  const variables = new BitnamiVariables(environment, readFile, findings)
+  checkProtections(config, variables, findings)
+  checkKnownPlaces(config, environment, list, findings)
+  findings.throwIfAny()
+  warnOfAnonymous(config, variables, findings)
+  return { ...config, warnings: [...config.warnings, ...findings.told] }
 }
 
 /**
@@ -140,16 +96,15 @@ function serverLines(text: string): string[] {
  * wrong: two members could get the same id.
  */
 function serverId(
-  input: EnvironmentInput,
-  dataDir: string,
+  { dataDir, ids }: Layout,
+  readFile: ReadFile,
   findings: Findings,
 ): NewFile | undefined {
   const path = myIdPath(dataDir)
   // A power failure right after the first start can leave an empty file.
-  const existing = input.readFile(path)?.trim() || undefined
-  for (const name of ['ZOO_MY_ID', 'ZOO_SERVER_ID']) {
-    const wanted = input.environment.get(name) || undefined
-    if (wanted === undefined) continue
+  const existing = readFile(path)?.trim() || undefined
+  for (const [name, wanted] of ids) {
+    if (wanted === '') continue
     if (existing === undefined) return { path, text: `${wanted}\n` }
     const found = existing.split(/\r?\n/)[0]!.trim()
     if (found !== wanted.trim()) {
@@ -160,13 +115,13 @@ function serverId(
 }
 
 function warnIgnored(
-  path: string,
-  environment: ReadonlyMap<string, string>,
+  { zooCfg, written }: Layout,
+  environment: Environment,
   findings: Findings,
 ): void {
-  const ignored = WRITTEN.filter(name => (environment.get(name) ?? '') !== '')
+  const ignored = written.filter(name => (environment.get(name) ?? '') !== '')
   if (ignored.length > 0) {
-    findings.warn(`${path} exists and wins; not looked at: ${ignored.join(', ')}`)
+    findings.warn(`${zooCfg.path} exists and wins; not looked at: ${ignored.join(', ')}`)
   }
 }
 
@@ -175,12 +130,12 @@ function warnIgnored(
  * member would be standalone; if passwords were, every member would be open. Variables that
  * Kubernetes creates for Services called `zoo` or `zookeeper` are not reported.
  */
-function warnUnread(environment: ReadonlyMap<string, string>, findings: Findings): void {
+function warnUnread(layout: Layout, environment: Environment, findings: Findings): void {
   const unread = [...environment]
-    .filter(([name]) => /^ZOO(KEEPER)?_/.test(name) && !READ.has(name))
+    .filter(([name]) => /^ZOO(KEEPER)?_/.test(name) && !layout.isRead(name))
     .filter(([name, value]) => !/_(SERVICE|PORT_\d+)_/.test(name) && !value.includes('://'))
     .map(([name]) => name)
   if (unread.length === 0) return
   const names = unread.sort().join(', ')
-  findings.warn(`without effect: ${names}; the variables are those of the official image`)
+  findings.warn(`without effect: ${names}; the variables are those of ${layout.title}`)
 }

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { KeySource } from './key.ts'
-import { DOCUMENTED_NAMES, findKey, KEYS, nearestKey } from './keys.ts'
+import { type KeySource, keysOf } from './key.ts'
+import { DOCUMENTED_NAMES, findKey, KEYS, nearestKey, TABLES } from './keys.ts'
 import { parseZooCfg } from './zoo-cfg.ts'
 
 /** Every key that Apache 3.9 reads (client.md "TLS options" has those of TLS). */
@@ -88,7 +88,7 @@ function tlsNames(prefix: string): string {
     .join(' ')
 }
 
-/** Keys that Apache does not have. */
+/** Keys that Apache 3.9 does not have. */
 const OWN: ReadonlySet<string> = new Set([
   'dashboard.enabled',
   'dashboard.writable',
@@ -108,6 +108,10 @@ const OWN: ReadonlySet<string> = new Set([
   'slowRequestThresholdMs',
   'observer.pinned',
   'sasl.closeRemovedUsers',
+  'sasl.rootUsers',
+  'ruok.failsInConflict',
+  'metricsProvider.httpsPort',
+  ...keysOf(TABLES.metricsTls).map(key => key.name),
   'quorum.compression',
   'fsync.quickms',
   'fsync.direct',

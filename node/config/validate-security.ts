@@ -117,6 +117,9 @@ function enforcedSchemes(config: Config, read: Read, findings: Findings): void {
 }
 
 function openDoors(config: Config, findings: Findings): void {
+  if (config.auth.sasl.rootUsers.length > 0 && !config.auth.sasl.isInAcls) {
+    findings.problem('sasl.rootUsers: expected an authProvider.N with SASLAuthenticationProvider')
+  }
   if (config.auth.skipAcl) findings.warn('skipACL=yes: every client may do everything')
   const { superDigest, algorithm } = config.auth.digest
   if (superDigest === undefined || isDigestOf(algorithm, superDigest.reveal())) return

@@ -240,7 +240,7 @@ test('all problems are reported together', () => {
     'electionAlg=2: expected 3',
     'server.1=a:1:1: quorum port and election port must differ; expected ' +
       'host:quorumPort:electionPort[:participant|observer]' +
-      '[|host:quorumPort:electionPort...][;[clientHost:]clientPort]',
+      '[|host:quorumPort:electionPort...][;[clientHost:]clientPort][;[clientHost:]secureClientPort]',
     'clientPortAddress=10.0.0.1: expected clientPort',
     'dataDir is missing: expected a directory',
     'admin.commandURL=x: expected a path that starts with /',

@@ -65,6 +65,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   const log = makeLog()
   stopOnMistakes(log)
   for (const warning of config.warnings) log.warn('configuration', { warning })
+  if (settings.logLevel !== undefined) log.setLevel(settings.logLevel)
   // Set before the data is loaded, which may take long: the kernel drops signals that the first
   // process of a container has no handler for.
   let stop = (): void => {

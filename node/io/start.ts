@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
+import { standsInFor } from '../config/image/layout.ts'
 import { inPackage } from './package-root.ts'
 import { EXIT_INVALID } from './process/exit-codes.ts'
 import { environmentOf, loadMemberConfig, type MemberSettings } from './process/member-config.ts'
@@ -75,7 +76,7 @@ if (values.health) {
     ? loadMemberConfig(['--laptop', values.data], environment)
     : values.pod
       ? await loadPodConfig(environment)
-      : loadMemberConfig(argumentsOf(positionals), environment)
+      : await loadOwnConfig(argumentsOf(positionals), environment)
   await runMember(settings, packageVersion())
 }
 
@@ -140,6 +141,16 @@ function noOtherScript(words: readonly string[]): void {
 function argumentsOf(given: readonly string[]): readonly string[] {
   const rest = given[0] === 'zkServer.sh' ? given.slice(1) : given
   return rest[0] === 'start-foreground' ? rest.slice(1) : rest
+}
+
+async function loadOwnConfig(
+  args: readonly string[],
+  environment: ReadonlyMap<string, string>,
+): Promise<MemberSettings> {
+  const settings = loadMemberConfig(args, environment)
+  if (standsInFor(environment) === undefined) return settings
+  const { deferToStandalone } = await import('./image/growth.ts')
+  return { ...settings, config: await deferToStandalone(settings.config) }
 }
 
 /** The operator starts members this way (docs/internals/operator.md). */

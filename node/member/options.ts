@@ -107,6 +107,7 @@ export function recoveryOptions(
   }
 }
 
+const LONGEST_TIMER_MS: number = 2 ** 31 - 1
 const COMPRESSED_TRANSFERS = Feature.compressedSnap | Feature.compressedDiff
 
 export function zabOptions(
@@ -137,6 +138,7 @@ export function zabOptions(
     snapSyncsMax: quorum.leader.maxConcurrentSnapSyncs,
     diffSyncsMax: quorum.leader.maxConcurrentDiffSyncs,
     isEmptyTrusted,
+    ...(quorum.awaitsAllVoters === true ? { emptyWaitMs: LONGEST_TIMER_MS } : {}),
     isPinnedObserver: quorum.observer.isPinned,
     observerElectionDelayMs: quorum.observer.electionDelayMs,
     observerReconnectDelayMs: quorum.observer.reconnectDelayMs,

@@ -8,6 +8,7 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import { zxid as asZxid, type SessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'
+import type { RawAcl } from '../../lib/wire/records/data.ts'
 import { type CreateSessionTxn, DIGEST_VERSION, type TxnBody } from '../../lib/wire/records/txn.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { RecordWriter } from '../../lib/wire/writer.ts'
@@ -18,6 +19,7 @@ import { closeSession, deleteEphemerals } from './ops/close-session.ts'
 import { deleteContainer } from './ops/delete.ts'
 import { failureOf, NoTransaction, refusedGrowth } from './ops/multi.ts'
 import type { Preparation, WriteOperation } from './ops/operation.ts'
+import { setAcl } from './ops/set-acl.ts'
 import type { Pipeline } from './pipeline.ts'
 import { answerInTurn, frameOf } from './replies.ts'
 import { WriteRequest } from './request.ts'
@@ -141,6 +143,11 @@ export function proposeEphemeralDeletion(pipeline: Pipeline, owner: SessionId, m
 /** Proposes the deletion of an empty container or an expired TTL znode. */
 export function proposeReap(pipeline: Pipeline, path: string): void {
   proposeInternal(pipeline, 0n as SessionId, OpCode.deleteContainer, deleteContainer, path)
+}
+
+/** The member itself replaces an ACL that allows everything. */
+export function proposeAcl(pipeline: Pipeline, path: string, acl: readonly RawAcl[]): void {
+  proposeInternal(pipeline, 0n as SessionId, OpCode.setAcl, setAcl, { path, acl, version: -1 })
 }
 
 /** Makes a local session of this member global; the write that needs it follows. */

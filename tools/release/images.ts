@@ -5,8 +5,9 @@ import { packageVersion } from './version.ts'
 
 export const TARGETS = ['node', 'operator'] as const
 export type Target = (typeof TARGETS)[number]
-/** The build of `kerberos` needs the network, and an emulator for another processor. */
-export type ReleaseTarget = Target | 'kerberos'
+export const STAND_INS = ['as-bitnami', 'as-official'] as const
+/** The builds of the further ones need the network, and an emulator for another processor. */
+export type ReleaseTarget = Target | 'kerberos' | (typeof STAND_INS)[number]
 
 /** The first installed one is the default. The first two need no daemon. */
 const BUILDERS: readonly string[] = ['buildah', 'podman', 'docker']

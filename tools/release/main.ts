@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
 import type { ReleaseTarget } from './images.ts'
-import { IMAGE_OPTIONS, IMAGE_USAGE, Images, TARGETS } from './images.ts'
+import { IMAGE_OPTIONS, IMAGE_USAGE, Images, STAND_INS, TARGETS } from './images.ts'
 import { CHARTS, installYaml, packageChart } from './manifests.ts'
 import { Failure, isInstalled, ROOT, run, runMain, say } from './programs.ts'
 import { type Artifact, sbomOf } from './sbom.ts'
@@ -17,15 +17,20 @@ const VERSION = packageVersion()
 const USAGE = `npm run release -- [options]: writes version ${VERSION} to build/release/
 ${IMAGE_USAGE}
   --arch LIST           processors of the images (default: amd64,arm64)
-  --kerberos            also the image with Kerberos; needs the network, and QEMU for other processors`
+  --kerberos            also the image with Kerberos; needs the network, and QEMU for other CPUs
+  --stand-ins           also the images for other people's charts; needs the same`
 
 runMain(USAGE, () => {
   const arch = { type: 'string', default: 'amd64,arm64' } as const
   const flag = { type: 'boolean' } as const
-  const { values } = parseArgs({ options: { ...IMAGE_OPTIONS, arch, kerberos: flag, help: flag } })
+  const { values } = parseArgs({
+    options: { ...IMAGE_OPTIONS, arch, kerberos: flag, 'stand-ins': flag, help: flag },
+  })
   if (values.help) return say(USAGE)
   const images = new Images(values, VERSION)
-  const targets = values.kerberos ? ([...TARGETS, 'kerberos'] as const) : TARGETS
+  const targets: ReleaseTarget[] = [...TARGETS]
+  if (values.kerberos) targets.push('kerberos')
+  if (values['stand-ins']) targets.push(...STAND_INS)
   const arches = values.arch.split(',')
   if (!isInstalled('helm')) throw new Failure('the charts need helm 3 or 4 on the PATH')
   const outdated = filesOfOtherVersions().join(', ')
@@ -71,7 +76,7 @@ function artifactsOf(images: Images, targets: readonly ReleaseTarget[]): readonl
     ...targets.map(target => ({
       type: 'container' as const,
       name: images.repositoryOf(target),
-      folders: (target === 'kerberos' ? ['node', target] : [target]).map(each =>
+      folders: (TARGETS.some(each => each === target) ? [target] : ['node', target]).map(each =>
         join(ROOT, 'build', 'images', each),
       ),
       base: images.base,

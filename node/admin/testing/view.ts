@@ -184,6 +184,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     stats: new ServerStats(),
     prometheus: undefined,
     isServing: () => true,
+    ruokFailure: () => undefined,
     mode: () => 'standalone',
     uptimeMs: () => 1007,
     lastProcessedZxid: (): Zxid => zxid(0x60000001an),

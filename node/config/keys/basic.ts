@@ -61,6 +61,11 @@ export class ClientKeys {
   )
   /** Four-letter words that are answered; `*`: all. `srvr` always is. */
   fourLetterWords: Key<readonly string[]> = property('4lw.commands.whitelist', list('srvr'))
+  /**
+   * While this member's data conflicts with that of others, `ruok` is answered with the reason
+   * instead of `imok`. Not a key of Apache.
+   */
+  failsRuokInConflict: Key<boolean> = property('ruok.failsInConflict', booleanValue(false))
 }
 
 export class SessionKeys {

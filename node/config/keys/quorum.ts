@@ -15,7 +15,10 @@ import {
 } from '../key.ts'
 
 export class MembershipKeys {
-  /** A member: its addresses, role and client address. */
+  /**
+   * A member: its addresses, role and client address. A secure client address may follow a second
+   * `;`, and applies from the next start. Apache 3.9 and zkcluster 0.1 cannot read such a line.
+   */
   servers: Key = zooCfg('server.N', membershipLine())
   /** Members of a group of a hierarchical quorum: `1:2:3`. */
   groups: Key = zooCfg('group.N', membershipLine())

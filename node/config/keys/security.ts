@@ -95,6 +95,11 @@ class ClientSaslKeys {
   allowFailedClients: Key<boolean> = property('allowSaslFailedClients', booleanValue(false))
   /** Sessions must authenticate with SASL. */
   isRequired: Key<boolean> = property('sessionRequireClientSASLAuth', booleanValue(false))
+  /**
+   * SASL users who alone get all permissions on `/`, `/zookeeper` and `/zookeeper/quota` of a tree
+   * that has never had another znode. Not a key of Apache.
+   */
+  rootUsers: Key<readonly string[]> = property('sasl.rootUsers', list())
   /** Close the connections of a user that is removed from the JAAS file. Not a key of Apache. */
   closesRemovedUsers: Key<boolean> = property('sasl.closeRemovedUsers', booleanValue(false))
 }

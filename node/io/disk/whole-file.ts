@@ -4,8 +4,8 @@ import { renameSync, writeFileSync } from 'node:fs'
  * Writes a small file. Until it is complete, the old one stays. So a full disk or a power failure
  * leaves no empty or partial file, which the next start would use.
  */
-export function writeWhole(path: string, text: string): void {
+export function writeWhole(path: string, text: string, mode: number = 0o666): void {
   const temporary = `${path}.new`
-  writeFileSync(temporary, text, { flush: true })
+  writeFileSync(temporary, text, { mode, flush: true })
   renameSync(temporary, path)
 }

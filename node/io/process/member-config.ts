@@ -2,12 +2,16 @@
  * Loads a member's configuration: from a file, arguments, the image's environment, or
  * laptop defaults.
  */
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
-import { dirname, join, resolve, sep } from 'node:path'
+import { dirname, resolve, sep } from 'node:path'
+import { parseLogLevel } from '../../../lib/base/line-log.ts'
+import type { LogLevel } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
 import type { ReadFile } from '../../config/ensemble.ts'
-import { configFromEnvironment, type EnvironmentSetup } from '../../config/env.ts'
+import { checkStart, configFromEnvironment, type EnvironmentSetup } from '../../config/env.ts'
+import { BitnamiVariables } from '../../config/image/bitnami-variables.ts'
+import { type Environment, standsInFor, withStandInDefaults } from '../../config/image/layout.ts'
 import { systemPropertiesOf } from '../../config/jvm-flags.ts'
 import { ConfigError, Findings } from '../../config/problems.ts'
 import { CONFIG_TEXT_MAX } from '../../config/properties.ts'
@@ -15,6 +19,8 @@ import { type ConfigInput, parseStartArguments, parseZooCfg } from '../../config
 import { makeDirs } from '../disk/make-dirs.ts'
 import { decodeText } from '../disk/text-file.ts'
 import { writeWhole } from '../disk/whole-file.ts'
+import { listFolder } from '../image/list-folder.ts'
+import { shellFilesIn, withShellFiles } from '../image/shell-files.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './exit-codes.ts'
 import type { PreparedPod } from './pod.ts'
 import { userName } from './system-info.ts'
@@ -27,12 +33,15 @@ export interface MemberSettings {
    * Started with `npm start`: if a port is taken, the next one is used, and the terminal shows it.
    */
   readonly isLaptop: boolean
+  /** Undefined: that of ZK_LOG_LEVEL. */
+  readonly logLevel?: LogLevel | undefined
   /** Started with `--pod`. */
   readonly pod?: PreparedPod | undefined
 }
 
+const OWNER_ADVICE = `the directories must belong to user ${process.getuid?.()}`
 const DIRECTORIES_ADVICE =
-  `the directories must belong to user ${process.getuid?.()}; ZOO_CONF_DIR, ZOO_DATA_DIR, ` +
+  `${OWNER_ADVICE}; ZOO_CONF_DIR, ZOO_DATA_DIR, ` +
   'ZOO_DATA_LOG_DIR and ZOO_LOG_DIR name others, or start with the path of a zoo.cfg'
 
 export function environmentOf(env: NodeJS.ProcessEnv): ReadonlyMap<string, string> {
@@ -45,18 +54,26 @@ export function loadMemberConfig(
   environment: ReadonlyMap<string, string>,
 ): MemberSettings {
   try {
-    const config =
-      args.length === 0 ? writeImageFiles(environment) : readMemberConfig(args, environment)
-    const warnings = [...config.warnings, ...shellFilesBeside(config.configPath)]
-    const readAgain = (): Config => readMemberConfig(args, environment)
-    return { config: { ...config, warnings }, readAgain, isLaptop: args[0] === '--laptop' }
+    const withFlags = withShellFilesFor(args, environment)
+    const readAgain = (): Config => readConfig(args, withFlags)
+    let config = args.length === 0 ? writeImageFiles(withFlags) : readAgain()
+    if (standsInFor(environment) === undefined) {
+      config = { ...config, warnings: [...config.warnings, ...shellFilesBeside(config.configPath)] }
+    } else if (args.length > 0) config = checked(config, environment)
+    return {
+      config,
+      readAgain,
+      isLaptop: args[0] === '--laptop',
+      logLevel: bitnamiLogLevel(environment),
+    }
   } catch (error) {
     if (error instanceof ConfigError) {
       process.stderr.write(`${error.message}\n`)
       process.exit(EXIT_INVALID)
     }
     if (!(error instanceof Error) || !('syscall' in error)) throw error
-    const advice = args.length === 0 ? `; ${DIRECTORIES_ADVICE}` : ''
+    const remedy = standsInFor(environment) === 'bitnami' ? OWNER_ADVICE : DIRECTORIES_ADVICE
+    const advice = args.length === 0 ? `; ${remedy}` : ''
     process.stderr.write(`${error.message}${advice}\n`)
     process.exit(EXIT_DATA_DIR)
   }
@@ -67,11 +84,35 @@ export function readMemberConfig(
   args: readonly string[],
   environment: ReadonlyMap<string, string>,
 ): Config {
+  return readConfig(args, withShellFilesFor(args, environment))
+}
+
+function withShellFilesFor(
+  [path, ...more]: readonly string[],
+  environment: Environment,
+): Environment {
+  return more.length > 0 ? environment : withShellFiles(environment, path && dirname(resolve(path)))
+}
+
+function checked(config: Config, environment: Environment): Config {
+  return checkStart(config, environment, reader(new Findings()), listFolder)
+}
+
+function bitnamiLogLevel(environment: Environment): LogLevel | undefined {
+  if (standsInFor(environment) !== 'bitnami' || environment.get('ZK_LOG_LEVEL')) return undefined
+  const findings = new Findings()
+  const variables = new BitnamiVariables(environment, reader(findings), findings)
+  const level = parseLogLevel(variables.text('ZOO_LOG_LEVEL'))
+  // Charts set ERROR by default, but a member that waits for a person says so in a warning.
+  return level === 'error' ? 'warn' : level
+}
+
+function readConfig(args: readonly string[], environment: Environment): Config {
   if (args.length === 0) return fromEnvironment(environment).config
   const findings = new Findings()
   const systemProperties = new Map([
     ...javaProperties(),
-    ...systemPropertiesOf(environment, findings),
+    ...withStandInDefaults(environment, systemPropertiesOf(environment, findings)),
   ])
   findings.throwIfAny()
   const readFile = reader(findings)
@@ -97,16 +138,11 @@ function configOf(
   return parseZooCfg({ ...input, text, path })
 }
 
-/**
- * zkServer.sh runs these files. They often set passwords, SASL and limits, which would
- * be missing here.
- */
 function shellFilesBeside(configPath: string | undefined): string[] {
   if (configPath === undefined) return []
-  return ['java.env', 'zookeeper-env.sh']
-    .map(name => join(dirname(configPath), name))
-    .filter(path => existsSync(path))
-    .map(path => `${path} is not run; -D flags that it sets belong in SERVER_JVMFLAGS`)
+  return shellFilesIn(dirname(configPath)).map(
+    path => `${path} is not run; -D flags that it sets belong in SERVER_JVMFLAGS`,
+  )
 }
 
 function laptopText(dataDir: string): string {
@@ -148,12 +184,13 @@ function javaProperties(): ReadonlyMap<string, string> {
 
 /** Uses the image's environment, and writes missing files like the image's entry point. */
 export function writeImageFiles(environment: ReadonlyMap<string, string>): Config {
-  const { config, directories, files } = fromEnvironment(environment)
+  const { directories, files, ...setup } = fromEnvironment(environment)
+  const config = checked(setup.config, environment)
   for (const directory of directories) makeDirs(directory)
   for (const file of files) {
     try {
       makeDirs(dirname(file.path))
-      writeWhole(file.path, file.text)
+      writeWhole(file.path, file.text, file.isSecret === true ? 0o600 : undefined)
     } catch (error) {
       // In a read-only container, only volumes are writable, and zoo.cfg is generated at
       // each start anyway.

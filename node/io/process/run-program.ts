@@ -1,6 +1,7 @@
 /** The image runs any command, as the official one does: `docker run IMAGE bash`. */
 import { accessSync, closeSync, constants, openSync, readSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
+import { withShellFiles } from '../image/shell-files.ts'
 import { environmentOf, writeImageFiles } from './member-config.ts'
 
 const NODE_SCRIPT = '#!/usr/bin/env node\n'
@@ -30,7 +31,7 @@ export function programNamed(name: string): string | undefined {
 /** Writes zoo.cfg and myid for a script. A problem is only reported: a shell may repair it. */
 export function prepareFiles(): void {
   try {
-    writeImageFiles(environmentOf(process.env))
+    writeImageFiles(withShellFiles(environmentOf(process.env)))
   } catch (error) {
     process.stderr.write(`zoo.cfg and myid are not prepared: ${(error as Error).message}\n`)
   }

@@ -1,0 +1,56 @@
+/** Reads variables by the rules of Bitnami's image. */
+import type { ReadFile } from '../ensemble.ts'
+import { type Findings, shown } from '../problems.ts'
+import type { Environment } from './layout.ts'
+
+const KEY_PREFIX = 'ZOO_CFG_'
+
+/** The key of zoo.cfg that a variable sets: `a.b` for `ZOO_CFG_a_b`. */
+export function keyOfVariable(name: string): string | undefined {
+  if (!name.startsWith(KEY_PREFIX)) return undefined
+  return name.slice(KEY_PREFIX.length).replaceAll('_', '.')
+}
+
+export class BitnamiVariables {
+  readonly environment: Environment
+  /** The variables that were asked for so far, with their `_FILE` forms. */
+  readonly asked: Set<string> = new Set()
+  readonly #readFile: ReadFile
+  readonly #findings: Findings
+
+  constructor(environment: Environment, readFile: ReadFile, findings: Findings) {
+    this.environment = environment
+    this.#readFile = readFile
+    this.#findings = findings
+  }
+
+  /**
+   * `NAME_FILE` wins over `NAME`, and an empty value counts as absent. Bitnami's image skips a
+   * missing file. Here that is a problem, because the file may hold a password or the servers.
+   */
+  text(name: string, otherwise: string = ''): string {
+    const twin = `${name}_FILE`
+    this.asked.add(name).add(twin)
+    const path = this.environment.get(twin)
+    if (!path) return this.environment.get(name) || otherwise
+    const text = this.#readFile(path)
+    if (text === undefined)
+      this.#findings.problem(`${shown(twin, path)}: expected a file that exists`)
+    return text?.replace(/(?<![\r\n])[\r\n]+$/, '') || otherwise
+  }
+
+  /** Undefined if it is not set. A typing error must not turn a protection off. */
+  flag(name: string): boolean | undefined {
+    const text = this.text(name)
+    if (/^(yes|true|1)$/i.test(text)) return true
+    if (/^(no|false|0|off)$/i.test(text)) return false
+    if (text !== '') this.#findings.problem(`${shown(name, text)}: expected yes or no`)
+    return undefined
+  }
+
+  list(name: string): readonly string[] {
+    return this.text(name)
+      .split(/[\s,;]+/)
+      .filter(Boolean)
+  }
+}

@@ -1,0 +1,154 @@
+/** The zoo.cfg that Bitnami's image writes from its variables. */
+import { PROMETHEUS_PROVIDER } from '../keys/admin.ts'
+import { type Findings, shown } from '../problems.ts'
+import { printProperty } from '../properties.ts'
+import { type BitnamiVariables, keyOfVariable } from './bitnami-variables.ts'
+
+type Line = readonly [key: string, value: string]
+type Row = readonly [variable: string, otherwise: string, key: string]
+
+/** Keys that apply together. */
+interface Group {
+  /** The variable that turns them on; absent: they always apply. */
+  readonly needs?: string
+  readonly rows?: readonly Row[]
+  readonly fixed?: readonly Line[]
+}
+
+const CLIENT_PORT = '2181'
+const NETTY: Line = ['serverCnxnFactory', 'org.apache.zookeeper.server.NettyServerCnxnFactory']
+export const SASL_PROVIDER = 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider'
+
+export const BITNAMI_GROUPS: readonly Group[] = [
+  {
+    rows: [
+      ['ZOO_DATA_LOG_DIR', '', 'dataLogDir'],
+      ['ZOO_PORT_NUMBER', CLIENT_PORT, 'clientPort'],
+      ['ZOO_PEER_TYPE', '', 'peerType'],
+      ['ZOO_TICK_TIME', '2000', 'tickTime'],
+      ['ZOO_INIT_LIMIT', '10', 'initLimit'],
+      ['ZOO_SYNC_LIMIT', '5', 'syncLimit'],
+      ['ZOO_PRE_ALLOC_SIZE', '65536', 'preAllocSize'],
+      ['ZOO_SNAPCOUNT', '100000', 'snapCount'],
+      ['ZOO_MAX_CNXNS', '0', 'maxCnxns'],
+      ['ZOO_MAX_CLIENT_CNXNS', '60', 'maxClientCnxns'],
+      ['ZOO_MAX_SESSION_TIMEOUT', '40000', 'maxSessionTimeout'],
+      ['ZOO_AUTOPURGE_INTERVAL', '0', 'autopurge.purgeInterval'],
+      ['ZOO_AUTOPURGE_RETAIN_COUNT', '3', 'autopurge.snapRetainCount'],
+      ['ZOO_4LW_COMMANDS_WHITELIST', 'srvr, mntr', '4lw.commands.whitelist'],
+      ['ZOO_ADMIN_SERVER_PORT_NUMBER', '8080', 'admin.serverPort'],
+    ],
+  },
+  { needs: 'ZOO_RECONFIG_ENABLED', fixed: [['reconfigEnabled', 'true']] },
+  { needs: 'ZOO_LISTEN_ALLIPS_ENABLED', fixed: [['quorumListenOnAllIPs', 'true']] },
+  {
+    needs: 'ZOO_ENABLE_PROMETHEUS_METRICS',
+    fixed: [['metricsProvider.className', PROMETHEUS_PROVIDER]],
+    rows: [['ZOO_PROMETHEUS_METRICS_PORT_NUMBER', '7000', 'metricsProvider.httpPort']],
+  },
+  { needs: 'ZOO_ENABLE_AUTH', fixed: [['authProvider.1', SASL_PROVIDER]] },
+  {
+    needs: 'ZOO_ENABLE_QUORUM_AUTH',
+    fixed: [
+      ['quorum.auth.enableSasl', 'true'],
+      ['quorum.auth.learnerRequireSasl', 'true'],
+      ['quorum.auth.serverRequireSasl', 'true'],
+    ],
+  },
+  {
+    needs: 'ZOO_TLS_CLIENT_ENABLE',
+    fixed: [NETTY],
+    rows: [
+      ['ZOO_TLS_PORT_NUMBER', '3181', 'secureClientPort'],
+      ['ZOO_TLS_CLIENT_AUTH', 'need', 'ssl.clientAuth'],
+      ...storeRows('ZOO_TLS_CLIENT', 'ssl'),
+    ],
+  },
+  {
+    needs: 'ZOO_TLS_QUORUM_ENABLE',
+    fixed: [['sslQuorum', 'true'], NETTY],
+    rows: [
+      ['ZOO_TLS_QUORUM_CLIENT_AUTH', 'need', 'ssl.quorum.clientAuth'],
+      ...storeRows('ZOO_TLS_QUORUM', 'ssl.quorum'),
+    ],
+  },
+]
+
+function storeRows(variable: string, key: string): readonly Row[] {
+  return ['keyStore', 'trustStore'].flatMap(store =>
+    Object.entries({ FILE: 'location', TYPE: 'type', PASSWORD: 'password' }).map(
+      ([suffix, part]): Row => [
+        `${variable}_${store.toUpperCase()}_${suffix}`,
+        '',
+        `${key}.${store}.${part}`,
+      ],
+    ),
+  )
+}
+
+/** `ZOO_CFG_*` override the other variables. Keys without a value are left out. */
+export function bitnamiZooCfg(
+  variables: BitnamiVariables,
+  dataDir: string,
+  findings: Findings,
+): string {
+  const entries = new Map<string, string>([
+    ['dataDir', dataDir],
+    ...BITNAMI_GROUPS.flatMap(group => groupLines(group, variables)),
+    ...adminLines(variables),
+    ...serverLines(variables, findings),
+  ])
+  for (const name of [...variables.environment.keys()].sort()) {
+    const key = keyOfVariable(name)
+    const value = key && variables.text(name)
+    if (key && value) entries.set(key, value)
+  }
+  return [...entries]
+    .filter(([, value]) => value !== '')
+    .map(([key, value]) => `${printProperty(key, value)}\n`)
+    .join('')
+}
+
+function groupLines(
+  { needs, rows = [], fixed = [] }: Group,
+  variables: BitnamiVariables,
+): readonly Line[] {
+  if (needs !== undefined && !variables.flag(needs)) return []
+  return [
+    ...fixed,
+    ...rows.map(([name, otherwise, key]): Line => [key, variables.text(name, otherwise)]),
+  ]
+}
+
+/**
+ * By default, Bitnami's older images have an AdminServer, which SigNoz's probes need, and the newer
+ * ones have none. One on the loopback address suits both.
+ */
+function adminLines(variables: BitnamiVariables): readonly Line[] {
+  const isEnabled = variables.flag('ZOO_ENABLE_ADMIN_SERVER')
+  const host = variables.text('ZOO_ADMIN_SERVER_ADDRESS', isEnabled ? '' : '127.0.0.1')
+  return [
+    ['admin.enableServer', String(isEnabled ?? true)],
+    ['admin.serverAddress', host],
+  ]
+}
+
+const SERVER = /^([^=]+:\d+:\d+(?::observer|:participant)?)(?:::(\d+))?$/
+
+/** A single entry means a standalone server, which has no line. */
+function serverLines(variables: BitnamiVariables, findings: Findings): readonly Line[] {
+  const port = variables.text('ZOO_PORT_NUMBER', CLIENT_PORT)
+  const lines = new Map<string, string>()
+  for (const [i, entry] of variables.list('ZOO_SERVERS').entries()) {
+    const [, address, id = i + 1] = SERVER.exec(entry) ?? []
+    const key = `server.${id}`
+    if (address === undefined) {
+      findings.problem(`${shown('ZOO_SERVERS', entry)}: expected host:port:port[:observer][::id]`)
+    } else if (lines.has(key)) {
+      findings.problem(`ZOO_SERVERS has two servers with the id ${id}; expected different ids`)
+    } else {
+      lines.set(key, `${address};${port}`)
+    }
+  }
+  return lines.size > 1 ? [...lines] : []
+}

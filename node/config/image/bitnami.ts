@@ -1,0 +1,88 @@
+/** The folders and variables of Bitnami's image (bitnami/containers, `libzookeeper.sh`). */
+import { dataDirOn } from '../adopted-disk.ts'
+import type { ReadFile } from '../ensemble.ts'
+import { systemPropertiesOf } from '../jvm-flags.ts'
+import type { Findings } from '../problems.ts'
+import { JAAS_KEY } from '../sasl-users.ts'
+import { bitnamiJaas } from './bitnami-jaas.ts'
+import { BitnamiVariables } from './bitnami-variables.ts'
+import { bitnamiZooCfg, SASL_PROVIDER } from './bitnami-zoo-cfg.ts'
+import { confDirOf, type Environment, type Layout, type NewFile } from './layout.ts'
+
+/** Charts always set these. The heap has no counterpart, and the others are read elsewhere. */
+const WITHOUT_KEY = /^ZOO_(LOG_LEVEL|HC_TIMEOUT|HEAP_SIZE)(_FILE)?$/
+
+export function bitnamiVolumeOf(environment: Environment): string {
+  return `${environment.get('BITNAMI_VOLUME_DIR') || '/bitnami'}/zookeeper`
+}
+
+export function bitnamiLayout(
+  environment: Environment,
+  readFile: ReadFile,
+  findings: Findings,
+): Layout {
+  const variables = new BitnamiVariables(environment, readFile, findings)
+  const confDir = confDirOf(environment)
+  const dataDir = dataDirOn(bitnamiVolumeOf(environment), 'Bitnami')
+  const text = bitnamiZooCfg(variables, dataDir, findings)
+  const zooCfg = { path: `${confDir}/zoo.cfg`, text, isSecret: true }
+  const written = [...variables.asked].filter(name => !name.startsWith('ZOO_ENABLE_AUTH'))
+  const withFlags = new Map(environment).set('JVMFLAGS', variables.text('JVMFLAGS'))
+  const systemProperties = new Map([
+    ['zookeeper.electionPortBindRetry', '0'],
+    ...accessProperties(variables, findings),
+    ...systemPropertiesOf(withFlags, findings),
+  ])
+  const jaasPath = `${confDir}/zoo_jaas.conf`
+  const bringsOwnJaas =
+    systemProperties.has(JAAS_KEY) &&
+    readFile(zooCfg.path) !== undefined &&
+    readFile(jaasPath) === undefined
+  const files: NewFile[] = []
+  if (hasSasl(variables) && !bringsOwnJaas) {
+    systemProperties.set(JAAS_KEY, jaasPath)
+    // zkCli.sh finds its login through java.env, and so does Bitnami's image if the folder lasts.
+    const flags = `export JVMFLAGS="$JVMFLAGS -D${JAAS_KEY}=${jaasPath} -Dzookeeper.fips-mode=false"\n`
+    files.push(
+      { path: jaasPath, text: bitnamiJaas(variables, findings), isSecret: true },
+      { path: `${confDir}/java.env`, text: flags },
+    )
+  }
+  return {
+    dataDir,
+    directories: [confDir, dataDir],
+    zooCfg,
+    files,
+    systemProperties,
+    ids: [['ZOO_SERVER_ID', variables.text('ZOO_SERVER_ID')]],
+    written,
+    isRead: name => variables.asked.has(name) || WITHOUT_KEY.test(name),
+    title: "Bitnami's image",
+  }
+}
+
+function hasSasl(variables: BitnamiVariables): boolean {
+  return ['ZOO_ENABLE_AUTH', 'ZOO_ENABLE_QUORUM_AUTH'].some(name => variables.flag(name))
+}
+
+/** They are system properties, so that they also apply with a mounted zoo.cfg. */
+function accessProperties(
+  variables: BitnamiVariables,
+  findings: Findings,
+): ReadonlyMap<string, string> {
+  const properties = new Map<string, string>()
+  const isFips = variables.flag('ZOO_FIPS_MODE')
+  if (isFips !== undefined) properties.set('zookeeper.fips-mode', String(isFips))
+  if (isFips && hasSasl(variables)) {
+    findings.problem('ZOO_FIPS_MODE=yes refuses the passwords of SASL: expected ZOO_FIPS_MODE=no')
+  }
+  if (variables.flag('ZOO_ENABLE_AUTH')) {
+    properties.set('zookeeper.authProvider.sasl', SASL_PROVIDER)
+    properties.set('zookeeper.sasl.rootUsers', variables.list('ZOO_SERVER_USERS').join(','))
+  } else if (!variables.flag('ALLOW_ANONYMOUS_LOGIN') && !variables.flag('ALLOW_EMPTY_PASSWORD')) {
+    findings.problem(
+      'clients would not authenticate: expected ZOO_ENABLE_AUTH=yes, or ALLOW_ANONYMOUS_LOGIN=yes',
+    )
+  }
+  return properties
+}

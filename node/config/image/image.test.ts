@@ -1,0 +1,120 @@
+import { deepEqual, doesNotMatch, equal, match, throws } from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Config } from '../config.ts'
+import { checkStart, configFromEnvironment } from '../env.ts'
+
+type Texts = Record<string, string>
+
+const CONF = '/opt/bitnami/zookeeper/conf'
+const DATA = '/bitnami/zookeeper/data'
+const BITNAMI = { ZK_STANDS_IN_FOR: 'bitnami', ALLOW_ANONYMOUS_LOGIN: 'yes' }
+const THREE = { ...BITNAMI, ZOO_SERVERS: 'a:2888:3888,b:2888:3888;c:2888:3888 ' }
+const AUTH = { ZOO_ENABLE_AUTH: 'yes', ZOO_SERVER_USERS: 'ann,bob', ZOO_SERVER_PASSWORDS: 'hush,x' }
+const QUORUM_AUTH = {
+  ZOO_ENABLE_QUORUM_AUTH: 'true',
+  ZOO_QUORUM_SERVER_USERS: 'peer',
+  ZOO_QUORUM_SERVER_PASSWORDS: 'hush',
+  ZOO_QUORUM_LEARNER_USER: 'peer',
+  ZOO_QUORUM_LEARNER_PASSWORD: 'hush',
+}
+
+/** Adds the files that the start writes to `files`. */
+function start(variables: Texts, files: Texts = {}): Config {
+  const environment = new Map(Object.entries(variables))
+  const readFile = (path: string): string | undefined => files[path]
+  const list = (folder: string): string[] =>
+    Object.keys(files).flatMap(path =>
+      path.startsWith(`${folder}/`) ? path.slice(folder.length + 1) : [],
+    )
+  const setup = configFromEnvironment({ environment, javaProperties: new Map(), readFile })
+  const config = checkStart(setup.config, environment, readFile, list)
+  for (const { path, text } of setup.files) files[path] = text
+  return config
+}
+
+test("Bitnami's defaults and folders apply, and one server is standalone", () => {
+  const chart = { ZOO_SERVERS: 'a:2888:3888::1 ', ZOO_DATA_LOG_DIR: '', ZOO_HEAP_SIZE: '1024' }
+  const { dataDir, dataLogDir, quorum, admin, client, warnings } = start({ ...BITNAMI, ...chart })
+  deepEqual([dataDir, dataLogDir, quorum, warnings], [DATA, DATA, undefined, []])
+  deepEqual([admin.enabled, admin.address.host], [true, '127.0.0.1'])
+  deepEqual(client.fourLetterWords, ['srvr', 'mntr'])
+})
+
+test('servers have their ids, their roles and the client port', () => {
+  const ZOO_SERVERS = 'a:1:2::0 [fd00::1]:1:2::7 c:1:2:observer::9'
+  const { quorum } = start({ ...BITNAMI, ZOO_SERVERS, ZOO_SERVER_ID: '0', ZOO_PORT_NUMBER: '2000' })
+  deepEqual(
+    quorum?.membership.members.map(each => `${each.id} ${each.role} ${each.clientAddress?.port}`),
+    ['0 participant 2000', '7 participant 2000', '9 observer 2000'],
+  )
+  deepEqual([quorum?.serverId, quorum?.initLimitTicks, quorum?.syncLimitTicks], [0, 10, 5])
+})
+
+test('passwords come from files, and a restart finds the same settings', () => {
+  const files = { '/secret': 'a"b\\c,d\r\n' }
+  const tls = {
+    ZOO_TLS_CLIENT_ENABLE: 'true',
+    ZOO_TLS_CLIENT_KEYSTORE_FILE: '/k.jks',
+    ZOO_TLS_CLIENT_KEYSTORE_PASSWORD: 'hush',
+  }
+  const variables = {
+    ...THREE,
+    ...AUTH,
+    ...QUORUM_AUTH,
+    ...tls,
+    ZOO_SERVER_PASSWORDS_FILE: '/secret',
+  }
+  const config = start(variables, files)
+  const { sasl, fipsMode } = config.auth
+  deepEqual(
+    [...(sasl.users?.values() ?? [])].map(each => each.reveal()),
+    ['a"b\\c', 'd'],
+  )
+  deepEqual(
+    [sasl.rootUsers, fipsMode, config.quorum?.sasl.serverRequired],
+    [['ann', 'bob'], false, true],
+  )
+  equal(config.client.secure?.port, 3181)
+  doesNotMatch([config.configText, ...config.warnings, ...config.properties].join(), /hush/)
+  deepEqual(start(variables, files), config)
+})
+
+test('a mounted zoo.cfg wins over variables, but turns no protection off', () => {
+  const text = `dataDir=${DATA}\nclientPort=2\ninitLimit=5\nsyncLimit=2\nserver.1=a:3:4\nserver.2=b:3:4`
+  const mounted = (more: Texts): Config =>
+    start({ ...BITNAMI, ...more }, { [`${CONF}/zoo.cfg`]: text })
+  const { client, auth, warnings } = mounted({ ...AUTH, ZOO_PORT_NUMBER: '5' })
+  deepEqual([client.plain?.port, auth.sasl.users?.size, auth.sasl.isInAcls], [2, 2, true])
+  match(warnings.join('\n'), /not looked at: ZOO_PORT_NUMBER$/m)
+  throws(() => mounted(QUORUM_AUTH), /ZOO_ENABLE_QUORUM_AUTH would have no effect/)
+  throws(() => mounted({ ZOO_TLS_QUORUM_ENABLE: '1' }), /expected sslQuorum=true/)
+})
+
+for (const [variables, reason] of [
+  [{ ZK_STANDS_IN_FOR: 'bitnami' }, /or ALLOW_ANONYMOUS_LOGIN=yes/],
+  [{ ...BITNAMI, ZOO_ENABLE_AUTH: 'yse' }, /expected yes or no/],
+  [{ ...BITNAMI, ...AUTH, ZOO_SERVER_PASSWORDS: 'one' }, /one password for each/],
+  [{ ...BITNAMI, ...AUTH, ZOO_FIPS_MODE: 'yes' }, /expected ZOO_FIPS_MODE=no/],
+  [{ ...BITNAMI, ZOO_SERVERS_FILE: '/gone' }, /expected a file that exists/],
+  [{ ...BITNAMI, ZOO_SERVERS: 'server.1=a:1:2' }, /expected host:port:port/],
+  [{ ...BITNAMI, ZOO_SERVERS: 'a:1:2::1 b:1:2::1' }, /two servers with the id 1/],
+  [{ ...BITNAMI, ZOO_TLS_CLIENT_ENABLE: 'yes' }, /secureClientPort with a key store/],
+  [AUTH, /ZOO_ENABLE_AUTH would have no effect.*as-bitnami/],
+  [{ ZOO_CFG_enforce_auth_enabled: 'true' }, /expected enforce.auth.enabled in zoo.cfg/],
+] as const) {
+  test(`the start stops: ${reason.source}`, () => throws(() => start(variables), reason))
+}
+
+test('a member starts neither empty nor without its log beside known data', () => {
+  const file = (folder: string, name: string): Texts => ({ [`${folder}/version-2/${name}`]: '' })
+  const unused = file('/data', 'snapshot.0')
+  throws(() => start({}, { ...unused, ...file(DATA, 'log.1') }), /would start empty in \/data/)
+  throws(() => start({}, file('/data/data', 'log.1')), /would start empty/)
+  throws(() => start(BITNAMI, file('/datalog', 'log.1')), /would start empty in \/bitnami/)
+  const logs = '/bitnami/zookeeper/dataLog'
+  const apart = { ...file(DATA, 'snapshot.5'), ...file(logs, 'log.1') }
+  throws(() => start(BITNAMI, apart), /without a transaction log/)
+  equal(start({ ...BITNAMI, ZOO_DATA_LOG_DIR: logs }, apart).dataLogDir, logs)
+  equal(start(BITNAMI, unused).dataDir, DATA)
+  equal(start({}, { ...apart, ...file('/datalog', 'log.1') }).dataDir, '/data')
+})

@@ -1,0 +1,69 @@
+/**
+ * Images keep their data in different folders. With the wrong image or a lost variable, a member
+ * would serve an empty tree, or an old snapshot, beside the real data.
+ */
+import { dataDirOn } from '../adopted-disk.ts'
+import type { Config } from '../config.ts'
+import type { Findings } from '../problems.ts'
+import { bitnamiVolumeOf } from './bitnami.ts'
+import type { Environment } from './layout.ts'
+
+/** The names in a folder; none if it cannot be read. */
+export type ListFolder = (path: string) => readonly string[]
+
+type Folders = Pick<Config, 'dataDir' | 'dataLogDir'>
+
+/** Of the official image, Altinity's manifests, Confluent's image and Debian's package. */
+const PLACES: readonly string[] = [
+  '/data',
+  '/datalog',
+  ...['', '/data', '/datalog', '/log'].map(folder => `/var/lib/zookeeper${folder}`),
+]
+
+const LOG = /^log\.[0-9a-f]+$/
+const SNAPSHOT = /^snapshot\.[0-9a-f]/
+/** Every first start writes snapshot.0. */
+const DATA = /^(log|snapshot)\.[1-9a-f]/
+
+function holds(folder: string, file: RegExp, list: ListFolder): boolean {
+  return list(`${folder}/version-2`).some(name => file.test(name))
+}
+
+/** Whether the member has never stored a transaction. */
+export function isEmpty({ dataDir, dataLogDir }: Folders, list: ListFolder): boolean {
+  return !holds(dataDir, DATA, list) && !holds(dataLogDir, DATA, list)
+}
+
+export function checkKnownPlaces(
+  own: Folders,
+  environment: Environment,
+  list: ListFolder,
+  findings: Findings,
+): void {
+  const { dataDir, dataLogDir } = own
+  if (holds(dataLogDir, LOG, list)) return
+  const lacksAll = isEmpty(own, list)
+  const found = placesBeside(dataDir, environment).find(place =>
+    lacksAll ? holds(place, DATA, list) : holds(place, LOG, list) && !holds(place, SNAPSHOT, list),
+  )
+  if (found === undefined) return
+  const lack = lacksAll ? `empty in ${dataDir}` : `without a transaction log in ${dataLogDir}`
+  findings.problem(
+    `${found}/version-2 holds data of ZooKeeper, and this member would start ${lack}: expected ` +
+      'the image and the variables for that folder (docs/user/charts.md). If the data is obsolete, ' +
+      'rename that version-2',
+  )
+}
+
+function placesBeside(dataDir: string, environment: Environment): readonly string[] {
+  const volume = bitnamiVolumeOf(environment)
+  // A volume of Bitnami's may be mounted at the data directory.
+  const volumes = [volume, dataDir, `${dataDir}/zookeeper`]
+  return [
+    ...volumes.map(each => dataDirOn(each, 'Bitnami')),
+    volume,
+    `${volume}/dataLog`,
+    ...['ZOO_DATA_DIR', 'ZOO_DATA_LOG_DIR'].flatMap(name => environment.get(name) || []),
+    ...PLACES,
+  ]
+}

@@ -1,0 +1,86 @@
+/** The folders and variables of the official Docker image. */
+import { systemPropertiesOf } from '../jvm-flags.ts'
+import type { Findings } from '../problems.ts'
+import { confDirOf, type Environment, type Layout } from './layout.ts'
+
+const DATA_DIR = '/data'
+const DATA_LOG_DIR = '/datalog'
+
+/** A variable, its default and the key it is written as, in the order of the file. */
+export const VARIABLES: readonly (readonly [string, string, string])[] = [
+  ['ZOO_DATA_DIR', DATA_DIR, 'dataDir'],
+  ['ZOO_DATA_LOG_DIR', DATA_LOG_DIR, 'dataLogDir'],
+  ['ZOO_TICK_TIME', '2000', 'tickTime'],
+  ['ZOO_INIT_LIMIT', '5', 'initLimit'],
+  ['ZOO_SYNC_LIMIT', '2', 'syncLimit'],
+  ['ZOO_AUTOPURGE_SNAPRETAINCOUNT', '3', 'autopurge.snapRetainCount'],
+  ['ZOO_AUTOPURGE_PURGEINTERVAL', '0', 'autopurge.purgeInterval'],
+  ['ZOO_MAX_CLIENT_CNXNS', '60', 'maxClientCnxns'],
+  ['ZOO_STANDALONE_ENABLED', 'true', 'standaloneEnabled'],
+  ['ZOO_ADMINSERVER_ENABLED', 'true', 'admin.enableServer'],
+]
+
+const SERVERS = 'server.1=localhost:2888:3888;2181'
+const CLIENT_PORT = '2181'
+
+/** Variables that go into a generated zoo.cfg. They are ignored if a zoo.cfg exists. */
+const WRITTEN: readonly string[] = [
+  ...VARIABLES.map(([name]) => name).filter(name => name !== 'ZOO_DATA_DIR'),
+  'ZOO_SERVERS',
+  'ZOO_4LW_COMMANDS_WHITELIST',
+  'ZOO_CFG_EXTRA',
+]
+
+/** All variables that are read here or in jvm-flags.ts. */
+const READ: ReadonlySet<string> = new Set([
+  ...WRITTEN,
+  'ZOO_DATA_DIR',
+  'ZOO_CONF_DIR',
+  'ZOO_LOG_DIR',
+  'ZOO_MY_ID',
+  'ZOO_SERVER_ID',
+  'ZOO_DATADIR_AUTOCREATE_DISABLE',
+])
+
+export function officialLayout(environment: Environment, findings: Findings): Layout {
+  const variable = (name: string, otherwise: string): string => environment.get(name) || otherwise
+  const confDir = confDirOf(environment)
+  const dataDir = variable('ZOO_DATA_DIR', DATA_DIR)
+  const dataLogDir = variable('ZOO_DATA_LOG_DIR', DATA_LOG_DIR)
+  return {
+    dataDir,
+    directories: [confDir, dataDir, dataLogDir, variable('ZOO_LOG_DIR', '/logs')],
+    zooCfg: { path: `${confDir}/zoo.cfg`, text: generate(variable) },
+    files: [],
+    systemProperties: systemPropertiesOf(environment, findings),
+    ids: ['ZOO_MY_ID', 'ZOO_SERVER_ID'].map(name => [name, variable(name, '')]),
+    written: WRITTEN,
+    isRead: name => READ.has(name),
+    title: 'the official image',
+  }
+}
+
+function generate(variable: (name: string, otherwise: string) => string): string {
+  const lines = VARIABLES.map(([name, otherwise, key]) => `${key}=${variable(name, otherwise)}`)
+  lines.push(...serverLines(variable('ZOO_SERVERS', SERVERS)))
+  const words = variable('ZOO_4LW_COMMANDS_WHITELIST', '')
+  if (words !== '') lines.push(`4lw.commands.whitelist=${words}`)
+  lines.push(...variable('ZOO_CFG_EXTRA', '').split(/\s+/).filter(Boolean))
+  return `${lines.join('\n')}\n`
+}
+
+/**
+ * Server lines, separated by blanks. The format of another image is accepted as well:
+ * `host:2888:3888::1`, separated by commas or blanks. Its clients connect to port 2181.
+ */
+function serverLines(text: string): string[] {
+  if (/\bserver\.\d+\s*=/.test(text)) return text.split(/\s+/).filter(Boolean)
+  return text
+    .split(/[\s,]+/)
+    .filter(Boolean)
+    .map((item, i) => {
+      const match = /^(.*)::(\d+)$/.exec(item)
+      const [address, id] = match === null ? [item, String(i + 1)] : [match[1]!, match[2]!]
+      return `server.${id}=${address}${address.includes(';') ? '' : `;${CLIENT_PORT}`}`
+    })
+}

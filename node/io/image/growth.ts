@@ -1,0 +1,35 @@
+/**
+ * When a chart grows from one replica, the new pods start while the first one is still standalone.
+ * They are a quorum, and would begin an ensemble with an empty tree.
+ */
+import { askPlainWord } from '../../../lib/base/io/ask.ts'
+import type { Member } from '../../../lib/wire/config-string.ts'
+import { srvrMode } from '../../../lib/wire/srvr.ts'
+import type { Config } from '../../config/config.ts'
+import { isEmpty } from '../../config/image/known-places.ts'
+import { listFolder } from './list-folder.ts'
+
+const ANSWER_MS = 3000
+
+/** An empty member beside a standalone server elects no leader until it has heard every voter. */
+export async function deferToStandalone(config: Config): Promise<Config> {
+  const { quorum, client } = config
+  if (quorum === undefined || !isEmpty(config, listFolder)) return config
+  const others = quorum.membership.members.filter(({ id }) => id !== quorum.serverId)
+  const modes = await Promise.all(others.map(member => modeOf(member, client.plain?.port)))
+  const first = others[modes.indexOf('standalone')]
+  if (first === undefined) return config
+  const warning = `server ${first.id} is still standalone: this empty member serves once that has restarted with the new list of servers`
+  return {
+    ...config,
+    quorum: { ...quorum, awaitsAllVoters: true },
+    warnings: [...config.warnings, warning],
+  }
+}
+
+async function modeOf(member: Member, ownPort: number | undefined): Promise<string | undefined> {
+  const host = member.addresses[0]?.host
+  const port = member.clientAddress?.port ?? ownPort
+  if (host === undefined || port === undefined) return undefined
+  return srvrMode((await askPlainWord(host, port, 'srvr', ANSWER_MS)).text)
+}

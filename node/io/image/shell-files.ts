@@ -1,0 +1,54 @@
+/** Apache's scripts run two files beside zoo.cfg. They often set passwords, SASL and limits. */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { confDirOf, type Environment, standsInFor } from '../../config/image/layout.ts'
+import { ConfigError } from '../../config/problems.ts'
+
+const LIMIT_MS = 10_000
+const FLAGS: readonly string[] = ['JVMFLAGS', 'SERVER_JVMFLAGS', 'CLIENT_JVMFLAGS']
+
+/** After a syntax error bash would go on without the rest of the file, so it checks first. */
+const SCRIPT = `for file; do bash -n "$file" || exit; . "$file" >&2; done
+printf '%s\\0' ${FLAGS.map(name => `"\${${name}-}"`).join(' ')}`
+
+/** Those that exist, in the order of Apache's zkEnv.sh. */
+export function shellFilesIn(folder: string): readonly string[] {
+  return ['zookeeper-env.sh', 'java.env']
+    .map(name => join(folder, name))
+    .filter(path => existsSync(path))
+}
+
+/**
+ * The environment with the flags for Java that the files set. Only a stand-in runs them: other
+ * images may have no shell. Throws ConfigError.
+ */
+export function withShellFiles(
+  environment: Environment,
+  folder: string = confDirOf(environment),
+): Environment {
+  const files = standsInFor(environment) === undefined ? [] : shellFilesIn(folder)
+  if (files.length === 0) return environment
+  for (const file of files) checkEncoding(file)
+  const { spawnSync } = process.getBuiltinModule('node:child_process')
+  const { status, stdout } = spawnSync('bash', ['-c', SCRIPT, 'bash', ...files], {
+    env: { ...Object.fromEntries(environment), ZOOCFGDIR: folder },
+    // Messages of the shell quote lines, which may hold passwords.
+    stdio: ['ignore', 'pipe', 'ignore'],
+    encoding: 'utf8',
+    timeout: LIMIT_MS,
+  })
+  const values = status === 0 ? stdout.split('\0') : []
+  if (values.length <= FLAGS.length) {
+    throw new ConfigError([
+      `${files.join(', ')}: expected readable files that bash runs to their end`,
+    ])
+  }
+  return new Map([...environment, ...FLAGS.map((name, i) => [name, values[i] ?? ''] as const)])
+}
+
+/** bash would skip an assignment behind a byte order mark. */
+function checkEncoding(file: string): void {
+  const text = readFileSync(file, 'utf8')
+  if (!text.startsWith('\ufeff') && !text.includes('\0')) return
+  throw new ConfigError([`${file}: expected UTF-8 without a byte order mark`])
+}

@@ -1,0 +1,25 @@
+/** `sasl.rootUsers`: the ACL that Bitnami's image sets at the first start of an ensemble. */
+import { Perms } from '../../lib/wire/opcodes.ts'
+import type { Pipeline } from '../pipeline/pipeline.ts'
+import { proposeAcl } from '../pipeline/prepare.ts'
+
+const PATHS: readonly string[] = ['/', '/zookeeper', '/zookeeper/quota']
+
+/**
+ * For a leader or a standalone member, before it has granted a session. The tree itself says what
+ * is left to do, so the next leader completes an interrupted attempt. A tree in use stays as it is.
+ */
+export function giveRootToUsers(pipeline: Pipeline): void {
+  const users = pipeline.config.auth.sasl.rootUsers
+  const { changes } = pipeline.checks
+  if (users.length === 0) return
+  const root = changes.look('/')
+  if (root === undefined || root.cversion > 0 || root.childCount > 1) return
+  const paths = PATHS.filter(path => changes.look(path)?.aversion === 0)
+  if (paths.length === 0) return
+  const acl = users.map(id => ({ perms: Perms.all, scheme: 'sasl', id }))
+  pipeline.ports.log.info('giving the new tree to its SASL users', { users: users.join() })
+  pipeline.turn(() => {
+    for (const path of paths) proposeAcl(pipeline, path, acl)
+  })
+}
