@@ -271,12 +271,13 @@ spec:
             properties:
               adoptFrom:
                 description: Take over the claims of an Apache ZooKeeper of this name,
-                  from Bitnami's chart or from pravega's operator (docs/operations/adopt.md).
+                  from Bitnami's or Pinot's chart or from pravega's operator (docs/operations/adopt.md).
                   The cluster keeps their folders and the names of their claims and
                   Services, so the field cannot be changed or removed.
                 enum:
                 - Bitnami
                 - Pravega
+                - Pinot
                 type: string
               allowEvenVoters:
                 default: false

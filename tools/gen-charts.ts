@@ -26,7 +26,7 @@ const ENUMS: Readonly<Record<string, readonly string[]>> = {
   'observers.service.externalTrafficPolicy': ['', 'Cluster', 'Local'],
   'observers.podAntiAffinityPreset': ['soft', 'hard', 'none'],
   'migrateFrom.stage': ['Check', 'Shadow', 'Switch', 'Finish'],
-  adoptFrom: ['', 'Bitnami', 'Pravega'],
+  adoptFrom: ['', 'Bitnami', 'Pravega', 'Pinot'],
   'persistence.whenDeleted': ['Retain', 'Delete'],
   'persistence.whenScaled': ['Retain', 'Delete'],
   'networkPolicy.mesh': ['', 'IstioAmbient'],
@@ -40,6 +40,8 @@ const ENUMS: Readonly<Record<string, readonly string[]>> = {
 /** Values with more than one type. */
 const LOOSE: Readonly<Record<string, readonly string[]>> = {
   replicaCount: ['integer', 'null'],
+  'persistence.existingClaim': ['string', 'null'],
+  'persistence.dataLogDir.existingClaim': ['string', 'null'],
   'service.nodePorts.client': ['string', 'integer'],
   'dashboard.service.nodePort': ['string', 'integer'],
   'memberServices.firstNodePort': ['string', 'integer'],

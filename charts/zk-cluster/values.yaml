@@ -65,7 +65,11 @@ persistence:
   annotations: {}
   # VolumeSnapshot from which a new ensemble starts.
   restoreFrom: ""
+  # With `adoptFrom`: the claim of the first voter. It must be called `data-<full name>-0`.
+  existingClaim: ""
   dataLogDir:
+    # The same for its transaction logs.
+    existingClaim: ""
     # With a size, transaction logs get a separate volume.
     size: ""
     storageClass: ""
@@ -74,7 +78,7 @@ persistence:
   whenDeleted: Retain
   whenScaled: Retain
 
-# Bitnami or Pravega: take over the claims of an Apache ZooKeeper with the same full name (docs/operations/adopt.md).
+# Bitnami, Pinot or Pravega: take over the claims of an Apache ZooKeeper with the same full name (docs/operations/adopt.md).
 # Keep the value afterwards. With Bitnami, `minServerId` and `dataLogDir` count, and members run as its user.
 adoptFrom: ""
 

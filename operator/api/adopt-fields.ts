@@ -3,9 +3,9 @@ import type { Field, Rule } from './schema.ts'
 
 export const ADOPT_FROM: Field = {
   kind: 'string',
-  enum: ['Bitnami', 'Pravega'],
+  enum: ['Bitnami', 'Pravega', 'Pinot'],
   description:
-    "Take over the claims of an Apache ZooKeeper of this name, from Bitnami's chart or from " +
+    "Take over the claims of an Apache ZooKeeper of this name, from Bitnami's or Pinot's chart or from " +
     "pravega's operator (docs/operations/adopt.md). The cluster keeps their folders and the " +
     'names of their claims and Services, so the field cannot be changed or removed.',
 }

@@ -552,10 +552,10 @@ export interface ZkClusterSpec {
   /** The members' volumes. */
   readonly storage: Storage
   /**
-   * Take over the claims of an Apache ZooKeeper of this name, from Bitnami's chart or from
-   * pravega's operator (docs/operations/adopt.md).
+   * Take over the claims of an Apache ZooKeeper of this name, from Bitnami's or Pinot's
+   * chart or from pravega's operator (docs/operations/adopt.md).
    */
-  readonly adoptFrom?: 'Bitnami' | 'Pravega'
+  readonly adoptFrom?: 'Bitnami' | 'Pravega' | 'Pinot'
   /** Continuous backups, from which a new ZkCluster can start at any moment. */
   readonly backup?: Backup
   /** A new ensemble starts from a backup, by default from its newest state. */

@@ -133,7 +133,8 @@ async function adopted(spec: JsonObject): Promise<TestWorld> {
     Object.assign(claim.metadata, { labels: LABEL, annotations: {} })
     if (!name.startsWith('log-')) continue
     world.kube.delete(claim)
-    world.kube.create({ ...claim, metadata: { name: `data-${name}`, namespace, labels: LABEL } })
+    const old = spec['adoptFrom'] === 'Pinot' ? `data${name}` : `data-${name}`
+    world.kube.create({ ...claim, metadata: { name: old, namespace, labels: LABEL } })
   }
   world.remake(spec)
   await reaches(world, 3)
@@ -175,6 +176,24 @@ test("Bitnami's names of claims stay when the cluster and its volumes grow", asy
     const mounts = listAt(listAt(set, ...pod, 'containers')[0], 'volumeMounts')
     deepEqual(new Set(mounts.map(each => textAt(each, 'name'))), new Set(volumes))
   }
+})
+
+test("Pinot's claims are adopted with their logs and with its limit for znodes", async () => {
+  const spec = { adoptFrom: 'Pinot', storage: { log: {} } }
+  const claims = [...THREE, ...THREE.map(name => name.replace('data', 'datalog'))]
+  match(await verdict(beside({ adoptFrom: 'Pinot' }, claims)), /datalog-zk-0 .* with storage.log/)
+  const world = beside(spec, claims)
+  const env = [{ name: 'JVMFLAGS', value: '-Xmx1g -Djute.maxbuffer=4000000' }]
+  const template = { spec: { containers: [{ env }] } }
+  world.kube.create({
+    ...KINDS.set,
+    metadata: { name: 'zk', namespace: 'apps' },
+    spec: { template },
+  })
+  match(await verdict(world), /^SettingsDiffer: .* -Djute.maxbuffer=4000000:/)
+  world.edit({ pod: { env } })
+  match(await verdict(world), /^OldEnsembleExists/)
+  deepEqual(namesOf(await adopted(spec), 'PersistentVolumeClaim'), claims)
 })
 
 test('an adopted cluster that has shrunk is created again with its present voters', async () => {

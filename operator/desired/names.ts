@@ -52,13 +52,14 @@ export const names: {
 export type ClaimVolume = 'data' | 'log'
 
 /** The name of a volume in pods. The names of its claims begin with it. */
-type VolumeName = ClaimVolume | 'data-log'
+type VolumeName = ClaimVolume | 'data-log' | 'datalog'
 
-/** Claims cannot be renamed, so an adopted cluster keeps the name that Bitnami's chart uses. */
+/** Claims cannot be renamed, so an adopted cluster keeps the name that its former chart uses. */
 export function volumeName(
   { adoptFrom }: Pick<ZkCluster['spec'], 'adoptFrom'>,
   volume: ClaimVolume,
 ): VolumeName {
+  if (volume === 'log' && adoptFrom === 'Pinot') return 'datalog'
   return volume === 'log' && adoptFrom === 'Bitnami' ? 'data-log' : volume
 }
 

@@ -7,7 +7,7 @@ import { type KubeApi, type LiveObject, unless } from '../ports/kube-api.ts'
 import type { ObservedPredecessor } from '../ports/observed.ts'
 import { serverContainer, serverVariables } from './foreign-pods.ts'
 
-const IMAGE_USERS = { Bitnami: 1001, Pravega: 0 } as const
+const IMAGE_USERS = { Bitnami: 1001, Pravega: 0, Pinot: 1000 } as const
 const PREFIX = 'ZOO_CFG_'
 
 export async function observePredecessor(
@@ -20,7 +20,9 @@ export async function observePredecessor(
   if (set === undefined) return undefined
   const template = objectAt(set, 'spec', 'template')
   const variables = adoptFrom === 'Bitnami' ? await variableNames(kube, namespace, template) : []
+  const flags = adoptFrom === 'Pinot' ? serverVariables(template).get('JVMFLAGS') : undefined
   return {
+    maxBufferFlag: flags?.match(/-Djute\.maxbuffer=\w+/g)?.at(-1),
     configKeys: variables
       .filter(each => each.startsWith(PREFIX))
       .map(each => each.slice(PREFIX.length).replaceAll('_', '.')),

@@ -119,7 +119,7 @@ function newestMessage(events: readonly LiveObject[]): string | undefined {
 
 /** Puts the claim's problem first. The scheduler's message about a missing volume says less. */
 export function withWarnings(pod: ObservedPod, pending: ReadonlyMap<string, string>): ObservedPod {
-  const troubles = (['data', 'log', 'data-log'] as const).flatMap(volume => {
+  const troubles = (['data', 'log', 'data-log', 'datalog'] as const).flatMap(volume => {
     const claim = names.claim(volume, pod.name)
     const why = pending.get(claim)
     return why === undefined ? [] : [`claim ${claim}: ${why}`]

@@ -6,6 +6,7 @@
 import { KINDS } from '../api/kinds.ts'
 import { REFUSED_CONFIG_KEYS, VOTERS_MAX } from '../api/limits.ts'
 import { type ObjectKey, shortKey } from '../api/manifest.ts'
+import { textAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
 import { names, podName, volumeName } from '../desired/names.ts'
 import { securityContext } from '../desired/pod.ts'
@@ -83,6 +84,13 @@ function whySettingsDiffer({ cluster: { spec }, predecessor }: Observed): string
   const lost = predecessor.configKeys.filter(key => isSettable(key) && !(key in spec.config))
   if (lost.length > 0) {
     return `the old servers set ${listed(lost)} by ZOO_CFG_ variables, which members do not read: set each in config`
+  }
+  const { maxBufferFlag } = predecessor
+  const hasMaxBuffer = spec.pod.env?.some(each =>
+    textAt(each, 'value')?.includes('-Djute.maxbuffer='),
+  )
+  if (maxBufferFlag !== undefined && hasMaxBuffer !== true) {
+    return `the old servers run with ${maxBufferFlag}: add it to JVMFLAGS in pod.env (the chart's jvmFlags)`
   }
   if (spec.auth === undefined || 'enforceQuota' in spec.config) return undefined
   return 'with auth, members enforce hard quotas, which Apache by default does not: set config.enforceQuota to "false" or "true"'

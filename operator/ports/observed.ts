@@ -215,6 +215,8 @@ export interface ObservedMigration {
 export interface ObservedPredecessor {
   /** Keys of zoo.cfg that its variables `ZOO_CFG_*` set. */
   readonly configKeys: readonly string[]
+  /** Pinot's `-Djute.maxbuffer=…`. Without it, members could not read its largest znodes. */
+  readonly maxBufferFlag: string | undefined
   /** The user of its servers. */
   readonly user: number
   /** A claim whose volume ignores `fsGroup`; undefined: none is known to. */

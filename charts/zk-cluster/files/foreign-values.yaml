@@ -68,9 +68,6 @@
   here: true
   refused: true
   why: egress of members is not restricted; to restrict it, add a NetworkPolicy to `extraDeploy`
-- names: [persistence.existingClaim, persistence.dataLogDir.existingClaim]
-  refused: true
-  why: each voter has its own claim; to start with existing data, set `restoreFrom` to a VolumeSnapshot
 - names: [persistence.selector, persistence.dataLogDir.selector]
   refused: true
   why: "use `storageClass`"

@@ -44,6 +44,24 @@ rendering with an error.
 {{- end -}}
 {{- end -}}
 
+{{/*
+A StatefulSet finds its claims by their names. With adoptFrom, the operator also refuses to start without them.
+*/}}
+{{- define "zk-cluster.existingClaims" -}}
+{{- $log := default "log" (get (dict "Bitnami" "data-log" "Pinot" "datalog") .Values.adoptFrom) -}}
+{{- range $volume, $values := dict "data" .Values.persistence $log .Values.persistence.dataLogDir -}}
+{{- with get (default dict $values) "existingClaim" -}}
+{{- $key := ternary "persistence.existingClaim" "persistence.dataLogDir.existingClaim" (eq $volume "data") -}}
+{{- $name := printf "%s-%s-0" $volume (include "zk-cluster.name" $) -}}
+{{- if not $.Values.adoptFrom -}}
+{{- fail (printf "%s: expected adoptFrom, which says where the data is on the volume" $key) -}}
+{{- else if ne (tpl . $) $name -}}
+{{- fail (printf "%s: expected %s; see docs/operations/adopt.md#claims-with-other-names" $key $name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Empty: the operator creates the ServiceAccount, with the name of the cluster. */}}
 {{- define "zk-cluster.serviceAccount" -}}
 {{- with .Values.serviceAccount -}}

@@ -1,4 +1,5 @@
 {{- $_ := include "zk-cluster.foreign" . -}}
+{{- $_ := include "zk-cluster.existingClaims" . -}}
 {{- $isBitnami := eq .Values.adoptFrom "Bitnami" -}}
 {{- $persistence := .Values.persistence -}}
 {{- $class := default .Values.global.defaultStorageClass $persistence.storageClass -}}
@@ -62,7 +63,7 @@ spec:
     {{- end }}
     {{- with $persistence.dataLogDir }}
     {{- /* Bitnami's chart ignores the size without dataLogDir. */}}
-    {{- if ternary $.Values.dataLogDir .size $isBitnami }}
+    {{- if or (ternary $.Values.dataLogDir .size $isBitnami) .existingClaim (eq $.Values.adoptFrom "Pinot") }}
     log:{{ if not (or .size $class .storageClass .restoreFrom) }} {}{{ end }}
       {{- with .size }}
       size: {{ . | quote }}

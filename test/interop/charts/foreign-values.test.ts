@@ -166,3 +166,13 @@ test('an adoption keeps the ids, the log claims and the user of the old release'
   deepEqual(await parts(unused), ['Bitnami', undefined, undefined, { ...user, runAsUser: 1001 }])
   await rejects(rendered({ adoptFrom: 'Bitnami', zooServers: 'a:2888:3888' }), /one StatefulSet/)
 })
+
+test('existing claims are accepted under the names that the voters will mount', async () => {
+  const pinot = { adoptFrom: 'Pinot', fullnameOverride: 'zk' }
+  const persistence = { existingClaim: 'data-zk-0', dataLogDir: { existingClaim: 'datalog-zk-0' } }
+  for (const values of [pinot, { ...pinot, persistence }]) {
+    match(JSON.stringify((await specOf(values))['storage']), /"log":\{\}/)
+  }
+  await rejects(rendered({ persistence }), /existingClaim: expected adoptFrom/)
+  await rejects(rendered({ ...pinot, persistence, adoptFrom: 'Bitnami' }), /expected data-log-zk-0/)
+})

@@ -624,10 +624,11 @@ spec:
                   enum:
                     - Bitnami
                     - Pravega
-                  description: Take over the claims of an Apache ZooKeeper of this name, from Bitnami's chart or from
-                    pravega's operator (docs/operations/adopt.md). The cluster keeps their folders
-                    and the names of their claims and Services, so the field cannot be changed or
-                    removed.
+                    - Pinot
+                  description: Take over the claims of an Apache ZooKeeper of this name, from Bitnami's or Pinot's
+                    chart or from pravega's operator (docs/operations/adopt.md). The cluster keeps
+                    their folders and the names of their claims and Services, so the field cannot be
+                    changed or removed.
                 backup:
                   type: object
                   required:
