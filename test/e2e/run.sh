@@ -63,7 +63,7 @@ slim)
   [ -x /usr/sbin/debootstrap ] || missing+=(debootstrap) ;;
 *) echo "E2E_BASE=$E2E_BASE: expected tiny or slim" >&2; exit 2 ;;
 esac
-case " $ADDONS " in *" kerberos "*) [ -x /usr/sbin/debootstrap ] || missing+=(debootstrap) ;; esac
+case " $ADDONS " in *" kerberos "* | *" stand-ins "*) [ -x /usr/sbin/debootstrap ] || missing+=(debootstrap) ;; esac
 for each in etcd:etcd-server containerd:containerd runc:runc iptables:iptables conntrack:conntrack \
   catatonit:catatonit buildah:buildah openssl:openssl ip:iproute2 mkfs.xfs:xfsprogs; do
   PATH="$PATH:/usr/sbin:/sbin" command -v "${each%%:*}" > /dev/null || missing+=("${each#*:}")
@@ -106,6 +106,7 @@ build node --target node
 build operator --target operator
 build load -f test/e2e/Dockerfile
 case " $ADDONS " in *" kerberos "*) test/e2e/cluster/kerberos.sh ;; esac
+case " $ADDONS " in *" stand-ins "*) test/e2e/cluster/stand-ins.sh ;; esac
 # For an upgrade, another image name is enough.
 echo localhost/zkcluster-node:e2e localhost/zkcluster-node:e2e-next > "$E2E_STATE/images/names"
 exec 9>&-
@@ -117,7 +118,7 @@ done
 [ -n "${E2E_KEEP:-}" ] || trap 'test/e2e/cluster/cluster-down.sh' EXIT
 test/e2e/cluster/cluster-up.sh
 # Tests start Prometheus, the registry and a KDC themselves, and nodes always exist. The other add-ons run in the cluster.
-read -ra up <<< "$(tr ' ' '\n' <<< "$ADDONS" | grep -vxE 'prometheus|nodes|apache|previous|registry|kerberos' | xargs)"
+read -ra up <<< "$(tr ' ' '\n' <<< "$ADDONS" | grep -vxE 'prometheus|nodes|apache|previous|registry|kerberos|stand-ins' | xargs)"
 [ ${#up[@]} -eq 0 ] || test/e2e/cluster/addons.sh up "${up[@]}"
 # Tests run outside the nodes and share only the cluster's network, because they may stop nodes (test/e2e/cluster/node.sh).
 export KUBECONFIG="$E2E_STATE/admin.kubeconfig"
