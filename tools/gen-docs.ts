@@ -120,10 +120,12 @@ function renderVariables(): string {
 
 function renderBitnami(): string {
   const code = (text: string): string => (text === '' ? '-' : `\`${text}\``)
-  const rows = BITNAMI_GROUPS.flatMap(({ needs, fixed = [], rows = [] }) => [
-    ...(needs ? [row(code(needs), '`no`', fixed.map(([key]) => code(key)).join(', '))] : []),
-    ...rows.map(cells => row(...cells.map(code))),
-  ])
+  const rows = BITNAMI_GROUPS.flatMap(({ needs, fixed = [], rows = [] }) => {
+    const own = rows.map(cells => row(...cells.map(code)))
+    const keys = fixed.map(([key]) => code(key))
+    if (own.length > 0) keys.push(`and the next ${own.length > 1 ? `${own.length} rows` : 'row'}`)
+    return needs === undefined ? own : [row(code(needs), '`no`', keys.join(', ')), ...own]
+  })
   return [
     "## Variables of Bitnami's image\n",
     'Only [`zkcluster-as-bitnami`](charts.md) reads these. `NAME_FILE` names a file with the value of `NAME`.\n',
