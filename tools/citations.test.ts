@@ -77,6 +77,15 @@ test('every cited page and section exists', () => {
   deepEqual(wrongCitations(files), [])
 })
 
+/** Messages and alerts of earlier releases name these pages, which only point to another one. */
+const POINTERS = ['lost-disk', 'quorum-lost', 'set-aside'].map(name => `operations/${name}.md`)
+
+test('the index links every page of the manual', () => {
+  const index = readFileSync('docs/README.md', 'utf8')
+  const pages = globSync('**/*.md', { cwd: 'docs', exclude: ['README.md', 'decisions/*'] })
+  deepEqual(pages.filter(page => !index.includes(`](${page}`)).sort(), POINTERS)
+})
+
 test('a broken citation is detected', () => {
   const page = '# Quorum\n\n## Two phases\n\n```\n# a comment\n```\n\n## 5.1 `ack`\n'
   const wrongIn = (text: string, file = 'node/a.ts'): readonly string[] => {

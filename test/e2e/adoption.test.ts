@@ -5,10 +5,11 @@
  * Add-ons: apache, csi.
  */
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { before, describe, type TestContext, test } from 'node:test'
+import { commandBlocks } from '../../tools/manual.ts'
 import { poll } from '../interop/harness/wait.ts'
 import {
   type ApacheEnsemble,
@@ -32,14 +33,9 @@ import {
 import { outputOf, STEP_MS, zkIn } from './members.ts'
 import { installOperator, startLoad, stopLoad } from './scene.ts'
 
-const MANUAL: string = readFileSync('docs/operations/adopt.md', 'utf8')
 const CHANGE_MS: number = 4 * STEP_MS
 
-/** The blocks of commands under a heading. */
-function blocks(heading: string): readonly string[] {
-  const section = MANUAL.split(/^#+ /m).find(each => each.startsWith(`${heading}\n`)) ?? ''
-  return [...section.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, text = '']) => text)
-}
+const blocks = (heading: string): readonly string[] => commandBlocks('operations/adopt.md', heading)
 
 const [LABEL, BY_CHART, BY_MANIFEST, CHECK, REMOVE, BACK] = blocks("From Bitnami's chart")
 const [PROTECT, CREATE, CHECK_PRAVEGA, DELETE, LEAVE] = blocks("From pravega's operator")
