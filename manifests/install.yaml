@@ -415,7 +415,7 @@ spec:
                         type: string
                         x-kubernetes-validations:
                         - message: expected a URL such as http://proxy:3128; one with
-                            a password belongs into proxySecretName
+                            a password belongs in proxySecretName
                           rule: self.matches('^https?://[^ @]+$')
                       proxySecretName:
                         description: 'Instead of `proxy`: a Secret with that URL in
@@ -749,8 +749,7 @@ spec:
                       rule: '!has(self.externalTrafficPolicy) || self.type != ''ClusterIP'''
                   writable:
                     default: false
-                    description: Allow changes of znodes, as far as their ACLs permit
-                      them.
+                    description: Allow changes of znodes. ACLs still apply.
                     type: boolean
                 required:
                 - secretName
@@ -1962,7 +1961,7 @@ spec:
                       rule: self.matches('^0x[0-9a-fA-F]{1,16}$')
                   snapshot:
                     description: Instead of an archive, this snapshot file in the
-                      source, ours or from Apache.
+                      source, from zkcluster or Apache.
                     maxLength: 256
                     type: string
                     x-kubernetes-validations:
@@ -2024,7 +2023,7 @@ spec:
                         type: string
                         x-kubernetes-validations:
                         - message: expected a URL such as http://proxy:3128; one with
-                            a password belongs into proxySecretName
+                            a password belongs in proxySecretName
                           rule: self.matches('^https?://[^ @]+$')
                       proxySecretName:
                         description: 'Instead of `proxy`: a Secret with that URL in
@@ -2255,7 +2254,7 @@ spec:
                         own.'
                       properties:
                         bytes:
-                          description: Their data, such as `10Mi`.
+                          description: Size of their data, such as `10Mi`.
                           maxLength: 32
                           type: string
                           x-kubernetes-validations:
@@ -2263,7 +2262,8 @@ spec:
                               no B
                             rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                         znodes:
-                          description: Znodes, including the top.
+                          description: Number of znodes, including the root of the
+                            subtree.
                           format: int64
                           maximum: 2147483647
                           minimum: 1
@@ -2416,7 +2416,7 @@ spec:
             - message: 'auth.members: not together with kerberos; use kerberos.members'
               rule: '!has(self.kerberos) || !has(self.auth) || !has(self.auth.members)'
             - message: 'tenants.confined: needs auth.required, because clients without
-                a log-in are free'
+                a login are not confined'
               rule: '!has(self.tenants) || (has(self.auth) && self.auth.required)
                 || self.tenants.all(each, !has(each.confined) || !each.confined)'
             - message: 'migrateFrom: not allowed with restore, storage.data.restoreFrom
@@ -2687,9 +2687,9 @@ spec:
                     - description
                     type: object
                   obstacles:
-                    description: What is in the way of later stages, and is not accepted.
+                    description: Obstacles to later stages that are not accepted.
                     items:
-                      description: Something that is in the way.
+                      description: An obstacle.
                       properties:
                         blocks:
                           description: The stage that waits.
@@ -2726,7 +2726,7 @@ spec:
                       description: The state of an old member.
                       properties:
                         address:
-                          description: Where the operator asks it.
+                          description: Its client address.
                           maxLength: 512
                           type: string
                         connections:
@@ -2758,8 +2758,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   record:
-                    description: What the operator remembers, so that a changed spec
-                      does no harm.
+                    description: Internal state of the migration, which survives spec
+                      changes.
                     properties:
                       firstId:
                         description: Id of the first new voter.
@@ -2773,7 +2773,7 @@ spec:
                         maxLength: 65536
                         type: string
                       oldVoters:
-                        description: Old members that vote after the way back.
+                        description: Old members that vote after a rollback.
                         items:
                           description: An id.
                           format: int64
@@ -2835,8 +2835,8 @@ spec:
                         - servers
                         type: object
                       uid:
-                        description: Of the ZkCluster, so that a copy ignores the
-                          record.
+                        description: UID of the ZkCluster, so that a copy ignores
+                          the record.
                         maxLength: 64
                         type: string
                     required:
@@ -2886,7 +2886,7 @@ spec:
                       description: What a disk holds.
                       properties:
                         command:
-                          description: The command that decides for this disk.
+                          description: The command that chooses this disk.
                           maxLength: 1024
                           type: string
                         lastWrite:
@@ -2922,7 +2922,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   token:
-                    description: Stands for these disks, and changes with them.
+                    description: Identifies the state of these disks. Copy it into
+                      `spec.recover`.
                     maxLength: 64
                     type: string
                 required:
@@ -3413,7 +3414,7 @@ spec:
             description: The desired subtree.
             properties:
               acl:
-                description: The ACL of the top. Znodes below it have the ACLs that
+                description: The ACL of `path`. Znodes below it have the ACLs that
                   clients give them.
                 items:
                   description: Permissions of a ZkUser, or of any id.
@@ -3467,8 +3468,8 @@ spec:
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
               path:
-                description: Its top. No other ZkNode may have this path, or one above
-                  or below it.
+                description: Root of the subtree. No other ZkNode may have this path,
+                  or one above or below it.
                 maxLength: 512
                 pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                 type: string
@@ -3481,7 +3482,7 @@ spec:
                   subtree has none.'
                 properties:
                   bytes:
-                    description: Their data, such as `10Mi`.
+                    description: Size of their data, such as `10Mi`.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -3489,7 +3490,7 @@ spec:
                         B
                       rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                   znodes:
-                    description: Znodes, including the top.
+                    description: Number of znodes, including the root of the subtree.
                     format: int64
                     maximum: 2147483647
                     minimum: 1
@@ -3577,7 +3578,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               connectString:
-                description: It ends with the path.
+                description: Connect string with the path as chroot.
                 maxLength: 1024
                 type: string
               observedGeneration:
@@ -4262,8 +4263,8 @@ spec:
                 type: string
               overlapSeconds:
                 default: 0
-                description: For so long after a change, members also accept the previous
-                  password.
+                description: For this long after a change, members also accept the
+                  previous password.
                 format: int64
                 maximum: 2592000
                 minimum: 0

@@ -132,7 +132,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 2592000
-                  description: For so long after a change, members also accept the previous password.
+                  description: For this long after a change, members also accept the previous password.
                   default: 0
               description: The desired user.
               x-kubernetes-validations:

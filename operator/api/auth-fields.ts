@@ -116,7 +116,8 @@ export const CONFINED_RULE: Rule = {
   rule:
     '!has(self.tenants) || (has(self.auth) && self.auth.required) || ' +
     'self.tenants.all(each, !has(each.confined) || !each.confined)',
-  message: 'tenants.confined: needs auth.required, because clients without a log-in are free',
+  message:
+    'tenants.confined: needs auth.required, because clients without a login are not confined',
 }
 
 export const QUOTA: ObjectSchema = {
@@ -124,8 +125,11 @@ export const QUOTA: ObjectSchema = {
   name: 'NodeQuota',
   description: 'Members refuse writes above these limits. Absent: the subtree has none.',
   fields: {
-    znodes: { ...integer(1, 2 ** 31 - 1), description: 'Znodes, including the top.' },
-    bytes: { kind: 'quantity', description: 'Their data, such as `10Mi`.' },
+    znodes: {
+      ...integer(1, 2 ** 31 - 1),
+      description: 'Number of znodes, including the root of the subtree.',
+    },
+    bytes: { kind: 'quantity', description: 'Size of their data, such as `10Mi`.' },
   },
   rules: [{ rule: 'has(self.znodes) || has(self.bytes)', message: 'expected znodes or bytes' }],
 }

@@ -62,7 +62,7 @@ function location(name: string, description: string): ObjectSchema {
       proxy: text(
         1024,
         '^https?://[^ @]+$',
-        'a URL such as http://proxy:3128; one with a password belongs into proxySecretName',
+        'a URL such as http://proxy:3128; one with a password belongs in proxySecretName',
         'URL of the HTTP proxy for the store and for STS.',
       ),
       proxySecretName: {
@@ -198,7 +198,7 @@ export const RESTORE: Field = {
       256,
       RELATIVE_PATH,
       'a relative path such as nightly/zk.snapshot',
-      'Instead of an archive, this snapshot file in the source, ours or from Apache.',
+      'Instead of an archive, this snapshot file in the source, from zkcluster or Apache.',
     ),
   },
   rules: [

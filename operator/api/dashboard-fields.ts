@@ -21,7 +21,7 @@ export const DASHBOARD: Field = {
     writable: {
       kind: 'boolean',
       default: false,
-      description: 'Allow changes of znodes, as far as their ACLs permit them.',
+      description: 'Allow changes of znodes. ACLs still apply.',
     },
     service: {
       ...SERVICE,

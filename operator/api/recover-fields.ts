@@ -26,7 +26,10 @@ export const RECOVERY: Field = {
   description:
     'The choice for `spec.recover`, without a leader, in a split, or while a member stays out.',
   fields: {
-    token: { ...TOKEN, description: 'Stands for these disks, and changes with them.' },
+    token: {
+      ...TOKEN,
+      description: 'Identifies the state of these disks. Copy it into `spec.recover`.',
+    },
     disks: {
       kind: 'list',
       required: true,
@@ -51,7 +54,7 @@ export const RECOVERY: Field = {
             kind: 'string',
             required: true,
             maxLength: 1024,
-            description: 'The command that decides for this disk.',
+            description: 'The command that chooses this disk.',
           },
         },
       },

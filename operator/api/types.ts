@@ -253,7 +253,7 @@ export interface Restore {
   readonly before?: string
   /** Needed only if the restore lists several timelines, and asks for one. */
   readonly timeline?: string
-  /** Instead of an archive, this snapshot file in the source, ours or from Apache. */
+  /** Instead of an archive, this snapshot file in the source, from zkcluster or Apache. */
   readonly snapshot?: string
 }
 
@@ -414,9 +414,9 @@ export interface Auth {
 
 /** The limits of each of its paths. */
 export interface TenantQuota {
-  /** Znodes, including the top. */
+  /** Number of znodes, including the root of the subtree. */
   readonly znodes?: number
-  /** Their data, such as `10Mi`. */
+  /** Size of their data, such as `10Mi`. */
   readonly bytes?: string
 }
 
@@ -466,7 +466,7 @@ export interface Dashboard {
    * the page.
    */
   readonly secretName: string
-  /** Allow changes of znodes, as far as their ACLs permit them. */
+  /** Allow changes of znodes. */
   readonly writable: boolean
   /** The Service of the page, on port 80. */
   readonly service: ClientService
@@ -670,7 +670,7 @@ export interface DiskStatus {
   readonly zxid: string
   /** Time of the last change of a znode. */
   readonly lastWrite?: string
-  /** The command that decides for this disk. */
+  /** The command that chooses this disk. */
   readonly command: string
 }
 
@@ -678,7 +678,7 @@ export interface DiskStatus {
  * The choice for `spec.recover`, without a leader, in a split, or while a member stays out.
  */
 export interface RecoveryStatus {
-  /** Stands for these disks, and changes with them. */
+  /** Identifies the state of these disks. */
   readonly token: string
   /** The disks of the voters that answer. */
   readonly disks: readonly DiskStatus[]
@@ -730,7 +730,7 @@ export interface NextStep {
   readonly command?: string
 }
 
-/** Something that is in the way. */
+/** An obstacle. */
 export interface ObstacleStatus {
   /** One word, also for `accept`. */
   readonly name: string
@@ -746,7 +746,7 @@ export interface ObstacleStatus {
 export interface OldMemberStatus {
   /** Id in the ensemble. */
   readonly id: number
-  /** Where the operator asks it. */
+  /** Its client address. */
   readonly address: string
   /** As in `members`. */
   readonly role: string
@@ -781,17 +781,17 @@ export interface MigrationSource {
   readonly peers?: readonly JsonObject[]
 }
 
-/** What the operator remembers, so that a changed spec does no harm. */
+/** Internal state of the migration, which survives spec changes. */
 export interface MigrationRecord {
   /** How it reaches the old ensemble. */
   readonly source: MigrationSource
-  /** Of the ZkCluster, so that a copy ignores the record. */
+  /** UID of the ZkCluster, so that a copy ignores the record. */
   readonly uid: string
   /** Id of the first new voter. */
   readonly firstId: number
   /** Server lines of the last configuration that the voters committed. */
   readonly members?: string
-  /** Old members that vote after the way back. */
+  /** Old members that vote after a rollback. */
   readonly oldVoters: readonly number[]
 }
 
@@ -803,7 +803,7 @@ export interface MigrationStatus {
   readonly next?: NextStep
   /** How to delete the old ensemble after Finish. */
   readonly afterFinish?: NextStep
-  /** What is in the way of later stages, and is not accepted. */
+  /** Obstacles to later stages that are not accepted. */
   readonly obstacles?: readonly ObstacleStatus[]
   /** The old members in the configuration. */
   readonly oldMembers?: readonly OldMemberStatus[]
@@ -815,7 +815,7 @@ export interface MigrationStatus {
   readonly digestsSince?: string
   /** A memory limit with which the present tree fills 80 % of its share. */
   readonly memoryNeeded?: string
-  /** What the operator remembers, so that a changed spec does no harm. */
+  /** Internal state of the migration, which survives spec changes. */
   readonly record?: MigrationRecord
 }
 
@@ -977,7 +977,7 @@ export interface ZkUserSpec {
   readonly paths?: readonly string[]
   /** A time such as `2026-11-25T14:05:59Z`. */
   readonly rotatedAt?: string
-  /** For so long after a change, members also accept the previous password. */
+  /** For this long after a change, members also accept the previous password. */
   readonly overlapSeconds: number
 }
 
@@ -1009,9 +1009,9 @@ export interface AclGrant {
 
 /** Members refuse writes above these limits. */
 export interface NodeQuota {
-  /** Znodes, including the top. */
+  /** Number of znodes, including the root of the subtree. */
   readonly znodes?: number
-  /** Their data, such as `10Mi`. */
+  /** Size of their data, such as `10Mi`. */
   readonly bytes?: string
 }
 
@@ -1021,9 +1021,9 @@ export interface ZkNodeSpec {
   readonly cluster: string
   /** Namespace of the ZkCluster, whose `tenants` must admit this one. */
   readonly clusterNamespace?: string
-  /** Its top. */
+  /** Root of the subtree. */
   readonly path: string
-  /** The ACL of the top. */
+  /** The ACL of `path`. */
   readonly acl: readonly AclGrant[]
   /** Members refuse writes above these limits. */
   readonly quota?: NodeQuota
@@ -1039,7 +1039,7 @@ export interface ZkNodeStatus {
   readonly conditions?: readonly Condition[]
   /** The path, while this object holds it. */
   readonly path?: string
-  /** It ends with the path. */
+  /** Connect string with the path as chroot. */
   readonly connectString?: string
   /** Znodes in the subtree, with `quota`. */
   readonly znodes?: number

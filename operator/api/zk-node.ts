@@ -54,7 +54,8 @@ export const ZK_NODE: Resource = {
       path: {
         ...PATH,
         required: true,
-        description: 'Its top. No other ZkNode may have this path, or one above or below it.',
+        description:
+          'Root of the subtree. No other ZkNode may have this path, or one above or below it.',
       },
       acl: {
         kind: 'list',
@@ -62,7 +63,7 @@ export const ZK_NODE: Resource = {
         required: true,
         maxItems: 64,
         items: ACL_ENTRY,
-        description: 'The ACL of the top. Znodes below it have the ACLs that clients give them.',
+        description: 'The ACL of `path`. Znodes below it have the ACLs that clients give them.',
       },
       quota: QUOTA,
       whenDeleted: {
@@ -86,7 +87,11 @@ export const ZK_NODE: Resource = {
         maxLength: 512,
         description: 'The path, while this object holds it.',
       },
-      connectString: { kind: 'string', maxLength: 1024, description: 'It ends with the path.' },
+      connectString: {
+        kind: 'string',
+        maxLength: 1024,
+        description: 'Connect string with the path as chroot.',
+      },
       znodes: { ...integer(0), description: 'Znodes in the subtree, with `quota`.' },
       bytes: { ...integer(0), description: 'Bytes of their data, with `quota`.' },
     },

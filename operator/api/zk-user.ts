@@ -57,7 +57,7 @@ export const ZK_USER: Resource = {
       overlapSeconds: {
         ...integer(0, 30 * 86_400),
         default: 0,
-        description: 'For so long after a change, members also accept the previous password.',
+        description: 'For this long after a change, members also accept the previous password.',
       },
     },
     rules: [unchanged('clusterNamespace'), unchanged('username')],

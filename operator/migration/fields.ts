@@ -121,7 +121,7 @@ function list(items: Field, description: string): Field {
 const RECORD: Field = {
   kind: 'object',
   name: 'MigrationRecord',
-  description: 'What the operator remembers, so that a changed spec does no harm.',
+  description: 'Internal state of the migration, which survives spec changes.',
   fields: {
     source: {
       kind: 'object',
@@ -130,14 +130,14 @@ const RECORD: Field = {
       description: 'How it reaches the old ensemble.',
       fields: SOURCE_FIELDS,
     },
-    uid: { ...text(64, 'Of the ZkCluster, so that a copy ignores the record.'), required: true },
+    uid: {
+      ...text(64, 'UID of the ZkCluster, so that a copy ignores the record.'),
+      required: true,
+    },
     firstId: { ...integer(1, 255), required: true, description: 'Id of the first new voter.' },
     members: text(65_536, 'Server lines of the last configuration that the voters committed.'),
     oldVoters: {
-      ...list(
-        { ...integer(0), description: 'An id.' },
-        'Old members that vote after the way back.',
-      ),
+      ...list({ ...integer(0), description: 'An id.' }, 'Old members that vote after a rollback.'),
       required: true,
     },
   },
@@ -146,7 +146,7 @@ const RECORD: Field = {
 const OBSTACLE: Field = {
   kind: 'object',
   name: 'ObstacleStatus',
-  description: 'Something that is in the way.',
+  description: 'An obstacle.',
   fields: {
     name: { ...text(64, 'One word, also for `accept`.'), required: true },
     blocks: { kind: 'string', enum: STAGES, required: true, description: 'The stage that waits.' },
@@ -161,7 +161,7 @@ const OLD_MEMBER: Field = {
   description: 'The state of an old member.',
   fields: {
     id: { ...integer(0), required: true, description: 'Id in the ensemble.' },
-    address: { ...text(512, 'Where the operator asks it.'), required: true },
+    address: { ...text(512, 'Its client address.'), required: true },
     role: { ...text(32, 'As in `members`.'), required: true },
     since: { kind: 'string', format: 'date-time', description: 'Since when it has this role.' },
     connections: { ...integer(0), description: 'Number of its clients.' },
@@ -191,7 +191,7 @@ export const MIGRATION_STATUS: Field = {
     },
     next: NEXT_STEP,
     afterFinish: { ...NEXT_STEP, description: 'How to delete the old ensemble after Finish.' },
-    obstacles: list(OBSTACLE, 'What is in the way of later stages, and is not accepted.'),
+    obstacles: list(OBSTACLE, 'Obstacles to later stages that are not accepted.'),
     oldMembers: list(OLD_MEMBER, 'The old members in the configuration.'),
     lag: { ...integer(0), description: 'Transactions that the slowest new member lacks.' },
     digests: {

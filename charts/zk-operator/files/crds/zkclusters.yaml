@@ -691,7 +691,7 @@ spec:
                           description: URL of the HTTP proxy for the store and for STS.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ @]+$')
-                              message: expected a URL such as http://proxy:3128; one with a password belongs into proxySecretName
+                              message: expected a URL such as http://proxy:3128; one with a password belongs in proxySecretName
                         proxySecretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -855,7 +855,7 @@ spec:
                           description: URL of the HTTP proxy for the store and for STS.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ @]+$')
-                              message: expected a URL such as http://proxy:3128; one with a password belongs into proxySecretName
+                              message: expected a URL such as http://proxy:3128; one with a password belongs in proxySecretName
                         proxySecretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -926,7 +926,7 @@ spec:
                     snapshot:
                       type: string
                       maxLength: 256
-                      description: Instead of an archive, this snapshot file in the source, ours or from Apache.
+                      description: Instead of an archive, this snapshot file in the source, from zkcluster or Apache.
                       x-kubernetes-validations:
                         - rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                           message: expected a relative path such as nightly/zk.snapshot
@@ -1593,11 +1593,11 @@ spec:
                             format: int64
                             minimum: 1
                             maximum: 2147483647
-                            description: Znodes, including the top.
+                            description: Number of znodes, including the root of the subtree.
                           bytes:
                             type: string
                             maxLength: 32
-                            description: Their data, such as `10Mi`.
+                            description: Size of their data, such as `10Mi`.
                             x-kubernetes-validations:
                               - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                                 message: expected a size such as 8Gi or 500M; units have no B
@@ -1709,7 +1709,7 @@ spec:
                         the page. Changes need no restart.
                     writable:
                       type: boolean
-                      description: Allow changes of znodes, as far as their ACLs permit them.
+                      description: Allow changes of znodes. ACLs still apply.
                       default: false
                     service:
                       type: object
@@ -2086,7 +2086,7 @@ spec:
                   message: "auth.members: not together with kerberos; use kerberos.members"
                 - rule: "!has(self.tenants) || (has(self.auth) && self.auth.required) || self.tenants.all(each,
                     !has(each.confined) || !each.confined)"
-                  message: "tenants.confined: needs auth.required, because clients without a log-in are free"
+                  message: "tenants.confined: needs auth.required, because clients without a login are not confined"
                 - rule: "!has(self.migrateFrom) || (!has(self.restore) && !self.storage.ephemeral &&
                     !has(self.storage.data.restoreFrom))"
                   message: "migrateFrom: not allowed with restore, storage.data.restoreFrom or ephemeral storage"
@@ -2286,7 +2286,7 @@ spec:
                     token:
                       type: string
                       maxLength: 64
-                      description: Stands for these disks, and changes with them.
+                      description: Identifies the state of these disks. Copy it into `spec.recover`.
                     disks:
                       type: array
                       maxItems: 256
@@ -2325,7 +2325,7 @@ spec:
                           command:
                             type: string
                             maxLength: 1024
-                            description: The command that decides for this disk.
+                            description: The command that chooses this disk.
                         description: What a disk holds.
                       description: The disks of the voters that answer.
                   description: The choice for `spec.recover`, without a leader, in a split, or while a member stays
@@ -2474,8 +2474,8 @@ spec:
                             type: string
                             maxLength: 2048
                             description: What to do.
-                        description: Something that is in the way.
-                      description: What is in the way of later stages, and is not accepted.
+                        description: An obstacle.
+                      description: Obstacles to later stages that are not accepted.
                     oldMembers:
                       type: array
                       maxItems: 256
@@ -2496,7 +2496,7 @@ spec:
                           address:
                             type: string
                             maxLength: 512
-                            description: Where the operator asks it.
+                            description: Its client address.
                           role:
                             type: string
                             maxLength: 32
@@ -2596,7 +2596,7 @@ spec:
                         uid:
                           type: string
                           maxLength: 64
-                          description: Of the ZkCluster, so that a copy ignores the record.
+                          description: UID of the ZkCluster, so that a copy ignores the record.
                         firstId:
                           type: integer
                           format: int64
@@ -2617,8 +2617,8 @@ spec:
                             minimum: 0
                             maximum: 9007199254740991
                             description: An id.
-                          description: Old members that vote after the way back.
-                      description: What the operator remembers, so that a changed spec does no harm.
+                          description: Old members that vote after a rollback.
+                      description: Internal state of the migration, which survives spec changes.
                   description: The state of `spec.migrateFrom`.
               description: The state that the operator last observed.
               default:

@@ -88,7 +88,7 @@ spec:
                   type: string
                   pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                   maxLength: 512
-                  description: Its top. No other ZkNode may have this path, or one above or below it.
+                  description: Root of the subtree. No other ZkNode may have this path, or one above or below it.
                   x-kubernetes-validations:
                     - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                       message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
@@ -128,7 +128,7 @@ spec:
                     x-kubernetes-validations:
                       - rule: "has(self.user) ? !has(self.scheme) && !has(self.id) : has(self.scheme) && has(self.id)"
                         message: expected either user, or scheme and id
-                  description: The ACL of the top. Znodes below it have the ACLs that clients give them.
+                  description: The ACL of `path`. Znodes below it have the ACLs that clients give them.
                 quota:
                   type: object
                   properties:
@@ -137,11 +137,11 @@ spec:
                       format: int64
                       minimum: 1
                       maximum: 2147483647
-                      description: Znodes, including the top.
+                      description: Number of znodes, including the root of the subtree.
                     bytes:
                       type: string
                       maxLength: 32
-                      description: Their data, such as `10Mi`.
+                      description: Size of their data, such as `10Mi`.
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                           message: expected a size such as 8Gi or 500M; units have no B
@@ -226,7 +226,7 @@ spec:
                 connectString:
                   type: string
                   maxLength: 1024
-                  description: It ends with the path.
+                  description: Connect string with the path as chroot.
                 znodes:
                   type: integer
                   format: int64
