@@ -38,6 +38,7 @@ import { Drain } from './pipeline/drain.ts'
 import { adoptSessions, RoleDuties } from './pipeline/expiry.ts'
 import { Pipeline } from './pipeline/pipeline.ts'
 import type { Proposals } from './pipeline/ports.ts'
+import { Shedding } from './pipeline/shed.ts'
 import { STAGES } from './pipeline/stages.ts'
 import type { Compression, Disk } from './storage/disk.ts'
 import { type DataDirs, dataDirs } from './storage/file-names.ts'
@@ -79,6 +80,8 @@ export interface ServerPorts {
 /** How long a stopping leader waits until another member leads. */
 const HAND_OVER_MAX_MS = 3000
 const POLL_MS = 1
+/** A member that sheds still serves, and each poll visits all chosen connections. */
+const SHED_POLL_MS = 10
 
 /** A member. It has recovered its data, and accepts connections once `serve` was called. */
 export class Server {
@@ -194,6 +197,7 @@ export class Server {
       this.#dirs,
       this.ensemble,
       body => this.#restore(body),
+      percentage => this.#shed(percentage),
     )
     connectGauges(metrics, this.view)
   }
@@ -262,6 +266,16 @@ export class Server {
     if (this.ensemble === undefined) await this.#log?.close()
     else await this.ensemble.stop()
     await this.snapshots.stop()
+  }
+
+  /** See `AdminView.shedConnections`. */
+  async #shed(percentage: number): Promise<number | undefined> {
+    const { clock, log } = this.#ports
+    const shedding = Shedding.begin(this.pipeline, percentage, clock.monotonicMs())
+    if (shedding === undefined) return undefined
+    await this.#until(() => shedding.poll(clock.monotonicMs()), SHED_POLL_MS)
+    log.info('connections shed', { percentage, connections: shedding.closedCount })
+    return shedding.closedCount
   }
 
   /** See `restore`. Rejects if the ensemble does not agree. */
@@ -488,13 +502,13 @@ export class Server {
     })
   }
 
-  /** Polls, each time after the pending socket events. Only for a process that is about to end. */
-  async #until(isDone: () => boolean): Promise<void> {
+  /** Polls, each time after the pending socket events. Only for rare and short waits. */
+  async #until(isDone: () => boolean, pollMs: number = POLL_MS): Promise<void> {
     const { timers } = this.#ports
     for (;;) {
       await new Promise<void>(resolve => timers.soon(resolve))
       if (isDone()) return
-      await new Promise<void>(resolve => timers.after(POLL_MS, resolve))
+      await new Promise<void>(resolve => timers.after(pollMs, resolve))
     }
   }
 }

@@ -21,7 +21,7 @@ test('the commands are those that Apache 3.9.6 lists, and our own', () => {
   const listed =
     'configuration connection_stat_reset connections dirs disk disks dump environment get_trace_mask hand_over hash ' +
     'initial_configuration is_read_only last_snapshot leader log_level monitor ' +
-    'observer_connection_stat_reset observers outlook recover restore ruok server_stats set_trace_mask snapshot ' +
+    'observer_connection_stat_reset observers outlook recover restore ruok server_stats set_trace_mask shed_connections snapshot ' +
     'stat_reset stats system_properties top voting_view watch_summary watches watches_by_path zabstate'
   assert.deepEqual(COMMAND_NAMES, listed.split(' '))
 })

@@ -8,6 +8,7 @@ import { LOAD_COMMANDS } from './load-commands.ts'
 import { OWN_COMMANDS } from './own-commands.ts'
 import { QUORUM_COMMANDS } from './quorum-commands.ts'
 import { SERVER_COMMANDS } from './server-commands.ts'
+import { SHED } from './shed-command.ts'
 import type { AdminView } from './view.ts'
 
 /** Commands with bodies, credentials and rate limits. The HTTP side carries them out. */
@@ -34,12 +35,13 @@ export const COMMAND_NAMES: readonly string[] = [
   ...COMMANDS.map(each => each.name),
   'snapshot',
   'restore',
+  SHED,
   ...OWN_COMMANDS.keys(),
 ].sort()
 
 export const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests'
 
-/** The command of that name or alias, restore and snapshot excepted. */
+/** The command of that name or alias, unless the HTTP side carries it out. */
 export function findCommand(name: string): Command | undefined {
   return BY_NAME.get(name)
 }

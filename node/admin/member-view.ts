@@ -90,6 +90,7 @@ export class MemberView implements AdminView {
   prometheus: PrometheusView | undefined = undefined
   certificate: AdminView['certificate'] = () => undefined
   readonly snapshots: SnapshotDuties
+  readonly shedConnections: AdminView['shedConnections']
   readonly #pipeline: Pipeline
   readonly #config: Config
   readonly #ports: ViewPorts
@@ -110,7 +111,9 @@ export class MemberView implements AdminView {
     dirs: DataDirs,
     ensemble: Ensemble | undefined,
     restore: SnapshotDuties['restore'],
+    shedConnections: AdminView['shedConnections'],
   ) {
+    this.shedConnections = shedConnections
     this.version = ports.system.version
     this.metrics = pipeline.metrics
     this.stats = pipeline.stats

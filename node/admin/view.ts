@@ -84,6 +84,8 @@ export interface AdminView {
   disks(): Disks
   /** See `Ensemble.recover`. */
   recover(voters: readonly PeerId[] | undefined): Promise<string | undefined>
+  /** Closes this share of the connections, and counts them. Undefined: another call runs. */
+  readonly shedConnections: (percentage: number) => Promise<number | undefined>
   /** Applies at once, until the next start. */
   setLogLevel(level: LogLevel): void
 

@@ -1,7 +1,7 @@
 /**
- * Disconnects clients when the member stops, so that no client loses a request. The protocol
- * cannot tell a client to use another member, so the moment matters: a connection ends when it
- * awaits no reply and its client is least likely to be sending a request.
+ * Disconnects clients so that no client loses a request. The protocol cannot tell a client to use
+ * another member, so the moment matters: a connection ends when it awaits no reply and its client
+ * is least likely to be sending a request.
  */
 import { type Connection, Phase } from './connection.ts'
 import type { Pipeline } from './pipeline.ts'
@@ -20,7 +20,7 @@ export const DRAIN_PAUSE_MS = 10
  */
 export const DRAIN_PAUSE_WAIT_MS = 1000
 /**
- * A stopping member closes the first DRAIN_CROWD idle connections at once and the others over this
+ * A member closes the first DRAIN_CROWD idle connections at once and the others over this
  * time, so that their clients do not all reconnect to the other members at the same moment.
  */
 export const DRAIN_SPREAD_MS = 1000
@@ -30,69 +30,120 @@ export const DRAIN_READING_MS = 2000
 /** How long the member waits for outstanding replies. */
 export const DRAIN_MAX_MS = 4000
 
+/** Ends all connections of a member that stops. */
 export class Drain {
   readonly #pipeline: Pipeline
-  /** When each connection got its last reply since the drain began. */
-  readonly #answeredMs = new Map<Connection, number>()
+  readonly #closer: IdleCloser
   readonly #startedMs: number
   readonly #reason: string
-  /** Connections when the drain began; how many of them were ended because they were idle. */
-  readonly #count: number
-  #ended = 0
-  #isReading = true
 
   /** From now on no new client is served. */
   constructor(pipeline: Pipeline, reason: string, nowMs: number) {
     this.#pipeline = pipeline
     this.#reason = reason
     this.#startedMs = nowMs
-    this.#count = pipeline.connections.size
+    this.#closer = new IdleCloser(pipeline, pipeline.connections, reason, nowMs)
     pipeline.isServing = false
-    pipeline.onFlushed = connection => this.#onFlushed(connection)
   }
 
-  /**
-   * Ends idle connections; true when none is left. Call it right after the sockets were read: a
-   * client that seems idle may already have sent a request.
-   */
+  /** True when no connection is left. Call it right after the sockets were read. */
   look(nowMs: number): boolean {
     const { connections } = this.#pipeline
     const tookMs = nowMs - this.#startedMs
-    if (this.#isReading && tookMs >= DRAIN_READING_MS) {
-      this.#isReading = false
-      for (const connection of connections) connection.pauseSocket()
+    if (tookMs >= DRAIN_READING_MS) this.#closer.stopReading()
+    this.#closer.closeIdle(nowMs, DRAIN_IDLE_MS)
+    if (tookMs >= DRAIN_MAX_MS) {
+      this.#pipeline.turn(() => {
+        for (const connection of connections) connection.close(this.#reason)
+      })
     }
-    const most = DRAIN_CROWD + (this.#count * tookMs) / DRAIN_SPREAD_MS
-    this.#pipeline.turn(() => {
-      for (const connection of connections) {
-        if (this.#ended < most && this.#rests(connection, nowMs)) {
-          connection.endAfterFlush(this.#reason)
-          this.#ended++
-        } else if (tookMs >= DRAIN_MAX_MS) {
-          connection.close(this.#reason)
-        }
-      }
-    })
     return connections.size === 0
   }
+}
 
-  #rests(connection: Connection, nowMs: number): boolean {
+/** Ends each of the given connections at a moment when it awaits no reply. */
+export class IdleCloser {
+  readonly #pipeline: Pipeline
+  readonly #connections: ReadonlySet<Connection>
+  /** When each connection got its last reply since the start. */
+  readonly #answeredMs = new Map<Connection, number>()
+  readonly #startedMs: number
+  readonly #reason: string
+  readonly #listener = (connection: Connection): void => this.#onFlushed(connection)
+  /** The number of connections at the start. */
+  readonly #count: number
+  #closedIdle = 0
+  #closedWithReply = 0
+  #isReading = true
+
+  /** Takes `pipeline.onFlushed` over, also from an earlier closer. */
+  constructor(
+    pipeline: Pipeline,
+    connections: ReadonlySet<Connection>,
+    reason: string,
+    nowMs: number,
+  ) {
+    this.#pipeline = pipeline
+    this.#connections = connections
+    this.#reason = reason
+    this.#startedMs = nowMs
+    this.#count = connections.size
+    pipeline.onFlushed = this.#listener
+  }
+
+  get closedCount(): number {
+    return this.#closedIdle + this.#closedWithReply
+  }
+
+  /**
+   * Call it repeatedly, right after the sockets were read: a client that seems idle may already
+   * have sent a request. A client is idle after `idleMs` of silence, or `afterReplyMs` if it has
+   * had a reply since the start.
+   */
+  closeIdle(nowMs: number, idleMs: number, afterReplyMs: number = idleMs): void {
+    const most = DRAIN_CROWD + (this.#count * (nowMs - this.#startedMs)) / DRAIN_SPREAD_MS
+    this.#pipeline.turn(() => {
+      for (const connection of this.#connections) {
+        if (this.#closedIdle >= most) return
+        const silenceMs = this.#answeredMs.has(connection) ? afterReplyMs : idleMs
+        if (!connection.isOpen || !this.#isIdleSince(connection, nowMs - silenceMs)) continue
+        connection.endAfterFlush(this.#reason)
+        this.#closedIdle++
+      }
+    })
+  }
+
+  /** For clients that always have requests in flight. Their further requests get no reply. */
+  stopReading(): void {
+    if (!this.#isReading) return
+    this.#isReading = false
+    for (const connection of this.#connections) connection.pauseSocket()
+  }
+
+  /** Leaves the remaining connections open. */
+  stop(): void {
+    if (this.#pipeline.onFlushed === this.#listener) this.#pipeline.onFlushed = undefined
+  }
+
+  #isIdleSince(connection: Connection, sinceMs: number): boolean {
     if (!this.#isOwedNothing(connection)) return false
     if (!this.#isReading) return true
     const { heardAtMs, stats, unreadBytes } = connection
     // Wait for the rest of a request that has begun to arrive.
     if (unreadBytes > 0) return false
-    return nowMs - Math.max(heardAtMs, stats.lastResponseAtMs) >= DRAIN_IDLE_MS
+    return Math.max(heardAtMs, stats.lastResponseAtMs) <= sinceMs
   }
 
   #isOwedNothing(connection: Connection): boolean {
     const { phase, waiting, isSuspended } = connection
     if (phase === Phase.attaching || waiting.length > 0 || isSuspended) return false
+    if (connection.hasLongReply || connection.awaitsLogin) return false
     return !connection.withholdsReply && !this.#pipeline.limits.heldBack.has(connection)
   }
 
   /** The connection's pending replies have left. This may be the moment to end it. */
   #onFlushed(connection: Connection): void {
+    if (!this.#connections.has(connection)) return
     const nowMs = this.#pipeline.time.nowMs
     // Events and pings do not show when the client will send its next request.
     if (!connection.isOpen || connection.stats.lastResponseAtMs !== nowMs) return
@@ -105,6 +156,7 @@ export class Drain {
     if (!this.#isOwedNothing(connection) || connection.unreadBytes > 0) return
     if (restsForMs >= DRAIN_PAUSE_MS || nowMs - this.#startedMs >= DRAIN_PAUSE_WAIT_MS) {
       connection.endAfterFlush(this.#reason)
+      this.#closedWithReply++
     }
   }
 }

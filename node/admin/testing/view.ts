@@ -265,6 +265,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     disks: () => new Map(),
     recover: async () => undefined,
     handOver: () => null,
+    shedConnections: async () => 0,
     setLogLevel: () => {},
     resetObserverConnectionStats: () => {},
     authorizeOnRoot: authorize,

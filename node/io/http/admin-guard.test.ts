@@ -58,6 +58,8 @@ const CHANGES = [
   ['GET', 'snap?streaming=false'],
   ['POST', 'restore'],
   ['POST', 'hand_over'],
+  ['POST', 'shed_connections'],
+  ['POST', 'shed'],
   ['POST', 'log_level?level=debug'],
   ['GET', 'crst'],
   ['GET', 'observer_connection_stat_reset'],

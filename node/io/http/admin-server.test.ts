@@ -338,3 +338,31 @@ test('commands that Apache lacks need POST and credentials', async t => {
   assert.deepEqual(levels, ['debug'])
   assert.equal((await ask('POST', '/commands/hand_over?to=x', { headers })).status, 400)
 })
+
+test('shed_connections takes a percentage by POST, with credentials', async t => {
+  const asked: number[] = []
+  const shedConnections = async (percentage: number) =>
+    percentage === 99 ? undefined : asked.push(percentage)
+  const { ask } = await start(t, fakeView({ shedConnections }))
+  const headers = { Authorization: 'digest u:p' }
+  const shed = (body: string): Promise<Answer> => ask('POST', '/commands/shed', { headers, body })
+  assert.deepEqual(JSON.parse((await shed('{"percentage": 25}')).text), {
+    connections_shed: 1,
+    percentage_requested: 25,
+    command: 'shed_connections',
+    error: null,
+  })
+  await shed('\ufeff{"percentage": "100"}\r\n')
+  await shed('{"percentage": 0.9}')
+  const bad = ['-1', '101', '"half"', 'null', '[5]'].map(value => `{"percentage": ${value}}`)
+  for (const body of ['', '{', '{}', 'null', '5', ...bad]) {
+    assert.equal((await shed(body)).status, 400, body)
+  }
+  assert.equal((await shed(' '.repeat(5000))).status, 413)
+  assert.equal((await shed('{"percentage": 99}')).status, 409)
+  assert.equal((await ask('POST', '/commands/shed', { body: '{"percentage": 5}' })).status, 401)
+  assert.equal((await ask('GET', '/commands/shed_connections', { headers })).status, 405)
+  assert.deepEqual(asked, [25, 100, 0])
+  const looking = await start(t, fakeView({ isServing: () => false }))
+  assert.match((await looking.ask('POST', '/commands/shed')).text, /not currently serving/)
+})

@@ -17,6 +17,7 @@ import {
 } from '../../admin/commands.ts'
 import { OWN_COMMANDS } from '../../admin/own-commands.ts'
 import { RateLimiter } from '../../admin/rate-limiter.ts'
+import { SHED, SHED_BODY_MAX_BYTES, SHED_NAMES, shedConnections } from '../../admin/shed-command.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { type GatewayAddress, startWithGateway } from '../gateway/gateway-port.ts'
 import { AdminGuard, type AdminGuardOptions, type Refusal } from './admin-guard.ts'
@@ -104,6 +105,7 @@ class AdminHttp {
     }
     if (name === '' && method !== 'POST') return this.#list(response)
     if (OWN_COMMANDS.has(name)) return this.#doOwn(name, request, response, query)
+    if (SHED_NAMES.includes(name)) return this.#shed(name, request, response)
     const duty = DUTY_ALIASES.get(name)
     if (duty !== undefined) return this.#doDuty(name, duty, request, response, query)
     const { view } = this.#options
@@ -196,14 +198,32 @@ class AdminHttp {
     response: ServerResponse,
     query: Query,
   ): Promise<void> {
-    const refused = this.#guard.authorize(request)
+    const refused = this.#refusePost(name, request)
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
-    if (request.method !== 'POST') return sendAnswer(response, 405, name, `${name} needs POST`)
-    const { clock, view } = this.#options
-    const early = this.#guard.limit(name, request, clock.monotonicMs())
-    if (early !== undefined) return sendAnswer(response, early.status, name, early.error)
-    const outcome = await OWN_COMMANDS.get(name)?.(view, query)
+    const outcome = await OWN_COMMANDS.get(name)?.(this.#options.view, query)
     sendAnswer(response, outcome?.status ?? 404, name, outcome?.error ?? null)
+  }
+
+  async #shed(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { view } = this.#options
+    if (!view.isServing()) return sendAnswer(response, 200, name, NOT_SERVING)
+    const refused = this.#refusePost(SHED, request)
+    if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
+    const body = await readBody(request, SHED_BODY_MAX_BYTES)
+    if (body === undefined) {
+      response.setHeader('Connection', 'close')
+      return sendAnswer(response, 413, SHED, `the body exceeds ${SHED_BODY_MAX_BYTES} bytes`)
+    }
+    const { status, fields = {}, error } = await shedConnections(view, body)
+    sendJson(response, status, [...commandAnswer(SHED, Object.entries(fields), error)].join(''))
+  }
+
+  /** For commands that need POST and credentials, also from this machine. */
+  #refusePost(name: string, request: IncomingMessage): Refusal | undefined {
+    const refused = this.#guard.authorize(request)
+    if (refused !== undefined) return refused
+    if (request.method !== 'POST') return { status: 405, error: `${name} needs POST` }
+    return this.#guard.limit(name, request, this.#options.clock.monotonicMs())
   }
 
   async #snapshot(response: ServerResponse, isStreaming: boolean): Promise<void> {
@@ -244,6 +264,16 @@ class AdminHttp {
     if (typeof lastZxid === 'string') return sendAnswer(response, 500, 'restore', lastZxid)
     return this.#send(response, commandAnswer('restore', [['last_zxid', lastZxid]], null))
   }
+}
+
+/** UTF-8, without a byte order mark. Undefined: the body is too long. */
+async function readBody(request: IncomingMessage, maxBytes: number): Promise<string | undefined> {
+  let body = Buffer.alloc(0)
+  for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+    body = Buffer.concat([body, chunk as Buffer])
+    if (body.length > maxBytes) return undefined
+  }
+  return new TextDecoder().decode(body)
 }
 
 function reasonOf(error: unknown): string {
