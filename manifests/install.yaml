@@ -1859,6 +1859,13 @@ spec:
                         type: integer
                     type: object
                 type: object
+              rebalanceClients:
+                default: false
+                description: 'Spread the clients evenly after members have restarted
+                  or were added. A client that moves is disconnected for a moment:
+                  Curator''s recipes give up their leadership, and ClickHouse starts
+                  a new session.'
+                type: boolean
               recover:
                 description: Decides that the data of one member is right, after a
                   quorum of disks was lost or when disks hold different histories.
@@ -2876,6 +2883,96 @@ spec:
                 maximum: 1000
                 minimum: 0
                 type: integer
+              rebalance:
+                description: The last rebalancing of the cluster and of each dedicated
+                  pool.
+                items:
+                  description: A rebalancing of the members behind one Service.
+                  properties:
+                    message:
+                      description: The state in a sentence.
+                      maxLength: 512
+                      type: string
+                    podsHash:
+                      description: Stands for its pods and their restarts. A change
+                        begins a rebalancing.
+                      maxLength: 512
+                      type: string
+                    progress:
+                      description: The rounds so far, while clients move.
+                      properties:
+                        checkedSurplus:
+                          description: Connections above the mean when the effect
+                            was last checked.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        rounds:
+                          description: Number of rounds.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        shed:
+                          description: Connections that the last round was to close.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        shedSinceCheck:
+                          description: Connections that were to close since then.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        total:
+                          description: Connections before the last round.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        waits:
+                          description: How often the operator has waited for those
+                            clients.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                      required:
+                      - rounds
+                      - total
+                      - shed
+                      - waits
+                      - checkedSurplus
+                      - shedSinceCheck
+                      type: object
+                    service:
+                      description: Name of the Service.
+                      maxLength: 512
+                      type: string
+                    state:
+                      description: '`Waiting` or `Moving`, then `Balanced`, `NoEffect`,
+                        `ClientsMissing` or `TooManyRounds`.'
+                      maxLength: 512
+                      type: string
+                    time:
+                      description: Time of the last change.
+                      format: date-time
+                      maxLength: 512
+                      type: string
+                  required:
+                  - service
+                  - podsHash
+                  - state
+                  - message
+                  - time
+                  type: object
+                maxItems: 12
+                type: array
+                x-kubernetes-list-map-keys:
+                - service
+                x-kubernetes-list-type: map
               recovery:
                 description: The choice for `spec.recover`, without a leader, in a
                   split, or while a member stays out.

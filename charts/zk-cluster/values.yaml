@@ -23,6 +23,8 @@ replicaCount: 3
 allowEvenReplicaCount: false
 # Stop all pods, and keep the data.
 stopped: false
+# Spread clients evenly after restarts and new observers. Read docs/operations/rebalance.md first.
+rebalanceClients: false
 
 image:
   # Without registry, repository, tag and digest: the image of the operator's chart.

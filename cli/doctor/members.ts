@@ -1,6 +1,7 @@
 /** The checks of `zk doctor` on the answers of the members. */
 
 import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
+import { imbalanceText } from '../../lib/base/rebalance.ts'
 import type { Answer } from '../../lib/wire/admin-answers.ts'
 import { type EnsembleStatus, type MemberStatus, shortageText, UNLOCATED } from '../status.ts'
 import { type Check, type Finding, levelIn, type Report } from './report.ts'
@@ -130,6 +131,23 @@ export function checkEnsemble({
     findings.push({ level: 'warning', check: 'quorum', text, remedy: 'Add a third voter.' })
   }
   return { findings, unchecked: gap === undefined ? [] : [`the list of members; ${gap}.`] }
+}
+
+/** Whether some members have far more clients than others. */
+export function checkBalance({ members, hasQuorum, split }: EnsembleStatus): Report {
+  const text = imbalanceText(
+    members.flatMap(({ id, connections }) =>
+      // `srvr` counts the connection that asks.
+      id === undefined || connections === undefined
+        ? []
+        : [{ id, connections: Math.max(0, connections - 1) }],
+    ),
+  )
+  if (text === undefined || !hasQuorum || split !== undefined)
+    return { findings: [], unchecked: [] }
+  const remedy =
+    'Unless that is intended, `zk rebalance` moves clients. Read docs/operations/rebalance.md first.'
+  return { findings: [{ level: 'warning', check: 'balance', text, remedy }], unchecked: [] }
 }
 
 export function checkMembers(members: readonly Examined[], nowMs: number): Report {

@@ -18,6 +18,7 @@ export type Check =
   | 'purging'
   | 'force-sync'
   | 'descriptors'
+  | 'balance'
   | 'certificate'
 
 export interface Finding {

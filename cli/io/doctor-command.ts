@@ -10,6 +10,7 @@ import { parseProperties } from '../../node/config/properties.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
 import type { Given, Result } from '../command.ts'
 import {
+  checkBalance,
   checkCertificate,
   checkEnsemble,
   checkMembers,
@@ -48,6 +49,7 @@ export async function doctor(
   const report = merged([
     checkEnsemble(status),
     checkMembers(members, Date.now()),
+    checkBalance(status),
     checkOwnCertificate(tls),
     ...(status.members.some(({ isServing }) => isServing)
       ? await checkZnodes(world, addresses, servers, flags.has('quick'))

@@ -204,6 +204,7 @@ export class Session {
       const world = {
         settings,
         terminal,
+        signal: run.signal,
         wantsJson,
         isShell: this.isShell,
         confirm: this.#asker(run),

@@ -8,6 +8,8 @@ import type { Terminal } from './terminal.ts'
 export interface ToolWorld {
   readonly settings: Settings
   readonly terminal: Terminal
+  /** The user has stopped the command. */
+  readonly signal: AbortSignal
   readonly wantsJson: boolean
   /** The user types commands, one after the other. */
   readonly isShell: boolean

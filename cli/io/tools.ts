@@ -137,6 +137,21 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       return await passLead(given, world, adminPortsOf(given))
     },
   },
+  rebalance: {
+    usage: '[--dry-run] [--yes] [--members id,id] [--admin-port port,port] [zoo.cfg]',
+    does: 'spreads the clients evenly over the members, by disconnecting some in small rounds',
+    options: {
+      'dry-run': flag('only shows what would happen'),
+      yes: flag('does not ask'),
+      members: valued('id,id', 'the members that share the clients; default: all'),
+      'admin-port': ADMIN_PORTS,
+    },
+    words: [0, 1],
+    run: async (given, world) => {
+      const { rebalanceClients } = await import('./rebalance-command.ts')
+      return await rebalanceClients(given, world, adminPortsOf(given))
+    },
+  },
   recover: {
     usage:
       '[--member id [--voters id,id] [--dry-run] [--yes]] [--admin-port port,port] [zoo.cfg | host:port,host:port]',

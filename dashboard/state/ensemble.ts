@@ -1,4 +1,5 @@
 /** Interprets the state of the members: quorum, lag, and advice. */
+import { imbalanceText } from '../../lib/base/rebalance.ts'
 import { shownText } from '../../lib/base/shown.ts'
 import { type Member, NO_ADMIN_SERVER } from '../../lib/wire/live.ts'
 import type { Live, Sample } from './live.ts'
@@ -74,7 +75,7 @@ export function adviceOf(live: Live): Advice {
     troubled(members) ??
     missing(members) ??
     slow(live) ??
-    healthy(members)
+    withImbalance(healthy(members), members)
   )
 }
 
@@ -262,6 +263,15 @@ function healthy(members: readonly Member[]): Advice {
     `All ${members.length} members run and are up to date.`,
     `The ensemble ${can}.`,
   )
+}
+
+/** The tone stays good: clients may be meant to use only some members, such as observers. */
+function withImbalance(good: Advice, members: readonly Member[]): Advice {
+  const text = imbalanceText(
+    members.flatMap(({ id, connections }) => (connections === null ? [] : [{ id, connections }])),
+  )
+  if (text === undefined) return good
+  return { ...good, action: `${good.action} ${text} To move some, run zk rebalance.` }
 }
 
 function advice(tone: Advice['tone'], text: string, action?: string): Advice {

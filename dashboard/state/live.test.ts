@@ -195,3 +195,11 @@ test('a split comes before all other advice', () => {
     'bad: There are two ensembles. Member 1 says: both accept writes.',
   )
 })
+
+test('the advice names a large imbalance of clients', () => {
+  const isNamed = (members: readonly Member[]): boolean =>
+    /unevenly: member 3 has 36 .* zk rebalance/.test(adviceOf(liveOf(members)).action ?? '')
+  equal(isNamed(THREE), false)
+  equal(isNamed([...THREE, member(4, 'observing', { connections: 0 })]), true)
+  equal(isNamed([...THREE, member(4, 'observing', { connections: null })]), false)
+})

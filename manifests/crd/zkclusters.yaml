@@ -2035,6 +2035,12 @@ spec:
                   description: A time such as `2026-11-25T14:05:59Z`. A later time than before restarts all members,
                     one by one. `kubectl wait --for=condition=Ready` waits until they have
                     restarted.
+                rebalanceClients:
+                  type: boolean
+                  description: "Spread the clients evenly after members have restarted or were added. A client that
+                    moves is disconnected for a moment: Curator's recipes give up their leadership,
+                    and ClickHouse starts a new session."
+                  default: false
                 recover:
                   type: object
                   required:
@@ -2277,6 +2283,92 @@ spec:
                         description: Address for clients outside Kubernetes, with `memberServices`.
                     description: The state of a member, as it reports it.
                   description: All members.
+                rebalance:
+                  type: array
+                  maxItems: 12
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - service
+                  items:
+                    type: object
+                    required:
+                      - service
+                      - podsHash
+                      - state
+                      - message
+                      - time
+                    properties:
+                      service:
+                        type: string
+                        maxLength: 512
+                        description: Name of the Service.
+                      podsHash:
+                        type: string
+                        maxLength: 512
+                        description: Stands for its pods and their restarts. A change begins a rebalancing.
+                      state:
+                        type: string
+                        maxLength: 512
+                        description: "`Waiting` or `Moving`, then `Balanced`, `NoEffect`, `ClientsMissing` or
+                          `TooManyRounds`."
+                      message:
+                        type: string
+                        maxLength: 512
+                        description: The state in a sentence.
+                      time:
+                        type: string
+                        format: date-time
+                        maxLength: 512
+                        description: Time of the last change.
+                      progress:
+                        type: object
+                        required:
+                          - rounds
+                          - total
+                          - shed
+                          - waits
+                          - checkedSurplus
+                          - shedSinceCheck
+                        properties:
+                          rounds:
+                            type: integer
+                            format: int64
+                            minimum: 0
+                            maximum: 9007199254740991
+                            description: Number of rounds.
+                          total:
+                            type: integer
+                            format: int64
+                            minimum: 0
+                            maximum: 9007199254740991
+                            description: Connections before the last round.
+                          shed:
+                            type: integer
+                            format: int64
+                            minimum: 0
+                            maximum: 9007199254740991
+                            description: Connections that the last round was to close.
+                          waits:
+                            type: integer
+                            format: int64
+                            minimum: 0
+                            maximum: 9007199254740991
+                            description: How often the operator has waited for those clients.
+                          checkedSurplus:
+                            type: integer
+                            format: int64
+                            minimum: 0
+                            maximum: 9007199254740991
+                            description: Connections above the mean when the effect was last checked.
+                          shedSinceCheck:
+                            type: integer
+                            format: int64
+                            minimum: 0
+                            maximum: 9007199254740991
+                            description: Connections that were to close since then.
+                        description: The rounds so far, while clients move.
+                    description: A rebalancing of the members behind one Service.
+                  description: The last rebalancing of the cluster and of each dedicated pool.
                 recovery:
                   type: object
                   required:

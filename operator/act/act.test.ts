@@ -22,6 +22,7 @@ const HASH = {
 function ports(ensemble: Partial<EnsembleApi> = {}): ActPorts & { readonly kube: TestKube } {
   const random = new TestRandom(1)
   const silent: EnsembleApi = {
+    shed: () => Promise.resolve(0),
     describe: () => Promise.resolve(undefined),
     describeArchiver: () => Promise.resolve(undefined),
     requestCopy: () => Promise.resolve(undefined),

@@ -239,7 +239,8 @@ function secretKey({ name, namespace }: ObjectMeta): ObjectKey {
   return { ...KINDS.secret, namespace, name: names.secret(name) }
 }
 
-async function credentialsOf(kube: KubeApi, cluster: ObjectMeta): Promise<Credentials> {
+/** The operator's own. Rejects with StepError if its Secret has none. */
+export async function credentialsOf(kube: KubeApi, cluster: ObjectMeta): Promise<Credentials> {
   const key = secretKey(cluster)
   const found = readCredentials(await kube.get(key))
   if (found === undefined) {

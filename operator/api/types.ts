@@ -607,6 +607,8 @@ export interface ZkClusterSpec {
   readonly update: Update
   /** A time such as `2026-11-25T14:05:59Z`. */
   readonly restartedAt?: string
+  /** Spread the clients evenly after members have restarted or were added. */
+  readonly rebalanceClients: boolean
   /**
    * Decides that the data of one member is right, after a quorum of disks was lost or when
    * disks hold different histories.
@@ -656,6 +658,41 @@ export interface MemberStatus {
   readonly version?: string
   /** Address for clients outside Kubernetes, with `memberServices`. */
   readonly externalAddress?: string
+}
+
+/** The rounds so far, while clients move. */
+export interface RebalanceProgress {
+  /** Number of rounds. */
+  readonly rounds: number
+  /** Connections before the last round. */
+  readonly total: number
+  /** Connections that the last round was to close. */
+  readonly shed: number
+  /** How often the operator has waited for those clients. */
+  readonly waits: number
+  /** Connections above the mean when the effect was last checked. */
+  readonly checkedSurplus: number
+  /** Connections that were to close since then. */
+  readonly shedSinceCheck: number
+}
+
+/** A rebalancing of the members behind one Service. */
+export interface RebalanceStatus {
+  /** Name of the Service. */
+  readonly service: string
+  /** Stands for its pods and their restarts. */
+  readonly podsHash: string
+  /**
+   * `Waiting` or `Moving`, then `Balanced`, `NoEffect`, `ClientsMissing` or
+   * `TooManyRounds`.
+   */
+  readonly state: string
+  /** The state in a sentence. */
+  readonly message: string
+  /** Time of the last change. */
+  readonly time: string
+  /** The rounds so far, while clients move. */
+  readonly progress?: RebalanceProgress
 }
 
 /** What a disk holds. */
@@ -857,6 +894,8 @@ export interface ZkClusterStatus {
   readonly externalEndpoint?: string
   /** All members. */
   readonly members?: readonly MemberStatus[]
+  /** The last rebalancing of the cluster and of each dedicated pool. */
+  readonly rebalance?: readonly RebalanceStatus[]
   /**
    * The choice for `spec.recover`, without a leader, in a split, or while a member stays
    * out.

@@ -22,6 +22,7 @@ import {
   VOTERS_MAX,
 } from './limits.ts'
 import { foreignList, NETWORK_POLICY, OPTIONAL_VOLUMES, POD, PROBES, UPDATE } from './pod-fields.ts'
+import { REBALANCE_CLIENTS, REBALANCE_STATUS } from './rebalance-fields.ts'
 import { RECOVER, RECOVERY } from './recover-fields.ts'
 import { MEMBER_RESOURCES } from './resource-fields.ts'
 import {
@@ -229,6 +230,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         'A time such as `2026-11-25T14:05:59Z`. A later time than before restarts all members, ' +
         'one by one. `kubectl wait --for=condition=Ready` waits until they have restarted.',
     },
+    rebalanceClients: REBALANCE_CLIENTS,
     recover: RECOVER,
     paused: {
       kind: 'boolean',
@@ -356,6 +358,7 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
       description: 'All members.',
       items: STATUS_MEMBER,
     },
+    rebalance: REBALANCE_STATUS,
     recovery: RECOVERY,
     backup: BACKUP_STATUS,
     restore: RESTORE_STATUS,

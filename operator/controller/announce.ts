@@ -1,5 +1,6 @@
 /** Events for changed conditions, for users who watch events only. */
 import type { Condition, ZkClusterStatus } from '../api/types.ts'
+import { hasEnded } from '../plan/rebalance.ts'
 import type { EventRecord } from '../ports/kube-api.ts'
 
 /** Conditions that are reported as events, and the status that means trouble. */
@@ -53,6 +54,23 @@ export function restoreAnnouncements(
     'the archive holds no data, so the ensemble starts empty. If you expected data, correct ' +
     'backup.destination, delete the ZkCluster and the claims of its members, and apply it again'
   return [{ type: 'Warning', reason: 'StartedEmpty', message }]
+}
+
+/** The first round of a rebalancing, and its end. One that moves no client has no events. */
+export function rebalanceAnnouncements(
+  now: ZkClusterStatus,
+  before: ZkClusterStatus,
+): readonly Announcement[] {
+  return (now.rebalance ?? []).flatMap((status): readonly Announcement[] => {
+    const { service, state } = status
+    const hadBegun =
+      before.rebalance?.find(each => each.service === service)?.progress !== undefined
+    const message = `Service ${service}: ${status.message}`
+    if (!hadBegun)
+      return state === 'Moving' ? [{ type: 'Normal', reason: 'Rebalancing', message }] : []
+    if (state === 'Balanced') return [{ type: 'Normal', reason: 'Rebalanced', message }]
+    return hasEnded(status) ? [{ type: 'Warning', reason: 'RebalanceStopped', message }] : []
+  })
 }
 
 /** Events for a pool that the operator cannot manage. */

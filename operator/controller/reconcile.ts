@@ -3,6 +3,7 @@
 import type { Log } from '../../lib/base/ports.ts'
 import { type ActPorts, act, StepError } from '../act/act.ts'
 import { applyAll } from '../act/apply.ts'
+import { shedClients } from '../act/shed.ts'
 import { keyOf } from '../api/manifest.ts'
 import type { Condition, ZkClusterStatus } from '../api/types.ts'
 import { type Desired, desire } from '../desired/desired.ts'
@@ -13,6 +14,7 @@ import type { Trouble } from '../plan/conditions.ts'
 import { desiredInput } from '../plan/facts.ts'
 import { allObjects, neededKeys } from '../plan/name-taken.ts'
 import { type Plan, plan } from '../plan/plan.ts'
+import { rebalancings } from '../plan/rebalance.ts'
 import { clusterStatus } from '../plan/status.ts'
 import { isChange, type Step } from '../plan/steps.ts'
 import { applicable, outdated, setGenerations } from '../plan/world.ts'
@@ -90,39 +92,46 @@ export async function reconcile(
   const status = clusterStatus(observed, decided, trouble)
   controller.onPlan?.(`${namespace}/${name}`, decided, status.conditions ?? [], trouble)
   controller.onStatus?.(namespace, name, status)
+  const moves = rebalancings(observed, decided) ?? []
   let isRefused = false
   const isStatusWritten = await unlessConflict(async () => {
-    if (!observed.cluster.meta.isDeleting)
-      await writeAllStatuses(controller, observed, decided, status)
+    const { meta } = observed.cluster
+    // Only a round that the status counts may close connections. Otherwise rounds have no limit.
+    if (!meta.isDeleting && (await writeAllStatuses(controller, observed, decided, status))) {
+      await shedClients(ports, moves, meta)
+    }
     isRefused = await nudge(ports.kube, observed)
   })
   await markEvictable(ports.kube, observed)
   const isDone = isCurrent && isStatusWritten
   const pauseMs = isDone ? againMs(decided, trouble) : AGAIN_MS.change
   const isCopying = await serveRequests(ports, observed)
+  const isBusy = isCopying || moves.some(each => each.isActive)
   const afterMs = Math.min(
     pauseMs,
     isRefused ? NUDGE_MS : pauseMs,
-    isCopying ? AGAIN_MS.wait : pauseMs,
+    isBusy ? AGAIN_MS.wait : pauseMs,
   )
-  return { againMs: afterMs, failed, isSettled: isDone && isAtRest(decided) && !isCopying }
+  return { againMs: afterMs, failed, isSettled: isDone && isAtRest(decided) && !isBusy }
 }
 
-/** An older CustomResourceDefinition refuses a status with fields that it does not know. */
+/** False: an older CustomResourceDefinition refuses the status for its unknown fields. */
 async function writeAllStatuses(
   controller: Controller,
   observed: Observed,
   decided: Plan,
   status: ZkClusterStatus,
-): Promise<void> {
+): Promise<boolean> {
   try {
     await writeStatuses(controller, observed, decided, status)
+    return true
   } catch (error) {
     if (!hasReason(error, 'Invalid')) throw error
     const { namespace, name } = observed.cluster.meta
     const way = 'expected the CustomResourceDefinitions that came with the operator'
     const what = `the status cannot be written, ${way}: ${error.message}`
     await reportUnobservable(controller.ports.kube, namespace, name, error, what, observed.nowMs)
+    return false
   }
 }
 

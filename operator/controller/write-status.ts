@@ -17,6 +17,7 @@ import {
   type Announcement,
   announcements,
   poolAnnouncements,
+  rebalanceAnnouncements,
   restoreAnnouncements,
 } from './announce.ts'
 
@@ -67,6 +68,7 @@ export async function writeStatuses(
     const news = [
       ...announcements(status.conditions ?? [], cluster.status.conditions ?? []),
       ...restoreAnnouncements(status, cluster.status),
+      ...rebalanceAnnouncements(status, cluster.status),
     ]
     await announce(kube, KINDS.cluster, cluster.meta, news)
   }

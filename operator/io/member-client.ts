@@ -1,5 +1,5 @@
 /** Talks to members: AdminServer, one four-letter word, and short sessions for reconfigurations. */
-import { askHttp, askJson, askPlainWord } from '../../lib/base/io/ask.ts'
+import { askHttp, askJson, askPlainWord, askToShed } from '../../lib/base/io/ask.ts'
 import { monitorMode } from '../../lib/wire/admin-answers.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
@@ -72,6 +72,11 @@ export class MemberClient implements EnsembleApi {
 
   handOver(host: string, as: Credentials, to: number | undefined): Promise<string | undefined> {
     return this.#command(host, as, `/commands/hand_over${to === undefined ? '' : `?to=${to}`}`)
+  }
+
+  shed(host: string, as: Credentials, percentage: number): Promise<number | string> {
+    const admin = printHostPort({ host, port: this.#ports.admin })
+    return askToShed(admin, `digest ${as.digest}`, percentage)
   }
 
   async describeDisk(host: string): Promise<DiskAnswer | undefined> {

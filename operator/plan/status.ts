@@ -27,6 +27,7 @@ import type { Leader } from './gate.ts'
 import { servingLeader } from './gate.ts'
 import { externalAddress, externalEndpoint } from './member-services.ts'
 import type { Plan } from './plan.ts'
+import { rebalancings } from './rebalance.ts'
 import { recoveryStatus } from './recover.ts'
 import { reasonOf } from './steps.ts'
 import { STOPPED_TEXT } from './stop.ts'
@@ -84,6 +85,7 @@ export function clusterStatus(
     ...defined({ externalEndpoint: externalEndpoint(observed, voterPods(observed)) }),
     members: observed.pods.map(pod => memberStatus(observed, pod, leader)),
     ...defined({
+      rebalance: rebalancings(observed, plan)?.map(each => each.status),
       recovery: recoveryStatus(observed),
       backup: backupStatus(observed),
       migration: migrationStatus(observed, plan.desired.input),

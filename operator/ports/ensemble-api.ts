@@ -1,6 +1,6 @@
 /**
  * The operator's port to the members: the answers of their admin commands, one conditional
- * reconfiguration, the hand-over of leadership, and the recovery.
+ * reconfiguration, the hand-over of leadership, the shedding of clients, and the recovery.
  */
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
@@ -138,4 +138,6 @@ export interface EnsembleApi {
    * refusal, if any.
    */
   handOver(host: string, as: Credentials, to: PeerId | undefined): Promise<string | undefined>
+  /** Closes this share of the client connections. Returns their number, or the refusal. */
+  shed(host: string, as: Credentials, percentage: number): Promise<number | string>
 }

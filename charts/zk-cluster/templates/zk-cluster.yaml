@@ -25,6 +25,9 @@ spec:
   {{- if .Values.stopped }}
   stopped: true
   {{- end }}
+  {{- if .Values.rebalanceClients }}
+  rebalanceClients: true
+  {{- end }}
   {{- with .Values.adoptFrom }}
   adoptFrom: {{ . }}
   {{- end }}

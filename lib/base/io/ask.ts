@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { connect, type Socket } from 'node:net'
 
 const ANSWER_MAX_BYTES = 4 << 20
+const SHED_MS = 10_000
 
 interface Answer {
   readonly text: string
@@ -51,16 +52,19 @@ export async function askHttp(
   url: string,
   limitMs: number,
   auth?: string,
+  json?: object,
 ): Promise<{ readonly status: number; readonly text: string }> {
   const name = /^https:/i.test(url) ? 'node:https' : 'node:http'
   // An import also loads the fetch client, with 16 MB. Only `zk` on Node.js before 20.16 needs it.
   const { request } =
     process.getBuiltinModule?.(name) ?? ((await import(name)) as typeof import('node:http'))
-  const how = auth === undefined ? {} : { method: 'POST', headers: { authorization: auth } }
+  const type = json && { 'content-type': 'application/json' }
+  const how =
+    auth === undefined ? {} : { method: 'POST', headers: { authorization: auth, ...type } }
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     request(url, { ...how, signal: AbortSignal.timeout(limitMs) }, resolve)
       .on('error', reject)
-      .end()
+      .end(json && JSON.stringify(json))
   })
   let text = ''
   for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
@@ -81,5 +85,26 @@ export async function askJson(
     return status === 200 && typeof answer === 'object' && answer ? { ...answer } : undefined
   } catch {
     return undefined
+  }
+}
+
+/**
+ * Calls `shed_connections` of the AdminServer at `host:port`. Returns the number of closed
+ * connections, or the reason of a failure. Never rejects.
+ */
+export async function askToShed(
+  admin: string,
+  auth: string,
+  percentage: number,
+): Promise<number | string> {
+  try {
+    const url = `http://${admin}/commands/shed_connections`
+    const { status, text } = await askHttp(url, SHED_MS, auth, { percentage })
+    const answer = (text.startsWith('{') ? JSON.parse(text) : {}) as Record<string, unknown>
+    const { connections_shed: count, error } = answer
+    if (typeof count === 'number') return count
+    return typeof error === 'string' ? error : `status ${status}`
+  } catch (error) {
+    return String(error)
   }
 }

@@ -124,6 +124,10 @@ export class TestEnsemble implements EnsembleApi {
   heardSplit: string | undefined = undefined
   /** What members report during a migration. */
   shadow: MemberAnswer['shadow'] = undefined
+  /** Connections that members have shed. */
+  shedCount: number = 0
+  /** Whether a client of the first pod can reconnect to the second. */
+  reaches: (from: string, to: string) => boolean = () => true
   /** Members that serve beside the ensemble, with the configuration on their disks. One leads. */
   #apart: readonly Process[] = []
   readonly #random: Random
@@ -536,6 +540,19 @@ export class TestEnsemble implements EnsembleApi {
     this.#lead(successor)
     for (const other of this.#syncedVoters(successor)) if (other !== successor) this.#follow(other)
     return Promise.resolve(undefined)
+  }
+
+  /** Each client reconnects at once, to a random member, as behind a Service. */
+  shed(host: string, as: Credentials, percentage: number): Promise<number | string> {
+    const serving = this.#alive().filter(each => each.state === 'serving')
+    const process = serving.find(each => each.address === host)
+    if (process?.operator?.digest !== as.digest) return Promise.resolve('who is that?')
+    const targets = serving.filter(each => this.reaches(process.pod, each.pod))
+    const count = Math.round((process.connections * percentage) / 100)
+    process.connections -= count
+    for (let i = 0; i < count; i++) targets[this.#random.int(targets.length)]!.connections++
+    this.shedCount += count
+    return Promise.resolve(count)
   }
 
   /** The voters that take part now, and the number of all voters. */

@@ -22,6 +22,12 @@ test('the ServiceAccount comes from the operator, from the chart, or exists', as
   deepEqual(await account('name=zookeeper', 'create=false'), ['zookeeper', undefined, undefined])
 })
 
+test('clients are rebalanced only if a value asks for it', async () => {
+  const field = async (...values: readonly string[]): Promise<unknown> =>
+    only(await render('zk', 'zk-cluster', values), 'ZkCluster').spec?.['rebalanceClients']
+  deepEqual([await field(), await field('rebalanceClients=true')], [undefined, true])
+})
+
 test('variables, annotations of claims and a mesh become fields, and no number none', async () => {
   const values =
     'extraEnvVarsCM=a extraEnvVarsSecret=b persistence.annotations.c=d replicaCount=null'

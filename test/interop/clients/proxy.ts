@@ -20,11 +20,12 @@ export class Proxy {
     this.#sockets = sockets
   }
 
-  /** Listens on a free port and forwards every connection to `target`. */
-  static async start(target: number): Promise<Proxy> {
+  /** Listens on a free port and forwards every connection to `target`, or to its result. */
+  static async start(target: number | (() => number)): Promise<Proxy> {
     const sockets = new Set<Socket>()
     const server = createServer(near => {
-      const far = createConnection({ host: '127.0.0.1', port: target })
+      const port = typeof target === 'number' ? target : target()
+      const far = createConnection({ host: '127.0.0.1', port })
       for (const socket of [near, far]) {
         sockets.add(socket)
         socket.once('close', () => sockets.delete(socket))

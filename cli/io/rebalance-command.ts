@@ -1,0 +1,138 @@
+/** `zk rebalance`: finds the members and calls their AdminServers for `cli/rebalance.ts`. */
+import { setTimeout as pause } from 'node:timers/promises'
+import { parseAddresses } from '../../client/addresses.ts'
+import { askToShed } from '../../lib/base/io/ask.ts'
+import { type MemberClients, ROUND_PAUSE_MS } from '../../lib/base/rebalance.ts'
+import { shownName } from '../../lib/base/shown.ts'
+import { type Answer, memberOf } from '../../lib/wire/admin-answers.ts'
+import { parseHostPort, printHostPort } from '../../lib/wire/config-string.ts'
+import type { Given, Result } from '../command.ts'
+import { CommandError } from '../errors.ts'
+import { integerOf } from '../given.ts'
+import { type RebalancePorts, rebalance } from '../rebalance.ts'
+import { adminAuth } from './member-commands.ts'
+import { adminPortOf, askAdmin, ensembleStatus, portFor } from './members.ts'
+import type { ToolWorld } from './tool.ts'
+
+/** `host:port` of the AdminServer, by the id of its member. */
+type Admins = ReadonlyMap<number, string>
+
+/** The fullest member may be slow. */
+const ANSWER_MS = 5000
+const OTHERS = 'name the other members with --members'
+
+export async function rebalanceClients(
+  { words: [zooCfg], flags, values }: Given,
+  world: ToolWorld,
+  adminPorts: readonly number[] | undefined,
+): Promise<Result> {
+  const { settings, signal, terminal } = world
+  const named = values.get('members')?.split(',')
+  const chosen = named?.map(id => integerOf('--members', id, 0))
+  const admins = await findAdmins(world, zooCfg, adminPorts ?? [adminPortOf(zooCfg)])
+  const ids = [...new Set(chosen ?? admins.keys())].sort((a, b) => a - b)
+  const unknown = ids.find(id => !admins.has(id))
+  if (unknown !== undefined) {
+    const advice = `the members are ${[...admins.keys()].join(', ')}`
+    throw new CommandError(`--members: there is no member ${unknown}`, advice)
+  }
+  const ports: RebalancePorts = {
+    count: () => Promise.all(ids.map(id => countClients(id, admins.get(id)!))),
+    shed: async ({ id, percentage }) => {
+      signal.throwIfAborted()
+      const answer = await askToShed(admins.get(id)!, adminAuth(settings), percentage)
+      if (typeof answer === 'number') return answer
+      const message = `shed_connections fails on member ${id}: ${shownName(answer)}`
+      throw new CommandError(message, adviceFor(answer))
+    },
+    pause: () => pause(ROUND_PAUSE_MS, undefined, { signal }),
+    confirm: flags.has('yes') ? async () => {} : world.confirm,
+    print: world.wantsJson ? () => {} : text => terminal.print(text),
+  }
+  return await rebalance(ports, flags.has('dry-run'))
+}
+
+function adviceFor(refusal: string): string {
+  if (refusal.startsWith('Not auth')) return "set ZK_ADMIN_AUTH='digest super:password'"
+  if (refusal.startsWith('Unknown command')) return 'its version lacks the command: upgrade it'
+  return 'check that no other rebalancing runs, and try again'
+}
+
+async function findAdmins(
+  { settings, terminal }: ToolWorld,
+  zooCfg: string | undefined,
+  ports: readonly number[],
+): Promise<Admins> {
+  const { members, gap, split } = await ensembleStatus(settings, zooCfg, ports)
+  if (split !== undefined) throw new CommandError(shownName(split))
+  if (!members.some(({ isServing }) => isServing)) {
+    throw new CommandError('No member serves', '`zk status` shows the reasons')
+  }
+  const admins = new Map<number, string>()
+  for (const [i, { id, server }] of members.entries()) {
+    if (id === undefined) continue
+    const { host } = parseAddresses(server).servers[0]!
+    const expected = printHostPort({ host, port: portFor(ports, i) })
+    admins.set(id, (await findAdmin(id, host, ports)) ?? expected)
+  }
+  if (admins.size === 0) {
+    if (gap === undefined) throw new CommandError('A standalone server has no other members')
+    const advice = 'run zk on the machine or in the pod of a member'
+    throw new CommandError(`The members were not found: ${shownName(gap)}`, advice)
+  }
+  for (const { id, host } of await connectedObservers(admins)) {
+    if (admins.has(id)) continue
+    const admin = await findAdmin(id, host, ports)
+    if (admin !== undefined) admins.set(id, admin)
+    else {
+      const reason = `it is an archiver, or its AdminServer on ${shownName(host)} does not answer`
+      terminal.printError(`Observer ${id} is left out: ${reason}.`)
+    }
+  }
+  return admins
+}
+
+/** Tries each port. Their order proves nothing, because members may list different observers. */
+async function findAdmin(
+  id: number,
+  host: string,
+  ports: readonly number[],
+): Promise<string | undefined> {
+  const admins = ports.map(port => printHostPort({ host, port }))
+  const answers = await Promise.all(admins.map(admin => askAdmin(admin, 'zabstate')))
+  return admins.find((_, i) => answers[i]?.['myid'] === id)
+}
+
+/** Observers need no server line, and by default those of the operator have none. */
+async function connectedObservers(
+  admins: Admins,
+): Promise<readonly { readonly id: number; readonly host: string }[]> {
+  const answers = await Promise.all(
+    [...admins.values()].map(admin => askAdmin(admin, 'observers', ANSWER_MS)),
+  )
+  return answers
+    .flatMap(answer => answer?.['observers'])
+    .flatMap(observer => {
+      const { sid: id, remote_socket_address: address } = (observer ?? {}) as Answer
+      const host = typeof address === 'string' ? parseHostPort(address)?.host : undefined
+      return typeof id === 'number' && host !== undefined ? [{ id, host }] : []
+    })
+}
+
+async function countClients(id: number, admin: string): Promise<MemberClients> {
+  const [monitor, zabState] = await Promise.all(
+    ['monitor', 'zabstate'].map(command => askAdmin(admin, command, ANSWER_MS)),
+  )
+  // On a machine with several members, this may be the AdminServer of another one.
+  if (monitor === undefined || zabState === undefined || (zabState['myid'] ?? id) !== id) {
+    const message = `The AdminServer of member ${id} does not answer at ${shownName(admin)}`
+    throw new CommandError(message, `see \`zk status\` and --admin-port, or ${OTHERS}`)
+  }
+  const known = { id, isVoter: zabState['voting'] === true, address: null, admin }
+  const member = memberOf(known, { monitor, zabState }, undefined, undefined)
+  const { connections, isSynced } = member
+  const problem = member.split ?? member.diskTrouble
+  if (connections !== null && isSynced && problem === undefined) return { id, connections }
+  const message = `Member ${id} cannot take clients: ${shownName(problem ?? 'it does not serve')}`
+  throw new CommandError(message, `try again when it has recovered, or ${OTHERS}`)
+}

@@ -1,0 +1,76 @@
+/** The rounds of `zk rebalance`, and what it prints. */
+import {
+  type MemberClients,
+  OUTCOME_TEXTS,
+  type Progress,
+  planRound,
+  type Shed,
+  spreadOf,
+} from '../lib/base/rebalance.ts'
+import type { Result } from './command.ts'
+import { EXIT_FAILED } from './errors.ts'
+import { tableOf } from './table.ts'
+
+export interface RebalancePorts {
+  /** Rejects unless all members can take clients. */
+  count(): Promise<readonly MemberClients[]>
+  /** Returns the number of closed connections. */
+  shed(shed: Shed): Promise<number>
+  /** Waits until clients have had time to reconnect. */
+  pause(): Promise<void>
+  /** Rejects unless the user agrees. */
+  confirm(question: string): Promise<void>
+  print(text: string): void
+}
+
+const QUESTION =
+  'Each client that moves is disconnected for a moment, and may give up a leadership. Continue?'
+
+/** Shows the plan, and unless `isDryRun` follows it to its end. */
+export async function rebalance(ports: RebalancePorts, isDryRun: boolean): Promise<Result> {
+  const before = await ports.count()
+  const first = planRound(before)
+  const firstRound = 'sheds' in first ? first.sheds : []
+  const plan = { before, ...spreadOf(before), firstRound }
+  ports.print(planText(before, firstRound))
+  if (firstRound.length > 0) {
+    if (isDryRun) return { text: 'This was a dry run: no connection was closed.', json: plan }
+    await ports.confirm(QUESTION)
+  }
+  // The user may have taken long to answer.
+  let after = firstRound.length > 0 ? await ports.count() : before
+  let progress: Progress | undefined
+  let closed = 0
+  for (;;) {
+    const decision = planRound(after, progress)
+    if ('outcome' in decision) {
+      const { outcome } = decision
+      return {
+        text: `${closed > 0 ? `Connections closed: ${closed}. ` : ''}${OUTCOME_TEXTS[outcome]}`,
+        json: { ...plan, outcome, rounds: progress?.rounds ?? 0, closed, after },
+        exitCode: outcome === 'Balanced' ? 0 : EXIT_FAILED,
+      }
+    }
+    progress = decision.progress
+    const counts = await Promise.all(decision.sheds.map(shed => ports.shed(shed)))
+    const count = counts.reduce((sum, each) => sum + each, 0)
+    closed += count
+    await ports.pause()
+    after = await ports.count()
+    const done =
+      counts.length === 0 ? 'Waited for clients' : `Round ${progress.rounds}: closed ${count}`
+    ports.print(`${done}; members have ${after.map(each => each.connections).join(', ')}`)
+  }
+}
+
+function planText(members: readonly MemberClients[], sheds: readonly Shed[]): string {
+  const { mean, limit, surplus } = spreadOf(members)
+  const rows = members.map(({ id, connections }) =>
+    [id, connections, sheds.find(shed => shed.id === id)?.connections ?? 0].map(String),
+  )
+  const moves = sheds.length === 0 ? '' : ` Clients above the mean: ${surplus}.`
+  return [
+    ...tableOf([['member', 'connections', 'to close first'], ...rows]),
+    `The mean is ${Math.round(mean)}, and a member may keep ${limit}.${moves}`,
+  ].join('\n')
+}

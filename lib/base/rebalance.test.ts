@@ -1,0 +1,85 @@
+import { deepEqual, equal, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  imbalanceText,
+  type MemberClients,
+  type Progress,
+  planRound,
+  spreadOf,
+} from './rebalance.ts'
+import { TestRandom } from './testing/random.ts'
+
+function membersOf(counts: readonly number[]): readonly MemberClients[] {
+  return counts.map((connections, id) => ({ id, connections }))
+}
+
+/** `next` is the member to which a client reconnects. Undefined: it does not. */
+function play(start: readonly number[], next: (from: number) => number | undefined) {
+  const counts = [...start]
+  let progress: Progress | undefined
+  let closed = 0
+  for (;;) {
+    const decision = planRound(membersOf(counts), progress)
+    if ('outcome' in decision) return { ...decision, counts, closed, rounds: progress?.rounds ?? 0 }
+    progress = decision.progress
+    for (const { id, connections } of decision.sheds) {
+      ok(connections <= counts[id]! * 0.21 + 1, 'a round is small')
+      counts[id]! -= connections
+      closed += connections
+      for (let i = 0; i < connections; i++) {
+        const to = next(id)
+        if (to !== undefined) counts[to]!++
+      }
+    }
+  }
+}
+
+test('clients that choose a member at random end within 1.2 times the mean', () => {
+  const seeds = 100
+  for (const start of [
+    [187, 113, 0],
+    [300, 0, 0],
+    [100, 100, 100, 0, 0],
+    [3000, 3000, 3000, 0, 0],
+  ]) {
+    const { mean, surplus } = spreadOf(membersOf(start))
+    let allClosed = 0
+    for (let seed = 0; seed < seeds; seed++) {
+      const random = new TestRandom(seed)
+      const { outcome, counts, closed, rounds } = play(start, () => random.int(start.length))
+      const facts = `seed ${seed}: ${start.join()} to ${counts.join()} in ${rounds} rounds`
+      ok(outcome === 'Balanced' && Math.max(...counts) <= 1.2 * mean && rounds <= 14, facts)
+      allClosed += closed
+    }
+    ok(allClosed / seeds <= 2 * surplus, `${start.join()}: ${allClosed / seeds} closes on average`)
+  }
+})
+
+test('nothing is closed for a small difference', () => {
+  for (const counts of [[], [500], [0, 0, 0], [2, 0, 0], [120, 100, 80]]) {
+    deepEqual(planRound(membersOf(counts)), { outcome: 'Balanced' })
+  }
+})
+
+test('rounds end soon if clients do not know the empty members', () => {
+  for (const next of [(from: number) => from, (from: number) => (from + 1) % 3]) {
+    const { outcome, rounds } = play([100, 100, 100, 0, 0], next)
+    deepEqual([outcome, rounds], ['NoEffect', 1])
+  }
+  equal(play([6, 0, 0], from => from).outcome, 'NoEffect')
+})
+
+test('no round follows one whose clients stay away', () => {
+  const { outcome, rounds } = play([150, 150, 0], () => undefined)
+  deepEqual([outcome, rounds], ['ClientsMissing', 1])
+})
+
+test('the number of rounds has a limit', () => {
+  equal(play([60_000, 0], () => 1).outcome, 'TooManyRounds')
+})
+
+test('an imbalance is named if it is large and a rebalancing would reduce it', () => {
+  const isNamed = (...counts: number[]): boolean => imbalanceText(membersOf(counts)) !== undefined
+  ok(isNamed(26, 22, 0) && isNamed(100, 100, 100, 0) && isNamed(400, 100, 100))
+  ok(!isNamed() && !isNamed(9, 0, 0) && !isNamed(130, 90, 80) && !isNamed(115, 115, 115, 55))
+})
