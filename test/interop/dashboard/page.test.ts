@@ -357,7 +357,7 @@ void describe('the dashboard in a browser', () => {
     await page.getByText(/was elected and leads/).waitFor()
     if (isUpdating()) {
       await page.getByRole('article', { name: 'Member 4' }).getByText('Observer').waitFor()
-      await page.setViewportSize({ width: 1280, height: 660 })
+      await page.setViewportSize({ width: 1280, height: 835 })
       await page.screenshot({ path: 'docs/dashboard.png' })
     }
     await leader.server.launch()
