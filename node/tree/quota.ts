@@ -25,7 +25,7 @@ interface Size {
   bytes: number
 }
 
-/** Subtrees whose size is cached, and the length of their paths. Above either, the cache starts again. */
+/** The cache of sizes starts again above this many subtrees, or this length of their paths. */
 const SIZES_MAX = 1000
 const SIZES_CHARACTERS_MAX = 1_000_000
 
