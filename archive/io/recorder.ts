@@ -282,6 +282,8 @@ export class Recorder {
     const beforeGap = cause === 'gap' && parent ? timelineIn(catalog, parent.timeline) : undefined
     const header = {
       ...placement,
+      // An ensemble and its clone may follow the same parent with the same identity.
+      history: cause === 'other-history' ? name : placement.history,
       began: timeText(tree.timeMs),
       firstZxid: hex(tree.database.lastZxid),
       ensemble: candidate.ensemble,
