@@ -20,7 +20,7 @@ import type { Holder } from './memory/holdings.ts'
 import { LARGE_OUTPUT_BYTES } from './memory/large-reads.ts'
 import type { Ranking } from './observe/ranking.ts'
 import type { Waiting } from './request.ts'
-import { type Outputs, REUSED_MAX_BYTES, type TurnTime } from './turn.ts'
+import { type Outputs, type TurnTime, takenBytes } from './turn.ts'
 
 /** The socket behind a connection, as the pipeline sees it. */
 export interface Transport {
@@ -411,7 +411,6 @@ export class Connection implements Watcher, FrameHandler, Holder {
     const { output } = this
     if (output === undefined) return
     const { gate, memory, outputs } = this.#owner
-    const { length } = output
     outputs.flushed()
     const hasReply = output.length > this.#eventBytes
     this.output = undefined
@@ -424,9 +423,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.#withheld ??= new Writer(output.length)
     this.#withheld.raw(output.bytes, 0, output.length)
     this.#withholdsReply ||= hasReply
+    const chargedBytes = takenBytes(output)
     outputs.giveBack(output)
     if (gate.tryOpen(this, this.#withholdsReply)) this.#sendWithheld()
-    else memory.charge(length)
+    memory.charge(chargedBytes)
   }
 
   #sendWithheld(): void {
@@ -448,8 +448,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   #send(output: Writer): void {
     const { memory, outputs } = this.#owner
     const { bytes, length } = output
-    // A buffer that has grown has left garbage, even if its reply was refused in the end.
-    const chargedBytes = bytes.length > REUSED_MAX_BYTES ? bytes.length : length
+    const chargedBytes = takenBytes(output)
     if (length > this.longestOutputBytes) this.longestOutputBytes = length
     if (length > LARGE_OUTPUT_BYTES) memory.beforeLargeOutput(this, length)
     if (this.phase === Phase.closed || this.isDropped) {

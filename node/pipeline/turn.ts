@@ -37,12 +37,17 @@ export class TurnTime {
 /** Enough for an ordinary reply or notification. A writer that grew keeps its size. */
 const FIRST_BYTES = 1024
 /** A writer that grew beyond this is not reused. */
-export const REUSED_MAX_BYTES: number = 256 * 1024
+const REUSED_MAX_BYTES = 256 * 1024
 /**
  * Limit for all idle writers together: one notification may go to thousands of connections in a
  * turn.
  */
 const KEEP_ALL_BYTES_MAX = 16 * 1024 * 1024
+
+/** The new memory behind this output. A large buffer counts whole, because it is not reused. */
+export function takenBytes({ bytes, length }: Writer): number {
+  return bytes.length > REUSED_MAX_BYTES ? bytes.length : length
+}
 
 /**
  * The output of a turn. A connection borrows a buffer while it has something to send, and is

@@ -50,6 +50,17 @@ export function writeNodeData(tree: DataTree, out: Writer, id: number): void {
   out.range(tree.slabs.view(ref), tree.slabs.offset(ref), length)
 }
 
+/** The size of the vector of child names. The count stops once it is above `mostBytes`. */
+export function childNamesBytes(tree: DataTree, id: number, mostBytes: number): number {
+  const nameAt = tree.columns.get(id, Field.pathLength) + 1
+  let bytes = 4
+  for (let child = tree.firstChild(id); child >= 0; child = tree.nextSibling(child)) {
+    bytes += 4 + tree.columns.get(child, Field.pathLength) - nameAt
+    if (bytes > mostBytes) break
+  }
+  return bytes
+}
+
 /**
  * The names of the children as a vector of strings. Writes little more than `mostBytes`, and
  * returns the remaining names, if there are any.
@@ -60,11 +71,17 @@ export function writeChildNames(
   id: number,
   mostBytes: number = Number.POSITIVE_INFINITY,
 ): Listing | undefined {
-  const nameAt = tree.columns.get(id, Field.pathLength) + 1
+  const { columns, slabs } = tree
+  const nameAt = columns.get(id, Field.pathLength) + 1
   const end = out.int(tree.childCount(id)).length + mostBytes
   let child = tree.firstChild(id)
-  for (; child >= 0 && out.length < end; child = tree.nextSibling(child)) {
-    writeName(tree, out, child, nameAt)
+  // The hot loop of getChildren: it looks up the page of a child once, for its name and sibling.
+  while (child >= 0 && out.length < end) {
+    const page = columns.page(child)
+    const base = columns.base(child)
+    const ref = page[base + Field.pathRef]!
+    out.range(slabs.view(ref), slabs.offset(ref) + nameAt, page[base + Field.pathLength]! - nameAt)
+    child = page[base + Field.next]! - 1
   }
   if (child < 0) return undefined
   const rest = new Listing(tree, nameAt)

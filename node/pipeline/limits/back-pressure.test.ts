@@ -250,7 +250,7 @@ test('auth requests are throttled like others, and the number of ids is limited'
   assert.equal(greedy.connection.ids.length, AUTH_IDS_MAX)
 })
 
-test('a multiRead that repeats a large value has a size limit', () => {
+test('a multiRead that repeats a large value is refused before it takes memory', t => {
   const member = new TestMember()
   const client = member.connect()
   client.create('/big', new Uint8Array(1_000_000))
@@ -265,7 +265,9 @@ test('a multiRead that repeats a large value has a size limit', () => {
   }
   ask(10)
   assert.equal(proto.readMultiResults(new Reader(client.last.body)).length, 10)
+  const send = t.mock.method(client, 'send')
   ask(10_000)
+  assert.ok(send.mock.calls[0]!.arguments[0].length < 100_000)
   assert.equal(client.last.err, ErrorCode.marshallingError)
   assert.equal(client.last.body.length, 0)
   ask(1)

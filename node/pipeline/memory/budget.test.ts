@@ -214,3 +214,14 @@ test('a forwarded write stays in its lane after its client has gone, until it is
   ensemble.settle()
   assert.equal(learner.pipeline.limits.lanes.bytes, 0)
 })
+
+test('a large buffer with little output leads to a review, also while the gate is closed', t => {
+  for (const isClosed of [false, true]) {
+    const { member, memory } = smallMember()
+    const { connection } = member.connect()
+    if (isClosed) member.pipeline.gate.close()
+    const review = t.mock.method(memory, 'review')
+    member.pipeline.turn(() => connection.out().reserve(4 * MIB))
+    assert.equal(review.mock.callCount(), 1)
+  }
+})

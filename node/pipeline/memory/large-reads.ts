@@ -2,6 +2,7 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import { Field } from '../../tree/columns.ts'
 import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
+import { childNamesBytes } from '../../tree/replies.ts'
 
 export const LARGE_OUTPUT_BYTES: number = 32 << 10
 
@@ -17,10 +18,5 @@ export function isLargeRead(tree: DataTree, type: number, reader: Reader): boole
   const id = tree.findBytes(view, position + 4, length)
   if (id === NOT_FOUND) return false
   if (!isList) return tree.columns.get(id, Field.dataLength) > LARGE_OUTPUT_BYTES
-  let bytes = 0
-  for (let child = tree.firstChild(id); child >= 0; child = tree.nextSibling(child)) {
-    bytes += tree.columns.get(child, Field.pathLength)
-    if (bytes > LARGE_OUTPUT_BYTES) return true
-  }
-  return false
+  return childNamesBytes(tree, id, LARGE_OUTPUT_BYTES) > LARGE_OUTPUT_BYTES
 }
