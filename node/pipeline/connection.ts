@@ -5,7 +5,7 @@ import { FrameCutter, type FrameHandler } from '../../lib/wire/frame.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { type Acl, type Id, OPEN_ACL } from '../../lib/wire/records/data.ts'
-import { Writer } from '../../lib/wire/writer.ts'
+import type { Writer } from '../../lib/wire/writer.ts'
 import { mayAccess } from '../auth/acl.ts'
 import type { Schemes } from '../auth/schemes.ts'
 import type { Subtrees } from '../auth/subtrees.ts'
@@ -21,6 +21,7 @@ import { LARGE_OUTPUT_BYTES } from './memory/large-reads.ts'
 import type { Ranking } from './observe/ranking.ts'
 import type { Waiting } from './request.ts'
 import { type Outputs, type TurnTime, takenBytes } from './turn.ts'
+import { WaitingOutput } from './waiting-output.ts'
 
 /** The socket behind a connection, as the pipeline sees it. */
 export interface Transport {
@@ -188,7 +189,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** The part of `output` that is notifications. */
   #eventBytes = 0
   /** Earlier output that waits at the gate. */
-  #withheld: Writer | undefined = undefined
+  #withheld: WaitingOutput | undefined = undefined
   #withholdsReply = false
   /** The longest output that was handed over at once. */
   longestOutputBytes = 0
@@ -420,8 +421,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
       return
     }
     // A copy, because a borrowed buffer may be far larger than its content.
-    this.#withheld ??= new Writer(output.length)
-    this.#withheld.raw(output.bytes, 0, output.length)
+    this.#withheld ??= new WaitingOutput()
+    this.#withheld.append(output.bytes.subarray(0, output.length))
     this.#withholdsReply ||= hasReply
     const chargedBytes = takenBytes(output)
     outputs.giveBack(output)
@@ -430,9 +431,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   #sendWithheld(): void {
-    const withheld = this.#withheld
+    for (let piece = this.#withheld?.take(); piece !== undefined; piece = this.#withheld?.take()) {
+      this.#send(piece)
+    }
     this.#discardWithheld()
-    if (withheld !== undefined) this.#send(withheld)
   }
 
   #discardWithheld(): void {

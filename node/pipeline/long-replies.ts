@@ -1,7 +1,8 @@
 /** The output of a connection while a reply with a `Listing` is on its way. */
-import { Writer } from '../../lib/wire/writer.ts'
+import type { Writer } from '../../lib/wire/writer.ts'
 import { giveBack } from '../tree/give-back.ts'
 import type { Listing } from '../tree/listing.ts'
+import { WaitingOutput } from './waiting-output.ts'
 
 /** A socket with this much reports when it has drained. */
 const QUEUED_BYTES: number = 128 << 10
@@ -13,10 +14,10 @@ interface Sink {
 
 export class LongReplies {
   readonly #sink: Sink
-  /** Listings that belong into the next output, each at its offset. */
+  /** Listings that belong into the output still to come, each at its offset. */
   readonly #inserts: { readonly at: number; readonly listing: Listing }[] = []
   /** Listings in the order of the stream, each with the output that follows it. */
-  readonly #queue: { readonly listing: Listing; readonly after: Writer }[] = []
+  readonly #queue: { readonly listing: Listing; readonly after: WaitingOutput }[] = []
 
   constructor(sink: Sink) {
     this.#sink = sink
@@ -47,8 +48,12 @@ export class LongReplies {
   add({ bytes, length }: Writer): void {
     let from = 0
     for (const { at, listing } of this.#inserts.splice(0)) {
+      if (at > length) {
+        this.insert(at - length, listing)
+        continue
+      }
       this.#append(bytes.subarray(from, at))
-      this.#queue.push({ listing, after: new Writer() })
+      this.#queue.push({ listing, after: new WaitingOutput() })
       from = at
     }
     this.#append(bytes.subarray(from, length))
@@ -58,9 +63,12 @@ export class LongReplies {
   sendPiece(): number | undefined {
     const [first] = this.#queue
     if (first === undefined || this.#sink.queuedBytes() >= QUEUED_BYTES) return undefined
-    const piece = first.listing.take()
-    if (piece === undefined) this.#queue.shift()?.listing.close()
-    const { bytes, length } = piece ?? first.after
+    const piece = first.listing.take() ?? first.after.take()
+    if (piece === undefined) {
+      this.#queue.shift()?.listing.close()
+      return 0
+    }
+    const { bytes, length } = piece
     if (length > 0 && this.#sink.send(bytes, length)) giveBack(bytes)
     return length
   }
@@ -73,6 +81,6 @@ export class LongReplies {
   #append(bytes: Uint8Array): void {
     const last = this.#queue.at(-1)
     if (last === undefined) this.#sink.send(bytes, bytes.length)
-    else last.after.raw(bytes)
+    else last.after.append(bytes)
   }
 }

@@ -41,12 +41,13 @@ test('session.holdNotifications=false sends to a silent client', () => {
   assert.equal(watcher.events.length, 1)
 })
 
-test('megabytes of withheld notifications count as unread, and all arrive', () => {
+test('megabytes of withheld notifications count as unread, and all arrive in pieces', () => {
   const paths = Array.from({ length: 30 }, (_, i) => `/${i}${'x'.repeat(100_000)}`)
   const { watcher } = watchedAfter(3000, {}, paths)
   assert.ok(watcher.connection.queuedBytes() > 3_000_000)
   watcher.ping()
   assert.equal(watcher.events.length, paths.length)
+  assert.ok(watcher.connection.longestOutputBytes < 200_000)
   assert.equal(watcher.connection.queuedBytes(), 0)
 })
 
