@@ -23,16 +23,19 @@ export function ownerText({ header }: Timeline): string {
   return ['the ensemble', ensemble, members && `at ${members}`].filter(Boolean).join(' ')
 }
 
+function lastWriteTime(window: Window | undefined): string {
+  if (window === undefined) return 'at an unknown time'
+  const lastMs = window.segments.at(-1)?.timeMs
+  return lastMs === undefined ? `before ${timeText(window.fromMs)}` : `at ${timeText(lastMs)}`
+}
+
 /** The facts by which a person tells timelines apart. */
 export function timelineText(timeline: Timeline): string {
   const { name, bytes, znodes, end, windows } = timeline
-  const lastMs = windows.at(-1)?.segments.at(-1)?.timeMs
   const facts = [
     ...(znodes === undefined ? [] : [`${znodes} znodes in its last copy`]),
     `${bytes} bytes`,
-    lastMs === undefined
-      ? `last write ${hex(end)} before its copies`
-      : `last write ${hex(end)} at ${timeText(lastMs)}`,
+    `last write ${hex(end)} ${lastWriteTime(windows.at(-1))}`,
   ]
   return `${name} of ${ownerText(timeline)} (${facts.join(', ')})`
 }
