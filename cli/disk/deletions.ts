@@ -17,13 +17,22 @@ export interface Deletion {
   count: number
 }
 
+export interface Write {
+  readonly zxid: Zxid
+  readonly path: string
+}
+
 export interface Deletions {
   /** The last one that removed the top of the subtree. */
   readonly ofTop: Deletion | undefined
-  /** Deletions below the top that led up to it, oldest first. */
+  /** Deletions that led up to it, oldest first. */
   readonly before: readonly Deletion[]
   /** The last series of deletions below the top since then. */
   readonly since: readonly Deletion[]
+  /** What other sessions wrote into the subtree while `ofTop` ran. */
+  readonly writes: readonly Write[]
+  /** For each gap after `ofTop`, the last transaction before it. */
+  readonly gaps: readonly Zxid[]
 }
 
 /** A recursive deletion does not pause for so long. */
@@ -57,8 +66,12 @@ class DeletionFinder implements Deletions {
   ofTop: Deletion | undefined = undefined
   before: readonly Deletion[] = []
   since: Deletion[] = []
+  writes: readonly Write[] = []
+  gaps: Zxid[] = []
   readonly #top: string
   readonly #running = new Map<SessionId, Deletion>()
+  #recentWrites: Write[] = []
+  #reached: Zxid | undefined = undefined
   #lastMs = 0
   #history: string | undefined = undefined
 
@@ -66,18 +79,23 @@ class DeletionFinder implements Deletions {
     this.#top = top
   }
 
-  begin(_after: Zxid, history?: string): void {
+  begin(after: Zxid, history?: string): void {
+    if (this.#reached !== undefined) this.gaps.push(this.#reached)
+    this.#reached = after
     this.#history = history
     this.#endSeries()
   }
 
   #endSeries(): void {
     this.#running.clear()
+    this.#recentWrites = []
     this.since = []
   }
 
   take(txn: Txn): void {
+    this.#reached = txn.zxid
     const changes = changesAt(txn, this.#top, false)
+    if (txn.timeMs - this.#lastMs < PAUSE_MS) this.#noteWrites(changes)
     const paths = changes.flatMap(({ body }) =>
       body.type === OpCode.delete || body.type === OpCode.deleteContainer ? [body.path] : [],
     )
@@ -90,9 +108,24 @@ class DeletionFinder implements Deletions {
     deletion.path = path
     deletion.count += paths.length
     if (!hasTop) return
+    // An application may have created the top again between two deletions.
+    const earlier = this.gaps.length === 0 && this.ofTop !== undefined ? [this.ofTop] : []
+    this.before = [
+      ...earlier.filter(({ lastMs }) => deletion.firstMs - lastMs < SERIES_PAUSE_MS),
+      ...this.since.filter(({ first }) => first < deletion.first),
+    ]
     this.ofTop = deletion
-    this.before = this.since.filter(({ first }) => first < deletion.first)
+    this.writes = this.#recentWrites.filter(({ zxid }) => zxid > deletion.first && zxid < txn.zxid)
+    this.gaps = []
     this.#endSeries()
+  }
+
+  #noteWrites(changes: readonly Txn[]): void {
+    const writes = this.#recentWrites
+    if (writes.length >= 2 * SERIES_MAX) writes.splice(0, SERIES_MAX)
+    for (const { zxid, body } of changes) {
+      if ('data' in body || 'acl' in body) writes.push({ zxid, path: body.path })
+    }
   }
 
   #deletionOf({ clientId, zxid, timeMs }: Txn): Deletion {

@@ -11,7 +11,7 @@ import { counterOf, hex, zxid } from '../../lib/wire/ids.ts'
 import { parentOf } from '../../lib/wire/paths.ts'
 import type { Given, Result } from '../command.ts'
 import { STEPS_MAX } from '../copy-commands.ts'
-import { type Deletion, findDeletions, SERIES_PAUSE_MS } from '../disk/deletions.ts'
+import { type Deletion, findDeletions, SERIES_PAUSE_MS, type Write } from '../disk/deletions.ts'
 import { znodesBelow } from '../disk/snapshot-znodes.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
@@ -36,8 +36,6 @@ import type { ToolWorld } from './tool.ts'
 interface Choice {
   readonly target: Target
   readonly hints: readonly string[]
-  /** How many znodes the deletion has removed. */
-  readonly count: number
 }
 
 export async function undoSubtree(given: Given, world: ToolWorld): Promise<Result> {
@@ -52,7 +50,7 @@ export async function undoSubtree(given: Given, world: ToolWorld): Promise<Resul
   const choice: Choice =
     named === undefined
       ? await lastDeletion(job, history, paths, waitMs, command)
-      : { target: named, hints: [], count: 0 }
+      : { target: named, hints: [] }
   const scope = scopeOf(full)
   const state = await stateAt(history, choice.target, scope, waitMs, job.note)
   const { tree, lastZxid } = state.database
@@ -62,15 +60,10 @@ export async function undoSubtree(given: Given, world: ToolWorld): Promise<Resul
   }
   // The scope holds no other children of the parents.
   const [highest = path] = await missingParents(job.zk, path)
-  const { count, ephemerals } = contentOf(state, paths)
   const hints = [...choice.hints]
   if (highest !== path) {
     const what = `${shownName(highest)} was deleted too, and returns without its other children`
     hints.push(`${what}. For all of them: ${command(highest)}`)
-  }
-  if (choice.count > count) {
-    const what = `${choice.count - count} znodes were created and deleted while the deletion ran`
-    hints.push(`${what}, and do not return. \`blame\` shows them.`)
   }
   const warning = await foreignWarning(job.zk, state, paths)
   if (warning !== undefined) hints.push(warning)
@@ -81,7 +74,7 @@ export async function undoSubtree(given: Given, world: ToolWorld): Promise<Resul
     source: sourceText(locationOf(given), state),
     znodes: () => znodesOf(state, scope, atTop(chroot, highest), chroot),
     parentSequence: sequenceOf(tree.stat(find(state, parentOf(full) || '/'))),
-    ephemerals,
+    ephemerals: ephemeralsOf(state, paths),
     hints,
   }
   const confirm = flags.has('yes') ? async () => {} : world.confirm
@@ -94,17 +87,29 @@ export async function undoSubtree(given: Given, world: ToolWorld): Promise<Resul
   })
 }
 
-function contentOf({ database }: State, { full, chroot }: Paths) {
+function ephemeralsOf({ database }: State, { full, chroot }: Paths): readonly string[] {
   const ephemerals: string[] = []
-  let count = 0
   for (const { id, path } of znodesBelow(database, full)) {
-    count++
     if (database.tree.stat(id).ephemeralOwner !== 0n) ephemerals.push(belowTop(path, chroot))
   }
-  return { count, ephemerals }
+  return ephemerals
 }
 
 const LISTED_MAX = 10
+
+/** The last lines of a list. */
+function lastLines(lines: readonly string[]): readonly string[] {
+  const more = lines.length > LISTED_MAX ? [`  ${lines.length - LISTED_MAX} earlier ones`] : []
+  return [...more, ...lines.slice(-LISTED_MAX)]
+}
+
+function writesText(writes: readonly Write[], chroot: string): readonly string[] {
+  if (writes.length === 0) return []
+  const lines = writes.map(each => `  ${hex(each.zxid)}  ${shownName(belowTop(each.path, chroot))}`)
+  const title =
+    'These writes came while the deletion ran, and do NOT return. `get --at` has their data:'
+  return [[title, ...lastLines(lines)].join('\n')]
+}
 
 /** The moment before the last deletion of the subtree began. */
 async function lastDeletion(
@@ -116,7 +121,7 @@ async function lastDeletion(
 ): Promise<Choice> {
   const needed = await lastPossibleDeletion(zk, path)
   const end = await waitForEnd(history, each => each.zxid >= needed, waitMs, note)
-  const { ofTop, before, since } = await findDeletions(history, full, Date.now())
+  const { ofTop, before, since, writes, gaps } = await findDeletions(history, full, Date.now())
   const undoing = ({ first }: Deletion): string => command('--before', hex(first), path)
   const line = ({ firstMs, first, count, path: last }: Deletion): string => {
     const others = count === 1 ? '' : ` and ${count - 1} more`
@@ -125,18 +130,25 @@ async function lastDeletion(
   const listed = (title: string, series: readonly Deletion[]): readonly string[] => {
     const [oldest] = series
     if (oldest === undefined) return []
-    const more = series.length > LISTED_MAX ? [`  ${series.length - LISTED_MAX} earlier ones`] : []
-    const lines = [...more, ...series.slice(-LISTED_MAX).map(line)]
+    const lines = lastLines(series.map(line))
     return [[title, ...lines, `To undo all of them: ${undoing(oldest)}`].join('\n')]
   }
+  const known = ofTop && `To undo the one of ${timeText(ofTop.firstMs)}: ${undoing(ofTop)}`
   if (end.zxid < needed) {
-    const known = ofTop && `. To undo the one of ${timeText(ofTop.firstMs)}: ${undoing(ofTop)}`
     throw new CommandError(
       `The history ends at ${hex(end.zxid)}, before ${hex(needed)}: it may lack the last deletion of ${shownName(path)}`,
-      `check that the archiver of this ensemble runs, or raise --wait${known ?? ''}`,
+      `check that the archiver of this ensemble runs, or raise --wait${known ? `. ${known}` : ''}`,
     )
   }
   const later = listed('Znodes below it were deleted:', since)
+  const gap = gaps.findLast(each => each < needed)
+  if (gap !== undefined) {
+    const beforeGap = `For the state before the gap: ${command('--at', hex(gap), path)}`
+    throw new CommandError(
+      `The history has a gap or a restore after ${hex(gap)}: it may lack the last deletion of ${shownName(path)}`,
+      [beforeGap, ...(known ? [known] : []), ...later].join('\n'),
+    )
+  }
   if (ofTop === undefined) {
     const advice = later[0] ?? '--at or --before names a moment that `blame` shows'
     throw new CommandError(`The history shows no deletion of ${shownName(full)}`, advice)
@@ -150,9 +162,10 @@ async function lastDeletion(
   const hints = [
     ...listed('These deletions came just before, and are NOT undone:', before),
     ...listed('These deletions came later, and are NOT undone:', since),
+    ...writesText(writes, chroot),
   ]
   const target = { kind: 'before', zxid: ofTop.first, history: ofTop.history } as const
-  return { target, hints, count: ofTop.count }
+  return { target, hints }
 }
 
 /** No znode of the subtree was deleted after this transaction. */

@@ -1,5 +1,7 @@
 /** `undo` after the usual accidents, and beside clients that go on. */
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Stage } from '../../archive/io/testing/stage.ts'
@@ -60,6 +62,37 @@ test('an old deletion of the top is not taken for a new one below it', async t =
   match(err, /below it much later\n.*--before 0x/)
   await live(/all of them: (.*)/.exec(err)?.[1] ?? '')
   equal((await live('ls -R /app')).out, '/app\n/app/new\n')
+})
+
+test('undo takes no older deletion if the last one may lie in a gap', async () => {
+  await using stage = new Stage()
+  const { client, running, live, past } = await scene(stage)
+  await live('create /app old', 'delete /app', 'create /app new', 'create -p /b/c', 'delete /b/c')
+  const { timeline = '' } = await running.reaches((await client.setData('/', '')).mzxid)
+  const folder = join(stage.folder, 'timelines', timeline, 'segments')
+  const kept = new Set(readdirSync(folder))
+  await client.delete('/app')
+  await running.copy()
+  await running.stop()
+  for (const name of readdirSync(folder)) if (!kept.has(name)) rmSync(join(folder, name))
+  match((await past('undo /b/c')).out, /1 created/)
+  const { err } = await past('undo /app')
+  match(err, /has a gap .* may lack the last deletion of \/app/)
+  await live(/before the gap: (.*)/.exec(err)?.[1] ?? '')
+  equal((await client.getData('/app')).text, 'new')
+})
+
+test('undo names writes during the deletion, and a deletion of the top just before', async () => {
+  await using stage = new Stage()
+  const { client, live, past } = await scene(stage)
+  await live('create -p /app/first', 'deleteall /app', 'create -p /app/a', 'create /app/b')
+  await client.delete('/app/a')
+  await live('set /app/b late', 'create /app/c')
+  for (const path of ['/app/b', '/app/c', '/app']) await client.delete(path)
+  const { out } = await past('undo /app')
+  match(out, /NOT undone:\n.* \/app and 1 more\n/)
+  const [, write] = /do NOT return.*\n +(.* \/app\/b)\n.* \/app\/c\n/.exec(out) ?? []
+  equal((await past(`get --at ${write}`)).out, 'late\n')
 })
 
 test("undo names its source, and warns of another ensemble's", async () => {
