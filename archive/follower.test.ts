@@ -83,3 +83,10 @@ test("a tree includes what followed it, and counts only with the leader's digest
   deepEqual(sync(entry(6)), ['asks after', -1n, z(6)])
   throws(() => sync(entry(6, 1, 7n)), /expected 0x7, as the leader had/)
 })
+
+test('a new session with another digest shows that the tree was replaced', () => {
+  const { send } = link(TIP, 0)
+  send(PacketType.inform, z(5), entry(5))
+  send(PacketType.upToDate)
+  throws(() => send(PacketType.inform, z(6), entry(6, 1, 7n)), OTHER)
+})

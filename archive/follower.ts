@@ -4,6 +4,7 @@
  */
 import { ADLER_START, adler32 } from '../lib/base/adler32.ts'
 import { epochOf, hex, makeZxid, NO_ZXID, type Zxid } from '../lib/wire/ids.ts'
+import { OpCode } from '../lib/wire/opcodes.ts'
 import { JuteError } from '../lib/wire/reader.ts'
 import {
   encodeAckEpoch,
@@ -23,6 +24,7 @@ import type { Database } from '../node/tree/database.ts'
 import { NO_ID, proposedId } from '../node/zab/ensemble-id.ts'
 import type { Cause } from './records.ts'
 import { Replay, txnAt } from './replay.ts'
+import { typeOf } from './segment-log.ts'
 import { NEWEST } from './target.ts'
 
 /** The end of a timeline. */
@@ -81,6 +83,8 @@ export class Follower {
   #reached: Zxid
   /** The first transaction must be this one, which the archive has already. */
   #overlap: Uint8Array | undefined = undefined
+  /** The last transaction on this link. */
+  #previous: Uint8Array | undefined = undefined
   #isByIdentity = false
   #replay: Replay | undefined = undefined
   readonly #proposed = new Map<Zxid, Uint8Array>()
@@ -192,6 +196,10 @@ export class Follower {
     if (!follows(this.#reached, zxid)) {
       throw new HistoryBreak('gap', `the leader sends ${hex(zxid)} after ${hex(this.#reached)}`)
     }
+    if (this.#previous !== undefined && showsOtherTree(this.#previous, entry)) {
+      throw new HistoryBreak('other-history', `the leader has another tree at ${hex(zxid)}`)
+    }
+    this.#previous = entry
     this.#reached = zxid
     this.#overlap = undefined
     if (this.#replay !== undefined) this.#replay.take(txnAt(entry, 0, entry.length, LEADER), LEADER)
@@ -213,6 +221,20 @@ export class Follower {
   #send(type: PacketType, zxid: Zxid, data: Uint8Array | null): void {
     this.#events.send({ type, zxid, data, authinfo: null })
   }
+}
+
+/**
+ * Apache's `/commands/restore` replaces the tree of a running leader without a transaction. The
+ * archiver holds no tree, but a transaction that changes no znode must repeat the last digest.
+ */
+function showsOtherTree(previous: Uint8Array, entry: Uint8Array): boolean {
+  const type = typeOf(entry)
+  if (type !== OpCode.createSession && type !== OpCode.closeSession) return false
+  const { body, digest } = txnAt(entry, 0, entry.length, LEADER)
+  if (digest === null || (body.type === OpCode.closeSession && body.paths?.length !== 0))
+    return false
+  const before = txnAt(previous, 0, previous.length, LEADER).digest
+  return before?.version === digest.version && before.treeDigest !== digest.treeDigest
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {

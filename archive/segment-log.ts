@@ -12,9 +12,14 @@ import {
 
 /** Offset of `time` in TxnHeader: clientId 8, cxid 4, zxid 8. */
 const TIME_OFFSET = 20
+const TYPE_OFFSET = TIME_OFFSET + 8
 
 export function timeOf(entry: Uint8Array): number {
   return longAsNumberAt(entry, TIME_OFFSET)
+}
+
+export function typeOf(entry: Uint8Array): number {
+  return intAt(entry, TYPE_OFFSET)
 }
 
 /** Collects the transactions of the next segment. */
