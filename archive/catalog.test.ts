@@ -4,6 +4,7 @@ import { zxid } from '../lib/wire/ids.ts'
 import { catalogOf, chainsTo, timelineIn } from './catalog.ts'
 import { windowOf } from './choice.ts'
 import { keyOf, type Named, parseKey, timelineName } from './names.ts'
+import { entryOf, refusalText } from './ownership.ts'
 import type { Cause, HeaderFields } from './records.ts'
 import { expiryOf } from './retention.ts'
 import { NEWEST, parseTarget, type Target } from './target.ts'
@@ -141,4 +142,11 @@ test('a moment is a zxid, an age, or a time with its zone', () => {
   ]) {
     throws(() => parseTarget(text, 0), /names no moment/, text)
   }
+})
+
+test('a refusal names a timeline that can be taken over, also if it is about an earlier one', () => {
+  const all = described(afterA('gap'), OLD, copy(9, 300, B))
+  const [, takeOver] = /--take-over (\S+)/.exec(refusalText(all, timelineIn(all, A)!, '')) ?? []
+  const identity = { members: '', ensemble: undefined, epoch: 1 }
+  equal(entryOf(all, { takeOver }, identity).kind, 'take-over')
 })

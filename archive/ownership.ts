@@ -114,9 +114,16 @@ function takeOverText({ name }: Timeline): string {
   return `--take-over ${name} (in a ZkCluster: backup.takeOver)`
 }
 
-export function refusalText({ location }: Catalog, head: Timeline, reason: string): string {
+export function refusalText(
+  { location, timelines }: Catalog,
+  owned: Timeline,
+  reason: string,
+): string {
+  // Only the last timeline of a line can be taken over.
+  const heads = headsOf(timelines)
+  const head = heads.includes(owned) ? owned : (heads.at(-1) ?? owned)
   return (
-    `${location} belongs to ${ownerText(head)}, ${reason}. This ensemble has no backups. Give it ` +
+    `${location} belongs to ${ownerText(owned)}, ${reason}. This ensemble has no backups. Give it ` +
     `another archive, restore it from this one, or take this one over with ${takeOverText(head)}`
   )
 }

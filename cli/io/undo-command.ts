@@ -149,6 +149,12 @@ async function lastDeletion(
       [beforeGap, ...(known ? [known] : []), ...later].join('\n'),
     )
   }
+  if (gaps.length > 0 && ofTop !== undefined && ofTop.first > needed) {
+    throw new CommandError(
+      `The last deletion of ${shownName(path)} is in a part of the history that a restore has discarded`,
+      `${known}\n\`blame\` shows earlier ones`,
+    )
+  }
   if (ofTop === undefined) {
     const advice = later[0] ?? '--at or --before names a moment that `blame` shows'
     throw new CommandError(`The history shows no deletion of ${shownName(full)}`, advice)

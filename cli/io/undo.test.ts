@@ -80,6 +80,11 @@ test('undo takes no older deletion if the last one may lie in a gap', async () =
   match(err, /has a gap .* may lack the last deletion of \/app/)
   await live(/before the gap: (.*)/.exec(err)?.[1] ?? '')
   equal((await client.getData('/app')).text, 'new')
+
+  // Like one that was restored to a moment before all deletions.
+  const { ensemble } = await stage.serve()
+  const restored = await typed(ensemble.connectString, [`undo /app --from ${stage.folder}`])
+  match(restored.err, /a restore has discarded/)
 })
 
 test('undo names writes during the deletion, and a deletion of the top just before', async () => {
