@@ -135,7 +135,7 @@ function renderBitnami(): string {
     '| `ZOO_SERVERS` | - | `host:2888:3888[:observer][::id]` for each server; one entry means standalone |',
     '| `ZOO_SERVER_ID` | `1` | the file `myid`, unless it exists |',
     '| `ZOO_CFG_a_b` | - | the key `a.b` |',
-    '| `ZOO_ENABLE_ADMIN_SERVER`, `ZOO_ADMIN_SERVER_ADDRESS` | on 127.0.0.1; with `yes` on all addresses | `admin.enableServer`, `admin.serverAddress` |',
+    '| `ZOO_ENABLE_ADMIN_SERVER`, `ZOO_ADMIN_SERVER_ADDRESS` | [depends on other variables](charts.md#access) | `admin.enableServer`, `admin.serverAddress` |',
     '| `ALLOW_ANONYMOUS_LOGIN` or `ALLOW_EMPTY_PASSWORD` | `no` | must be `yes` without `ZOO_ENABLE_AUTH` |',
     '| `ZOO_SERVER_USERS`, `ZOO_SERVER_PASSWORDS` | - | the SASL users of clients, and `sasl.rootUsers` |',
     '| `ZOO_CLIENT_USER`, `ZOO_CLIENT_PASSWORD` | - | the login of `zkCli.sh` and `zk` in the container |',

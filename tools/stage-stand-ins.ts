@@ -14,6 +14,7 @@ export function stageStandIns(out: string): void {
   for (const name of ['entrypoint.sh', 'run.sh']) {
     symlinkSync(`${BITNAMI_SCRIPTS}/${name}`, join(bitnami, name))
   }
+  copyScript('bitnami-keytool.sh', join(bitnami, 'usr/local/bin/keytool'))
   mkdirSync(join(bitnami, 'opt/bitnami/zookeeper'))
   symlinkSync('/app/bin', join(bitnami, 'opt/bitnami/zookeeper/bin'))
 }

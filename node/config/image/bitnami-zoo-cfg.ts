@@ -2,6 +2,7 @@
 import { PROMETHEUS_PROVIDER } from '../keys/admin.ts'
 import { type Findings, shown } from '../problems.ts'
 import { printProperty } from '../properties.ts'
+import { fitsNewestImage } from './bitnami-generation.ts'
 import { type BitnamiVariables, keyOfVariable } from './bitnami-variables.ts'
 
 type Line = readonly [key: string, value: string]
@@ -95,6 +96,7 @@ export function bitnamiZooCfg(
   const entries = new Map<string, string>([
     ['dataDir', dataDir],
     ...BITNAMI_GROUPS.flatMap(group => groupLines(group, variables)),
+    ...strictLines(variables),
     ...adminLines(variables),
     ...serverLines(variables, findings),
   ])
@@ -121,14 +123,27 @@ function groupLines(
 }
 
 /**
- * By default, Bitnami's older images have an AdminServer, which SigNoz's probes need, and the newer
- * ones have none. One on the loopback address suits both.
+ * With TLS the newest images drop `clientPort`, which closes the plain port unless a server line
+ * names it. Here it stays open for four-letter words: new members ask it when a chart grows.
  */
+function strictLines(variables: BitnamiVariables): readonly Line[] {
+  if (!fitsNewestImage(variables)) return []
+  const lines: Line[] = []
+  if (variables.flag('ZOO_ENABLE_AUTH')) lines.push(['sessionRequireClientSASLAuth', 'true'])
+  const namesPort = variables.list('ZOO_SERVERS').length > 1 || variables.text('ZOO_CFG_clientPort')
+  if (variables.flag('ZOO_TLS_CLIENT_ENABLE') && !namesPort) {
+    lines.push(['client.tlsRequired', 'true'])
+  }
+  return lines
+}
+
+/** Only the older images have an AdminServer by default. SigNoz's probes ask it on loopback. */
 function adminLines(variables: BitnamiVariables): readonly Line[] {
   const isEnabled = variables.flag('ZOO_ENABLE_ADMIN_SERVER')
-  const host = variables.text('ZOO_ADMIN_SERVER_ADDRESS', isEnabled ? '' : '127.0.0.1')
+  const isOlder = !fitsNewestImage(variables)
+  const host = variables.text('ZOO_ADMIN_SERVER_ADDRESS', isEnabled && isOlder ? '' : '127.0.0.1')
   return [
-    ['admin.enableServer', String(isEnabled ?? true)],
+    ['admin.enableServer', String(isEnabled ?? isOlder)],
     ['admin.serverAddress', host],
   ]
 }

@@ -4,6 +4,7 @@ import type { ReadFile } from '../ensemble.ts'
 import { systemPropertiesOf } from '../jvm-flags.ts'
 import type { Findings } from '../problems.ts'
 import { JAAS_KEY } from '../sasl-users.ts'
+import { hasSasl } from './bitnami-generation.ts'
 import { bitnamiJaas } from './bitnami-jaas.ts'
 import { BitnamiVariables } from './bitnami-variables.ts'
 import { bitnamiZooCfg, SASL_PROVIDER } from './bitnami-zoo-cfg.ts'
@@ -11,6 +12,8 @@ import { confDirOf, type Environment, type Layout, type NewFile } from './layout
 
 /** Charts always set these. The heap has no counterpart, and the others are read elsewhere. */
 const WITHOUT_KEY = /^ZOO_(LOG_LEVEL|HC_TIMEOUT|HEAP_SIZE)(_FILE)?$/
+/** They shape the generated zoo.cfg, but also count beside a mounted one. */
+const ALWAYS_APPLIED = /^(ZOO_ENABLE_AUTH|ZOO_FIPS_MODE|ALLOW_EMPTY_PASSWORD)(_FILE)?$/
 
 export function bitnamiVolumeOf(environment: Environment): string {
   return `${environment.get('BITNAMI_VOLUME_DIR') || '/bitnami'}/zookeeper`
@@ -26,7 +29,7 @@ export function bitnamiLayout(
   const dataDir = dataDirOn(bitnamiVolumeOf(environment), 'Bitnami')
   const text = bitnamiZooCfg(variables, dataDir, findings)
   const zooCfg = { path: `${confDir}/zoo.cfg`, text, isSecret: true }
-  const written = [...variables.asked].filter(name => !name.startsWith('ZOO_ENABLE_AUTH'))
+  const written = [...variables.asked].filter(name => !ALWAYS_APPLIED.test(name))
   const withFlags = new Map(environment).set('JVMFLAGS', variables.text('JVMFLAGS'))
   const systemProperties = new Map([
     ['zookeeper.electionPortBindRetry', '0'],
@@ -59,10 +62,6 @@ export function bitnamiLayout(
     isRead: name => variables.asked.has(name) || WITHOUT_KEY.test(name),
     title: "Bitnami's image",
   }
-}
-
-function hasSasl(variables: BitnamiVariables): boolean {
-  return ['ZOO_ENABLE_AUTH', 'ZOO_ENABLE_QUORUM_AUTH'].some(name => variables.flag(name))
 }
 
 /** They are system properties, so that they also apply with a mounted zoo.cfg. */

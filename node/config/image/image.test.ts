@@ -90,6 +90,29 @@ test('a mounted zoo.cfg wins over variables, but turns no protection off', () =>
   throws(() => mounted({ ZOO_TLS_QUORUM_ENABLE: '1' }), /expected sslQuorum=true/)
 })
 
+test('variables that the newest image accepts admit no client that it refuses', () => {
+  const tls = { ZOO_TLS_CLIENT_ENABLE: 'true', ZOO_TLS_CLIENT_KEYSTORE_FILE: '/k.jks' }
+  const closed = (variables: Texts): string => {
+    const all = { ...BITNAMI, ...tls, ZOO_ENABLE_ADMIN_SERVER: 'yes', ...variables }
+    const { auth, client, admin } = start(all)
+    const parts = [
+      auth.enforce.enabled && 'anonymous',
+      client.tlsRequired && 'plain',
+      admin.address.host === '127.0.0.1' && 'admin',
+    ]
+    return parts.filter(Boolean).join()
+  }
+  const newest = { ...AUTH, ZOO_FIPS_MODE: 'no' }
+  const open = { ALLOW_EMPTY_PASSWORD: 'yes' }
+  equal(closed(newest), 'anonymous,plain,admin')
+  equal(closed({ ...newest, ...THREE }), 'anonymous,admin')
+  equal(closed({ ...newest, ZOO_CFG_sessionRequireClientSASLAuth: 'false' }), 'plain,admin')
+  equal(closed(open), 'plain,admin')
+  equal(closed({ ...open, ZOO_CFG_clientPort: '2181' }), 'admin')
+  equal(start({ ...BITNAMI, ...open }).admin.enabled, false)
+  for (const older of [{}, AUTH, { ...AUTH, ...open }]) equal(closed(older), '')
+})
+
 for (const [variables, reason] of [
   [{ ZK_STANDS_IN_FOR: 'bitnami' }, /or ALLOW_ANONYMOUS_LOGIN=yes/],
   [{ ...BITNAMI, ZOO_ENABLE_AUTH: 'yse' }, /expected yes or no/],

@@ -55,7 +55,7 @@ export function checkProtections(
   }
 }
 
-/** The newest of Bitnami's images refuse anonymous sessions, and their users must notice. */
+/** The name of the variable promises more than Bitnami's older images do. */
 export function warnOfAnonymous(
   { auth }: Config,
   variables: BitnamiVariables,
