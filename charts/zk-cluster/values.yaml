@@ -67,7 +67,7 @@ persistence:
   annotations: {}
   # VolumeSnapshot from which a new ensemble starts.
   restoreFrom: ""
-  # With `adoptFrom`: the claim of the first voter. It must be called `data-<full name>-0`.
+  # The claim of the first voter. It must be called `data-<full name>-0`.
   existingClaim: ""
   dataLogDir:
     # The same for its transaction logs.

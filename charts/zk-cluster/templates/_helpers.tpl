@@ -46,6 +46,7 @@ rendering with an error.
 
 {{/*
 A StatefulSet finds its claims by their names. With adoptFrom, the operator also refuses to start without them.
+Otherwise it would begin a new ensemble, so the chart checks that they exist, if Helm has a connection.
 */}}
 {{- define "zk-cluster.existingClaims" -}}
 {{- $log := default "log" (get (dict "Bitnami" "data-log" "Pinot" "datalog") .Values.adoptFrom) -}}
@@ -53,10 +54,19 @@ A StatefulSet finds its claims by their names. With adoptFrom, the operator also
 {{- with get (default dict $values) "existingClaim" -}}
 {{- $key := ternary "persistence.existingClaim" "persistence.dataLogDir.existingClaim" (eq $volume "data") -}}
 {{- $name := printf "%s-%s-0" $volume (include "zk-cluster.name" $) -}}
-{{- if not $.Values.adoptFrom -}}
-{{- fail (printf "%s: expected adoptFrom, which says where the data is on the volume" $key) -}}
-{{- else if ne (tpl . $) $name -}}
-{{- fail (printf "%s: expected %s; see docs/operations/adopt.md#claims-with-other-names" $key $name) -}}
+{{- $namespace := $.Release.Namespace -}}
+{{- if ne (tpl . $) $name -}}
+{{- fail (printf "%s: expected %s, because voters find their claims by name. Rename the claim: docs/operations/adopt.md#claims-with-other-names" $key $name) -}}
+{{- else if and $.Release.IsInstall (not $.Values.adoptFrom) -}}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" $namespace $name -}}
+{{- if $claim -}}
+{{- if not (dig "metadata" "labels" "zkcluster.dev/cluster" "" $claim) -}}
+{{- fail (printf "%s: only claims with the cluster's label are used: kubectl -n %s label pvc %s zkcluster.dev/cluster=%s" $key $namespace $name (include "zk-cluster.name" $)) -}}
+{{- end -}}
+{{- else if lookup "v1" "PersistentVolumeClaim" $namespace "" -}}
+{{- /* Even an empty list shows that there is a connection. */ -}}
+{{- fail (printf "%s: there is no claim %s in the namespace %s" $key $name $namespace) -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

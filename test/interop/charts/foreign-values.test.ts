@@ -170,9 +170,10 @@ test('an adoption keeps the ids, the log claims and the user of the old release'
 test('existing claims are accepted under the names that the voters will mount', async () => {
   const pinot = { adoptFrom: 'Pinot', fullnameOverride: 'zk' }
   const persistence = { existingClaim: 'data-zk-0', dataLogDir: { existingClaim: 'datalog-zk-0' } }
-  for (const values of [pinot, { ...pinot, persistence }]) {
+  const own = { ...persistence, dataLogDir: { existingClaim: 'log-zk-0' } }
+  const plain = { fullnameOverride: 'zk', persistence: own }
+  for (const values of [pinot, { ...pinot, persistence }, plain]) {
     match(JSON.stringify((await specOf(values))['storage']), /"log":\{\}/)
   }
-  await rejects(rendered({ persistence }), /existingClaim: expected adoptFrom/)
   await rejects(rendered({ ...pinot, persistence, adoptFrom: 'Bitnami' }), /expected data-log-zk-0/)
 })
