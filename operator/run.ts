@@ -1,11 +1,11 @@
 /** The operator: one lease, one queue, and the watches that fill it. */
 
 import { LineLog, parseLogLevel } from '../lib/base/line-log.ts'
+import { findAccount } from '../lib/kubernetes/io/account.ts'
 import { type ApplicationPorts, reconcileApplications } from './applications/reconcile.ts'
 import { Lease } from './controller/lease.ts'
 import { Queue, type Result } from './controller/queue.ts'
 import { type Controller, reconcile } from './controller/reconcile.ts'
-import { findAccount } from './io/account.ts'
 import { readEnvironment } from './io/environment.ts'
 import { GuardedClient } from './io/guarded-client.ts'
 import { serveHealth } from './io/health.ts'

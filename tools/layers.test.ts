@@ -19,12 +19,16 @@ const PURE_NODE = [
   'node/member',
 ]
 
+const OPERATOR_BASE = ['lib/base', 'lib/wire', 'lib/kubernetes', 'client/migration']
+
 const MAY: Readonly<Record<string, readonly string[]>> = {
   'lib/base': [],
   'lib/base/io': ['*'],
   'lib/wire': ['lib/base'],
   'lib/kerberos': ['lib/wire'],
   'lib/kerberos/io': ['*', 'lib/kerberos'],
+  'lib/kubernetes': [],
+  'lib/kubernetes/io': ['*', 'lib/base', 'lib/base/io', 'lib/kubernetes'],
   'node/zab': ['lib/base', 'lib/wire'],
   'node/tree': ['lib/base', 'lib/wire'],
   'node/sessions': ['lib/base', 'lib/wire'],
@@ -75,6 +79,16 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'client',
     'client/recipes',
   ],
+  'client/migration': ['lib/wire', 'lib/kubernetes'],
+  'client/migration/io': [
+    '*',
+    'lib/base',
+    'lib/base/io',
+    'lib/wire',
+    'client',
+    'client/io',
+    'client/migration',
+  ],
   'client/recipes': ['lib/base', 'lib/wire', 'client'],
   'client/subtree': ['lib/base', 'lib/wire', 'client'],
   client: ['lib/base', 'lib/wire', 'lib/kerberos'],
@@ -118,36 +132,29 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'node/config',
     'node/io',
     'node/storage',
-    // For `zk status --cluster`.
-    'operator/api',
-    'operator/io',
-    'operator/ports',
+    // For `--cluster` and `zk migrate`.
+    'lib/kubernetes',
+    'lib/kubernetes/io',
+    'client/migration',
+    'client/migration/io',
   ],
   'dashboard/state': ['lib/base', 'lib/wire', 'client', 'client/subtree'],
   dashboard: ['*', 'lib/base', 'lib/wire', 'client', 'client/subtree', 'dashboard/state'],
-  'operator/api': ['lib/base'],
-  'operator/ports': ['lib/base', 'lib/wire', 'operator/api'],
+  'operator/api': ['lib/base', 'lib/kubernetes', 'client/migration'],
+  'operator/ports': [...OPERATOR_BASE, 'operator/api'],
   // For the table of keys, so that members and the operator interpret a zoo.cfg in the same way.
-  'operator/desired': ['lib/base', 'lib/wire', 'node/config', 'operator/api'],
-  'operator/plan': ['lib/base', 'lib/wire', 'operator/api', 'operator/desired', 'operator/ports'],
-  'operator/observe': [
-    'lib/base',
-    'lib/wire',
-    'operator/api',
-    'operator/ports',
-    'operator/desired',
-  ],
+  'operator/desired': [...OPERATOR_BASE, 'node/config', 'operator/api'],
+  'operator/plan': [...OPERATOR_BASE, 'operator/api', 'operator/desired', 'operator/ports'],
+  'operator/observe': [...OPERATOR_BASE, 'operator/api', 'operator/ports', 'operator/desired'],
   'operator/act': [
-    'lib/base',
-    'lib/wire',
+    ...OPERATOR_BASE,
     'operator/api',
     'operator/ports',
     'operator/desired',
     'operator/plan',
   ],
   'operator/controller': [
-    'lib/base',
-    'lib/wire',
+    ...OPERATOR_BASE,
     'operator/api',
     'operator/ports',
     'operator/desired',
@@ -156,8 +163,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'operator/act',
   ],
   'operator/applications': [
-    'lib/base',
-    'lib/wire',
+    ...OPERATOR_BASE,
     'operator/api',
     'operator/ports',
     'operator/desired',
@@ -171,8 +177,11 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'lib/base',
     'lib/base/io',
     'lib/wire',
+    'lib/kubernetes',
+    'lib/kubernetes/io',
     'client',
     'client/io',
+    'client/migration/io',
     'operator/api',
     'operator/ports',
     'operator/desired',
@@ -181,6 +190,8 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   'operator/run.ts': [
     '*',
     'lib/base',
+    'lib/kubernetes',
+    'lib/kubernetes/io',
     'operator/api',
     'operator/applications',
     'operator/controller',
@@ -223,8 +234,6 @@ const MIGRATION_LAYERS: Readonly<Record<string, string>> = {
   'fields.ts': 'operator/api',
   'old-ensemble.ts': 'operator/ports',
   'credentials.ts': 'operator/ports',
-  'survey.ts': 'operator/ports',
-  'obstacles.ts': 'operator/ports',
   'desired.ts': 'operator/desired',
   'observe.ts': 'operator/observe',
   'workload.ts': 'operator/observe',
@@ -265,6 +274,19 @@ test('imports follow the layer table', () => {
     }
   }
   ok(files.length > 100 && edges > 300, 'the check found nothing to check')
+  deepEqual(wrong, [])
+})
+
+test('no other part of the product may import the command line, the dashboard or the operator', () => {
+  const programOf = (layer: string): string | undefined =>
+    /^(cli|dashboard|operator)\b/.exec(layer)?.[0]
+  const wrong = Object.entries(MAY)
+    .filter(([layer]) => !layer.startsWith('test/'))
+    .flatMap(([layer, targets]) =>
+      targets
+        .filter(to => programOf(to) !== undefined && programOf(to) !== programOf(layer))
+        .map(to => `${layer} -> ${to}`),
+    )
   deepEqual(wrong, [])
 })
 

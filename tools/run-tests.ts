@@ -24,7 +24,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     processes: availableParallelism(),
   },
   io: {
-    files: '{lib/base,archive,node,client,cli,operator}/io/**/*.test.ts',
+    files: '{lib/base,lib/kubernetes,archive,node,client,cli,operator}/io/**/*.test.ts',
     flags: ['--test-concurrency=2'],
     processes: 1,
   },

@@ -5,12 +5,11 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { shownName } from '../../lib/base/shown.ts'
+import { hasReason, KubeError, unless } from '../../lib/kubernetes/errors.ts'
+import { findAccount, POD_ACCOUNT } from '../../lib/kubernetes/io/account.ts'
+import { ApiServer } from '../../lib/kubernetes/io/api-server.ts'
+import { API_VERSION, PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import type { AdminAnswers, Answer } from '../../lib/wire/admin-answers.ts'
-import { KINDS } from '../../operator/api/kinds.ts'
-import { PORTS } from '../../operator/api/limits.ts'
-import { findAccount, POD_ACCOUNT } from '../../operator/io/account.ts'
-import { KubeClient } from '../../operator/io/kube-client.ts'
-import { hasReason, KubeError } from '../../operator/ports/kube-api.ts'
 import { type ClusterReport, type ClusterStatus, clusterStatus } from '../cluster-status.ts'
 import { CommandError } from '../errors.ts'
 
@@ -25,11 +24,11 @@ type Environment = Readonly<Record<string, string | undefined>>
 
 /** A ZkCluster of a Kubernetes. All methods reject with CommandError. */
 export class Cluster {
-  readonly #kube: KubeClient
+  readonly #kube: ApiServer
   readonly #namespace: string
   readonly #name: string
 
-  private constructor(kube: KubeClient, namespace: string, name: string) {
+  private constructor(kube: ApiServer, namespace: string, name: string) {
     this.#kube = kube
     this.#namespace = namespace
     this.#name = name
@@ -51,7 +50,7 @@ export class Cluster {
     try {
       const space = namespace ?? (await currentNamespace(env))
       const account = await findAccount(env, () => performance.now())
-      return new Cluster(new KubeClient(account, TIMEOUTS), space, name)
+      return new Cluster(new ApiServer(account, TIMEOUTS), space, name)
     } catch (error) {
       throw explained(error)
     }
@@ -61,7 +60,7 @@ export class Cluster {
   async report(): Promise<ClusterReport> {
     const [kube, namespace, name] = [this.#kube, this.#namespace, this.#name]
     try {
-      const found = await kube.get({ ...KINDS.cluster, namespace, name })
+      const found = await unless('NotFound', kube.get(`${clustersPath(namespace)}/${name}`))
       if (found === undefined) throw await missing(kube, name, namespace)
       const { status = {} } = found as { readonly status?: ClusterReport }
       return status
@@ -89,8 +88,8 @@ export class Cluster {
   }
 
   async #command(pod: string, command: string): Promise<Answer> {
-    const place = { namespace: this.#namespace, name: pod }
-    return ((await this.#kube.askPod(place, PORTS.admin, `/commands/${command}`)) ?? {}) as Answer
+    const proxy = `/api/v1/namespaces/${this.#namespace}/pods/http:${pod}:${PORTS.admin}/proxy`
+    return ((await this.#kube.get(`${proxy}/commands/${command}`)) ?? {}) as Answer
   }
 
   async status(): Promise<ClusterStatus> {
@@ -108,8 +107,15 @@ export class Cluster {
   }
 }
 
-async function missing(kube: KubeClient, name: string, namespace: string): Promise<CommandError> {
-  const names = (await kube.list(KINDS.cluster, namespace, '')).map(({ metadata }) => metadata.name)
+function clustersPath(namespace: string): string {
+  return `/apis/${API_VERSION}/namespaces/${namespace}/zkclusters`
+}
+
+async function missing(kube: ApiServer, name: string, namespace: string): Promise<CommandError> {
+  const { items = [] } = (await kube.get(clustersPath(namespace))) as {
+    readonly items?: readonly { readonly metadata: { readonly name: string } }[]
+  }
+  const names = items.map(({ metadata }) => metadata.name)
   const others = names.length === 0 ? 'it has none; -n names another' : `it has ${names.join(', ')}`
   return new CommandError(`There is no ZkCluster ${name} in the namespace ${namespace}`, others)
 }

@@ -353,6 +353,17 @@ export function parseMembership(text: string, multiAddress: boolean): Membership
 }
 
 /** A host as it is printed: IPv6 in brackets. */
+/** Undefined if the text is invalid, or names no member. */
+export function membershipIn(text: string | undefined): Membership | undefined {
+  try {
+    const membership = parseMembership(text ?? '', true)
+    return membership.members.length === 0 ? undefined : membership
+  } catch (error) {
+    if (error instanceof ConfigStringError) return undefined
+    throw error
+  }
+}
+
 function printHost(host: string): string {
   return host.includes(':') ? `[${host}]` : host
 }

@@ -2,6 +2,7 @@
 
 import { unreachable } from '../../lib/base/invariant.ts'
 import type { Hash, Random } from '../../lib/base/ports.ts'
+import { hasReason, REFUSALS, unless } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ObjectKey } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
@@ -12,14 +13,7 @@ import { readOldCredentials } from '../migration/credentials.ts'
 import type { OldCredentials, OldEnsembleApi, OldRef } from '../migration/old-ensemble.ts'
 import { type Change, type GrowingClaim, isChange, type PodRef, type Step } from '../plan/steps.ts'
 import type { Credentials, EnsembleApi } from '../ports/ensemble-api.ts'
-import {
-  annotate,
-  hasReason,
-  type KubeApi,
-  REFUSALS,
-  type RemoveOptions,
-  unless,
-} from '../ports/kube-api.ts'
+import { annotate, type KubeApi, type RemoveOptions } from '../ports/kube-api.ts'
 import { applyAll } from './apply.ts'
 import {
   credentialsManifest,

@@ -1,11 +1,13 @@
 /** Applies manifests to the API server. */
+
+import { hasReason, KubeError, REFUSALS } from '../../lib/kubernetes/errors.ts'
 import { isObject } from '../api/defaults.ts'
 import { type JsonObject, keyOf, type Manifest, shortKey } from '../api/manifest.ts'
 import { numberAt, objectAt } from '../api/read.ts'
 import { Annotation, COUNTED_KINDS } from '../desired/labels.ts'
 import { littleMemory } from '../desired/memory-limits.ts'
 import type { Step } from '../plan/steps.ts'
-import { annotate, hasReason, type KubeApi, KubeError, REFUSALS } from '../ports/kube-api.ts'
+import { annotate, type KubeApi } from '../ports/kube-api.ts'
 
 /** A refused object does not hold up the others. The first refusal is thrown at the end. */
 export async function applyAll(

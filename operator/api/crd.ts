@@ -1,7 +1,8 @@
 /** Renders the schema as CustomResourceDefinitions. */
-import { defined } from './defined.ts'
+import { defined } from '../../lib/base/defined.ts'
+import { GROUP, VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import { lateRulesOf } from './late-rules.ts'
-import { type Field, GROUP, type Resource, type Rule, type Schema, VERSION } from './schema.ts'
+import type { Field, Resource, Rule, Schema } from './schema.ts'
 
 export type Json =
   | string

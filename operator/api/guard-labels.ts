@@ -2,8 +2,9 @@
  * With `guardPods`, the labels of a Secret, a claim or a ServiceAccount name the one cluster that
  * may use it. Only users who may edit that object can set them.
  */
+
+import { GROUP } from '../../lib/kubernetes/zk-cluster.ts'
 import type { Manifest, ObjectKey } from './manifest.ts'
-import { GROUP } from './schema.ts'
 
 const NAME = `${GROUP}/cluster`
 /** Absent: the cluster is in the namespace of the object. */

@@ -1,6 +1,7 @@
 /** The kinds of Kubernetes objects that the operator reads or writes. */
+
+import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import type { ObjectKey } from './manifest.ts'
-import { API_VERSION } from './schema.ts'
 
 export type Kind = Pick<ObjectKey, 'apiVersion' | 'kind'>
 

@@ -1,10 +1,5 @@
 /** Constants that the API, the planner and the manifests share. */
 
-export const VOTERS_MAX = 9
-/** Voter N of the StatefulSet has the id N + 1, unless its cluster began with a migration. */
-export const VOTER_ID_OFFSET = 1
-/** After a migration, voters keep the first of these blocks of ids that no old member used. */
-export const MIGRATION_FIRST_IDS: readonly number[] = [11, VOTER_ID_OFFSET, 241]
 /**
  * Ids of observers. Each pool has a block of 20 ids, and the first block starts at 20. The last id
  * is 239. The low byte of an id becomes the top byte of the member's session ids, so with ids
@@ -19,18 +14,6 @@ export const ID_MAX = 254
 
 /** Longest name of a cluster or pool: `<name>-observers-<hash>` must fit into a label. */
 export const NAME_MAX = 40
-
-export const PORTS = {
-  client: 2181,
-  /** The port for TLS clients. */
-  secure: 2281,
-  quorum: 2888,
-  election: 3888,
-  admin: 8080,
-  metrics: 7000,
-  /** The port of the dashboard, which needs a log-in. */
-  dashboard: 8090,
-} as const
 
 /**
  * Keys of zoo.cfg that the operator sets itself, and keys that would block its access to
@@ -70,9 +53,6 @@ export const REFUSED_CONFIG_KEYS: readonly string[] = [
   'leaderServes',
   'sessionRequireClientSASLAuth',
 ]
-
-/** Keys for the timeouts between members, with the values that members use by default. */
-export const DEFAULT_TIMES = { tickTime: 2000, initLimit: 10, syncLimit: 5 } as const
 
 /** Prefix of variables that only the operator sets. `POD_NAME` is another one. */
 export const OWN_VARIABLES = 'ZK_POD_'

@@ -181,7 +181,3 @@ export interface Resource {
   readonly columns: readonly PrinterColumn[]
   readonly scale?: Scale
 }
-
-export const GROUP = 'zkcluster.dev'
-export const VERSION = 'v1alpha1'
-export const API_VERSION: string = `${GROUP}/${VERSION}`

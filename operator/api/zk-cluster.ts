@@ -1,5 +1,6 @@
 /** The kind ZkCluster. */
 
+import { DEFAULT_TIMES, VOTER_ID_OFFSET, VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import { MIGRATE_FROM, MIGRATE_RULES, MIGRATION_STATUS } from '../migration/fields.ts'
 import { ADOPT_FROM, ADOPT_RULES } from './adopt-fields.ts'
 import { AUTH, AUTH_RULE, CONFINED_RULE, TENANTS } from './auth-fields.ts'
@@ -13,14 +14,7 @@ import {
   POOL_FIELDS,
 } from './fields.ts'
 import { KERBEROS } from './kerberos-fields.ts'
-import {
-  DEFAULT_TIMES,
-  ID_MAX,
-  NAME_MAX,
-  REFUSED_CONFIG_KEYS,
-  VOTER_ID_OFFSET,
-  VOTERS_MAX,
-} from './limits.ts'
+import { ID_MAX, NAME_MAX, REFUSED_CONFIG_KEYS } from './limits.ts'
 import { foreignList, NETWORK_POLICY, OPTIONAL_VOLUMES, POD, PROBES, UPDATE } from './pod-fields.ts'
 import { REBALANCE_CLIENTS, REBALANCE_STATUS } from './rebalance-fields.ts'
 import { RECOVER, RECOVERY } from './recover-fields.ts'

@@ -1,5 +1,6 @@
 /** What the members know of the log-ins. */
 
+import { KubeError } from '../../lib/kubernetes/errors.ts'
 import type { AuthStage } from '../api/auth-fields.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ObjectRef } from '../api/manifest.ts'
@@ -10,7 +11,7 @@ import { Annotation, Label, Role } from '../desired/labels.ts'
 import { readAuth } from '../observe/logins.ts'
 import { askMember } from '../observe/members.ts'
 import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
-import { annotate, type KubeApi, KubeError } from '../ports/kube-api.ts'
+import { annotate, type KubeApi } from '../ports/kube-api.ts'
 
 export interface MemberPod {
   readonly pod: ObjectRef

@@ -1,8 +1,8 @@
 /** Errors that become the condition Ready of one ZkUser or ZkNode. */
 
+import { KubeError } from '../../lib/kubernetes/errors.ts'
 import type { Finding } from '../plan/finding.ts'
 import { no } from '../plan/finding.ts'
-import { KubeError } from '../ports/kube-api.ts'
 
 /** Why an object is not ready. It ends the work on that object only. */
 export class NotReadyError extends Error {

@@ -1,4 +1,6 @@
 /** Reads ZkUsers and ZkNodes. */
+
+import { unless } from '../../lib/kubernetes/errors.ts'
 import { withDefaults } from '../api/defaults.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import type { ObjectKey } from '../api/manifest.ts'
@@ -10,7 +12,7 @@ import type { ZkNodeSpec, ZkNodeStatus, ZkUserSpec, ZkUserStatus } from '../api/
 import { ZK_NODE } from '../api/zk-node.ts'
 import { ZK_USER } from '../api/zk-user.ts'
 import { metaOf } from '../observe/resources.ts'
-import { type KubeApi, type LiveObject, unless } from '../ports/kube-api.ts'
+import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 
 export interface Application<Spec = ZkUserSpec | ZkNodeSpec, Status = ZkUserStatus | ZkNodeStatus> {
   readonly kind: Kind

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from '../../lib/base/ports.ts'
+import { hasReason, KubeError } from '../../lib/kubernetes/errors.ts'
 import { readCredentials } from '../act/credentials.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
@@ -16,7 +17,7 @@ import { readCluster } from '../observe/resources.ts'
 import type { Finding } from '../plan/finding.ts'
 import { no } from '../plan/finding.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
-import { hasReason, KubeError, type LiveObject } from '../ports/kube-api.ts'
+import type { LiveObject } from '../ports/kube-api.ts'
 import type { TreeApi, TreeSession } from '../ports/tree-api.ts'
 import { refusedNodes } from './admission.ts'
 import { keepAuth, mayWrite } from './cluster-auth.ts'

@@ -1,4 +1,6 @@
 /** ZkBackups: each is one request to the archiver. They wait for no step of the plan. */
+
+import { unless } from '../../lib/kubernetes/errors.ts'
 import type { ActPorts } from '../act/act.ts'
 import { textOfBase64 } from '../act/credentials.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -12,7 +14,7 @@ import { lookAtRequests } from '../observe/backups.ts'
 import { backupHealth } from '../plan/backups.ts'
 import { conditions } from '../plan/conditions.ts'
 import { type Finding, no, yes } from '../plan/finding.ts'
-import { type KubeApi, unless } from '../ports/kube-api.ts'
+import type { KubeApi } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 
 function isOpen({ meta, status }: ZkBackup): boolean {

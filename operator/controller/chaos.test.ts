@@ -5,9 +5,9 @@
  */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import { readCredentials } from '../act/credentials.ts'
 import type { JsonObject } from '../api/manifest.ts'
-import { API_VERSION } from '../api/schema.ts'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { isChange } from '../plan/steps.ts'

@@ -2,10 +2,12 @@
  * The cluster autoscaler keeps the node of a pod with an emptyDir, unless an annotation names that
  * volume. Observers get it on their pods, because a change of the template would restart them.
  */
+
+import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import { Annotation } from '../desired/labels.ts'
 import { volumeName } from '../desired/names.ts'
-import { annotate, type KubeApi, KubeError } from '../ports/kube-api.ts'
+import { annotate, type KubeApi } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 
 /** A failure only delays a scale-down, and the next reconciliation tries again. */

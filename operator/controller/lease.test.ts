@@ -1,8 +1,8 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestRandom } from '../../lib/base/testing/random.ts'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { textAt } from '../api/read.ts'
-import { KubeError } from '../ports/kube-api.ts'
 import { Lease } from './lease.ts'
 import { TestKube } from './testing/kube.ts'
 

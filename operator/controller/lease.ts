@@ -4,10 +4,11 @@
  * compared: each operator measures the time since the object last changed.
  */
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
+import { hasReason } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import { numberAt, textAt } from '../api/read.ts'
 import { formatTime } from '../api/time.ts'
-import { hasReason, type KubeApi, type LiveObject } from '../ports/kube-api.ts'
+import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 
 interface LeaseOptions {
   readonly kube: KubeApi

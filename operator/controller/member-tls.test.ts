@@ -1,10 +1,10 @@
 /** Switches TLS between members on and off while the ensemble runs. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { MEMBER_TLS_STAGES } from '../api/member-tls.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
-import { API_VERSION } from '../api/schema.ts'
 import { assertHealthy, SEED, settled, steps, voters } from './testing/story.ts'
 import { TestWorld } from './testing/world.ts'
 

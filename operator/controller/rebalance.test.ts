@@ -1,8 +1,8 @@
 /** When the operator moves clients, and when it leaves them alone. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { listAt, textAt } from '../api/read.ts'
-import { KubeError } from '../ports/kube-api.ts'
 import { assertHealthy, settled } from './testing/story.ts'
 import type { TestWorld } from './testing/world.ts'
 

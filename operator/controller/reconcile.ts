@@ -1,6 +1,7 @@
 /** One reconciliation: observe, plan, act, write the status. No state is kept in between. */
 
 import type { Log } from '../../lib/base/ports.ts'
+import { BudgetError, hasReason, KubeError, REFUSALS } from '../../lib/kubernetes/errors.ts'
 import { type ActPorts, act, StepError } from '../act/act.ts'
 import { applyAll } from '../act/apply.ts'
 import { shedClients } from '../act/shed.ts'
@@ -18,7 +19,6 @@ import { rebalancings } from '../plan/rebalance.ts'
 import { clusterStatus } from '../plan/status.ts'
 import { isChange, type Step } from '../plan/steps.ts'
 import { applicable, outdated, setGenerations } from '../plan/world.ts'
-import { BudgetError, hasReason, KubeError, REFUSALS } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 import { refuseRequests, serveRequests } from './backup-requests.ts'
 import { markEvictable } from './evictable.ts'

@@ -1,9 +1,9 @@
 /** Refusals by Kubernetes or the operator show at once, as a condition and as an event. */
 import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, textAt } from '../api/read.ts'
-import { KubeError } from '../ports/kube-api.ts'
 import { voters } from './testing/story.ts'
 import { TestWorld } from './testing/world.ts'
 

@@ -1,6 +1,7 @@
 /** Writes statuses and events. */
 
 import type { Clock } from '../../lib/base/ports.ts'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { POOLS_MAX } from '../api/limits.ts'
 import { canonical, type Manifest } from '../api/manifest.ts'
@@ -11,7 +12,7 @@ import { conditions } from '../plan/conditions.ts'
 import type { Finding } from '../plan/finding.ts'
 import type { Plan } from '../plan/plan.ts'
 import { orphanStatus, poolStatus } from '../plan/status.ts'
-import { type KubeApi, KubeError } from '../ports/kube-api.ts'
+import type { KubeApi } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 import {
   type Announcement,

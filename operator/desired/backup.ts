@@ -1,9 +1,10 @@
 /** The archiver of spec.backup, and the Job of spec.restore. Only they can reach the store. */
+
+import { defined } from '../../lib/base/defined.ts'
+import { DEFAULT_TIMES, PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { dataDirOn } from '../../node/config/adopted-disk.ts'
-import { defined } from '../api/defined.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
 import { KINDS } from '../api/kinds.ts'
-import { DEFAULT_TIMES, PORTS } from '../api/limits.ts'
 import { contentHash, type Labels, type Manifest, type Part } from '../api/manifest.ts'
 import type { BackupDestination, Restore } from '../api/types.ts'
 import { LOGINS_FLAG, LoginsKey, loginsMount, passwordConfig } from './auth.ts'

@@ -1,7 +1,7 @@
 /** The ConfigMaps: an immutable one with zoo.cfg, and others that follow the cluster's state. */
 import { textHash } from '../../lib/base/text-hash.ts'
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { PORTS } from '../api/limits.ts'
 import { contentHash, type Manifest } from '../api/manifest.ts'
 import { migrationData, ownMembers } from '../migration/desired.ts'
 import { isSameConfig, isSameFrame, whyNoStart } from './config-keys.ts'

@@ -1,7 +1,7 @@
 /** The dashboard of the members: their configuration, the Secret with its password, its Service. */
-import { defined } from '../api/defined.ts'
+import { defined } from '../../lib/base/defined.ts'
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { PORTS } from '../api/limits.ts'
 import type { Manifest, Part } from '../api/manifest.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
 import { clusterSelector } from './labels.ts'

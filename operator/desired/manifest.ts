@@ -1,5 +1,6 @@
 /** Common metadata of all objects. */
 
+import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import type { Kind } from '../api/kinds.ts'
 import {
   contentHash,
@@ -9,7 +10,6 @@ import {
   type Part,
 } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
-import { API_VERSION } from '../api/schema.ts'
 import { Annotation, commonLabels } from './labels.ts'
 import type { DesiredInput } from './settings.ts'
 

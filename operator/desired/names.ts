@@ -2,7 +2,9 @@
  * Names of all objects of a cluster. They must not change: a new name would orphan the
  * existing object.
  */
-import { POOL_FIRST_ID, POOL_IDS, POOLS_MAX, type PORTS, VOTER_ID_OFFSET } from '../api/limits.ts'
+
+import { type PORTS, VOTER_ID_OFFSET } from '../../lib/kubernetes/zk-cluster.ts'
+import { POOL_FIRST_ID, POOL_IDS, POOLS_MAX } from '../api/limits.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { DesiredInput } from './settings.ts'
 

@@ -1,6 +1,7 @@
 /** NetworkPolicy: which pods may reach which port of a member. */
+
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { PORTS } from '../api/limits.ts'
 import type { Labels, Manifest, Part } from '../api/manifest.ts'
 import { oldPeers } from '../migration/desired.ts'
 import { backupSelector, clusterSelector, Label } from './labels.ts'

@@ -1,7 +1,8 @@
 /** The pod of a member, voter or observer. */
-import { defined } from '../api/defined.ts'
+import { defined } from '../../lib/base/defined.ts'
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { CONTAINER, PORTS } from '../api/limits.ts'
+import { CONTAINER } from '../api/limits.ts'
 import type { Labels, Part } from '../api/manifest.ts'
 import { POD_SECURITY } from '../api/pod-fields.ts'
 import { DEFAULT_SIZE } from '../api/storage-fields.ts'

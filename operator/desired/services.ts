@@ -1,8 +1,8 @@
 /** Services: one for DNS names, one for clients of the whole cluster, one for each pool. */
 
-import { defined } from '../api/defined.ts'
+import { defined } from '../../lib/base/defined.ts'
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { PORTS } from '../api/limits.ts'
 import type { Labels, Manifest, OwnerReference, Part } from '../api/manifest.ts'
 import type { ClientService, HeadlessService, MemberServices, ZkClusterSpec } from '../api/types.ts'
 import { clusterSelector, Label, poolSelector, Role, SERVES_ALL } from './labels.ts'

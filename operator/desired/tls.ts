@@ -1,5 +1,6 @@
 /** The TLS part of pods and of their configuration. */
-import { PORTS } from '../api/limits.ts'
+
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ClientTls, ZkClusterSpec } from '../api/types.ts'
 import type { PortName } from './names.ts'

@@ -1,10 +1,11 @@
 /** The members' configuration: zoo.cfg, which needs a restart, and settings that do not. */
+
+import { DEFAULT_TIMES, PORTS, VOTER_ID_OFFSET } from '../../lib/kubernetes/zk-cluster.ts'
 import { parseMembership, printDynamicFile, votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { dataDirOn } from '../../node/config/adopted-disk.ts'
 import type { AuthStage } from '../api/auth-fields.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
-import { DEFAULT_TIMES, PORTS, VOTER_ID_OFFSET } from '../api/limits.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
 import { authConfig } from './auth.ts'

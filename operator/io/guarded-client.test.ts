@@ -1,10 +1,10 @@
 import { deepEqual, rejects } from 'node:assert/strict'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
+import { http } from '../../lib/base/io/builtin-http.ts'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject, Manifest } from '../api/manifest.ts'
-import { KubeError } from '../ports/kube-api.ts'
-import { http } from './builtin-http.ts'
 import { GuardedClient } from './guarded-client.ts'
 
 function setWith(volume: JsonObject, serviceAccountName: string = 'own'): Manifest {

@@ -1,11 +1,12 @@
 /** Refuses pods as an admission webhook would, so that the operator handles both refusals alike. */
+
+import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject, Manifest } from '../api/manifest.ts'
 import { textAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
 import { secretsOf, whyForbidden, withoutClaims } from '../desired/pod-guard.ts'
-import { KubeError } from '../ports/kube-api.ts'
 import { KubeClient } from './kube-client.ts'
 
 const WITH_PODS: readonly string[] = ['StatefulSet', 'Deployment', 'Job']

@@ -1,6 +1,6 @@
 /** Endpoints for Kubernetes probes and for Prometheus. */
 import type { Server } from 'node:http'
-import { http } from './builtin-http.ts'
+import { http } from '../../lib/base/io/builtin-http.ts'
 import type { Environment } from './environment.ts'
 import type { OperatorMetrics } from './metrics.ts'
 

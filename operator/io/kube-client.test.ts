@@ -3,8 +3,9 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { KubeError, type LiveObject } from '../ports/kube-api.ts'
-import { http } from './builtin-http.ts'
+import { http } from '../../lib/base/io/builtin-http.ts'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
+import type { LiveObject } from '../ports/kube-api.ts'
 import { KubeClient } from './kube-client.ts'
 
 async function clientOf(

@@ -1,8 +1,8 @@
-/** The Kubernetes API over HTTPS. The account (account.ts) finds the cluster and authenticates. */
-import type { Agent as HttpAgent, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
-import type { Agent, RequestOptions } from 'node:https'
-import { setTimeout as pause } from 'node:timers/promises'
-import { defined } from '../api/defined.ts'
+/** The operator's verbs of the Kubernetes API. */
+import { defined } from '../../lib/base/defined.ts'
+import { type Answer, errorOf, hasReason, KubeError, unless } from '../../lib/kubernetes/errors.ts'
+import type { Account } from '../../lib/kubernetes/io/account.ts'
+import { ApiServer, type Timeouts } from '../../lib/kubernetes/io/api-server.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import {
   type JsonObject,
@@ -14,20 +14,13 @@ import {
 import { objectAt } from '../api/read.ts'
 import { FIELD_MANAGER, KEEPING_MANAGER } from '../desired/names.ts'
 import { badQuantities } from '../ports/bad-quantities.ts'
-import {
-  type EventRecord,
-  hasReason,
-  type KubeApi,
-  KubeError,
-  type LiveObject,
-  type Precondition,
-  type RemoveOptions,
-  unless,
+import type {
+  EventRecord,
+  KubeApi,
+  LiveObject,
+  Precondition,
+  RemoveOptions,
 } from '../ports/kube-api.ts'
-import { type Answer, errorOf } from '../ports/kube-errors.ts'
-import { type Account, identityOf } from './account.ts'
-import { http, https } from './builtin-http.ts'
-import { pauseAfter, pauseAskedFor, RETRIES_MAX } from './retry.ts'
 
 /** Plural names of the kinds that the operator uses. */
 const PLURALS: Readonly<Record<string, string>> = {
@@ -63,56 +56,34 @@ export const TIMEOUTS: Timeouts = { callMs: 15_000, retryForMs: 60_000 }
 const WATCH_SECONDS = 300
 /** A watch that stays silent for this much longer counts as dead. */
 const WATCH_GRACE_SECONDS = 30
-/** For calls only. Watches would occupy these connections for ever. */
-const SOCKETS_MAX = 16
 
-interface Timeouts {
-  /** Time limit for an answer. */
-  readonly callMs: number
-  /** No retry begins after this time. */
-  readonly retryForMs: number
+interface ClientTimeouts extends Timeouts {
   /** Duration of a watch, instead of five minutes. */
   readonly watchSeconds?: number
-  /** Once aborted, no call is retried: the process is ending. */
-  readonly ending?: AbortSignal
-}
-
-interface Call {
-  readonly method: string
-  readonly path: string
-  readonly body?: unknown
-  readonly type?: string | undefined
-  readonly timeoutMs: number
-  /** It is not sent again after a pause. */
-  readonly isSentOnce?: boolean
-  /** Ends a watch. */
-  readonly signal?: AbortSignal
 }
 
 export class KubeClient implements KubeApi {
-  readonly #account: Account
-  readonly #timeouts: Timeouts
-  #agent: Agent | HttpAgent | undefined
-  /** Connection options of the agent. When they change, a new agent is made. */
-  #identity = ''
-  /** The API server has answered at least once. */
-  hasAnswered: boolean = false
+  readonly #server: ApiServer
+  readonly #watchSeconds: number
 
-  constructor(account: Account, timeouts: Timeouts = TIMEOUTS) {
-    this.#account = account
-    this.#timeouts = timeouts
+  constructor(account: Account, timeouts: ClientTimeouts = TIMEOUTS) {
+    this.#server = new ApiServer(account, timeouts)
+    this.#watchSeconds = timeouts.watchSeconds ?? WATCH_SECONDS
+  }
+
+  get hasAnswered(): boolean {
+    return this.#server.hasAnswered
   }
 
   async get(key: ObjectKey): Promise<LiveObject | undefined> {
-    const answer = await unless('NotFound', this.#call('GET', pathOf(key)))
-    return (
-      answer && { ...(parsed(answer) as LiveObject), apiVersion: key.apiVersion, kind: key.kind }
-    )
+    const found = await unless('NotFound', this.#server.get(pathOf(key)))
+    if (found === undefined) return undefined
+    return { ...(found as LiveObject), apiVersion: key.apiVersion, kind: key.kind }
   }
 
   /** Every account may ask this. */
   async hasApiGroup(name: string): Promise<boolean> {
-    const { groups = [] } = parsed(await this.#call('GET', '/apis')) as {
+    const { groups = [] } = (await this.#server.get('/apis')) as {
       groups?: readonly { readonly name: string }[]
     }
     return groups.some(group => group.name === name)
@@ -130,7 +101,7 @@ export class KubeClient implements KubeApi {
   ): Promise<{ readonly items: readonly LiveObject[]; readonly version: string }> {
     const query = selector === '' ? '' : `?labelSelector=${encodeURIComponent(selector)}`
     const path = collectionOf({ ...kind, namespace })
-    const { items = [], metadata } = parsed(await this.#call('GET', path + query)) as {
+    const { items = [], metadata } = (await this.#server.get(path + query)) as {
       items?: LiveObject[]
       metadata?: { resourceVersion?: string }
     }
@@ -203,7 +174,12 @@ export class KubeClient implements KubeApi {
       deleteOptions: { preconditions: { ...only } },
     }
     // After a pause, the observation on which the restart was decided would be too old.
-    await this.#answer({ method: 'POST', path: `${pathOf(pod)}/eviction`, body, isSentOnce: true })
+    await this.#server.call({
+      method: 'POST',
+      path: `${pathOf(pod)}/eviction`,
+      body,
+      isSentOnce: true,
+    })
   }
 
   async record({ about, type, reason, message }: EventRecord): Promise<void> {
@@ -231,20 +207,10 @@ export class KubeClient implements KubeApi {
     const fields = `involvedObject.kind=${kind},involvedObject.uid=${uid}`
     const path = collectionOf({ ...KINDS.event, namespace })
     const query = `?fieldSelector=${encodeURIComponent(fields)}`
-    const { items = [] } = parsed(await this.#call('GET', path + query)) as {
+    const { items = [] } = (await this.#server.get(path + query)) as {
       items?: LiveObject[]
     }
     return items
-  }
-
-  /** Asks an HTTP server in a pod. The API server passes the request on. */
-  async askPod(
-    { namespace, name }: Pick<ObjectKey, 'namespace' | 'name'>,
-    port: number,
-    path: string,
-  ): Promise<unknown> {
-    const pod = `/api/v1/namespaces/${namespace}/pods/http:${name}:${port}`
-    return parsed(await this.#call('GET', `${pod}/proxy${path}`))
   }
 
   /**
@@ -262,19 +228,11 @@ export class KubeClient implements KubeApi {
     const { items, version } = await this.#list(kind, namespace, selector)
     for (const item of items) onEvent('ADDED', item)
     const from = `resourceVersion=${version}&labelSelector=${encodeURIComponent(selector)}`
-    const { watchSeconds = WATCH_SECONDS } = this.#timeouts
     // Bookmarks only show that the connection is alive.
-    const query = `?watch=true&allowWatchBookmarks=true&timeoutSeconds=${watchSeconds}&${from}`
+    const query = `?watch=true&allowWatchBookmarks=true&timeoutSeconds=${this.#watchSeconds}&${from}`
     const path = collectionOf({ ...kind, namespace }) + query
-    const response = await this.#send({
-      method: 'GET',
-      path,
-      timeoutMs: (watchSeconds + WATCH_GRACE_SECONDS) * 1000,
-      signal,
-    })
-    if (response.statusCode !== 200) {
-      throw errorOf({ status: response.statusCode ?? 0, body: await textOf(response) })
-    }
+    const timeoutMs = (this.#watchSeconds + WATCH_GRACE_SECONDS) * 1000
+    const response = await this.#server.stream(path, timeoutMs, signal)
     let rest = ''
     response.setEncoding('utf8')
     for await (const chunk of response) {
@@ -291,126 +249,7 @@ export class KubeClient implements KubeApi {
   }
 
   #call(method: string, path: string, body?: unknown, type?: string): Promise<Answer> {
-    return this.#answer({ method, path, body, type })
-  }
-
-  async #answer(call: Omit<Call, 'timeoutMs'>): Promise<Answer> {
-    let answer: Answer
-    try {
-      const response = await this.#send({ ...call, timeoutMs: this.#timeouts.callMs })
-      answer = { status: response.statusCode ?? 0, body: await textOf(response) }
-    } catch (error) {
-      throw new KubeError('Unavailable', `${call.method} ${call.path}: ${String(error)}`)
-    }
-    this.hasAnswered ||= answer.status < 500
-    if (answer.status >= 200 && answer.status < 300) return answer
-    throw errorOf(answer)
-  }
-
-  /** Retries when the API server asks for it, or when a connection closed before the call. */
-  async #send(call: Call): Promise<IncomingMessage> {
-    const beganMs = performance.now()
-    const ends = [call.signal, this.#timeouts.ending].filter(signal => signal !== undefined)
-    for (let retries = 0; ; retries++) {
-      const isLast = (pauseMs: number): boolean =>
-        retries >= RETRIES_MAX ||
-        (call.isSentOnce === true && pauseMs > 0) ||
-        performance.now() - beganMs + pauseMs > this.#timeouts.retryForMs ||
-        ends.some(signal => signal.aborted)
-      const outcome = await this.#try(call)
-      if (outcome.pauseMs === undefined || isLast(outcome.pauseMs)) {
-        if ('response' in outcome) return outcome.response
-        throw outcome.error
-      }
-      // Discards the body, which frees the connection.
-      if ('response' in outcome) outcome.response.resume()
-      if (outcome.pauseMs === 0) continue
-      await pause(outcome.pauseMs, undefined, { signal: AbortSignal.any(ends) })
-    }
-  }
-
-  async #try(call: Call): Promise<Outcome> {
-    const options = await this.#options(call)
-    const { method, body, type, timeoutMs, signal } = call
-    const text = body === undefined ? undefined : JSON.stringify(body)
-    const headers = {
-      ...(options.headers as OutgoingHttpHeaders | undefined),
-      accept: 'application/json',
-      ...(text === undefined
-        ? {}
-        : {
-            'content-type': type ?? 'application/json',
-            'content-length': Buffer.byteLength(text),
-          }),
-    }
-    const { promise, resolve } = Promise.withResolvers<Outcome>()
-    const send = this.#account.server.protocol === 'http:' ? http.request : https.request
-    const request = send({ ...options, headers, ...defined({ signal }) }, response => {
-      const retryAfter = response.headers['retry-after']
-      resolve({ response, pauseMs: pauseAskedFor(response.statusCode ?? 0, retryAfter) })
-    })
-    request.on('error', error => {
-      const isReused = request.reusedSocket
-      resolve({ error, pauseMs: pauseAfter({ method, error, isReused }) })
-    })
-    request.on('timeout', () => request.destroy(new Error(`no answer within ${timeoutMs} ms`)))
-    request.end(text)
-    return promise
-  }
-
-  async #options({ method, path, timeoutMs, signal }: Call): Promise<RequestOptions> {
-    const { server } = this.#account
-    const options = await this.#account.credentials()
-    // Without an agent, the call gets its own connection.
-    const agent = options.agent ?? (signal === undefined ? this.#agentFor(options) : false)
-    return {
-      ...options,
-      agent,
-      method,
-      hostname: server.hostname.replace(/^\[|\]$/g, ''),
-      port: server.port || (server.protocol === 'http:' ? 80 : 443),
-      path: server.pathname.replace(/\/$/, '') + path,
-      timeout: timeoutMs,
-    }
-  }
-
-  /** All calls share one agent, to reuse connections. */
-  #agentFor(options: RequestOptions): Agent | HttpAgent {
-    const identity = identityOf(options)
-    if (this.#agent === undefined || identity !== this.#identity) {
-      // Calls of the old agent continue to their end.
-      this.#agent = this.#newAgent(options)
-      this.#identity = identity
-    }
-    return this.#agent
-  }
-
-  #newAgent({ ca, cert, key, servername, rejectUnauthorized }: RequestOptions): Agent | HttpAgent {
-    const keepAlive = { keepAlive: true, maxSockets: SOCKETS_MAX }
-    if (this.#account.server.protocol === 'http:') return new http.Agent(keepAlive)
-    const tls = defined({ ca, cert, key, servername, rejectUnauthorized })
-    return new https.Agent({ ...keepAlive, ...tls })
-  }
-}
-
-/** The result of one attempt. With a pause, the call may be retried. */
-type Outcome = { readonly pauseMs: number | undefined } & (
-  | { readonly response: IncomingMessage }
-  | { readonly error: Error }
-)
-
-async function textOf(response: IncomingMessage): Promise<string> {
-  response.setEncoding('utf8')
-  let text = ''
-  for await (const chunk of response) text += String(chunk)
-  return text
-}
-
-function parsed({ body }: Answer): unknown {
-  try {
-    return JSON.parse(body)
-  } catch {
-    throw new KubeError('Unavailable', `the API server answers ${body.slice(0, 200)}`)
+    return this.#server.call({ method, path, body, type })
   }
 }
 

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { TLSSocket } from 'node:tls'
+import { http, https } from '../../lib/base/io/builtin-http.ts'
+import { type Account, findAccount } from '../../lib/kubernetes/io/account.ts'
 import { Authority, LOCALHOST } from '../../tools/certificates.ts'
-import { type Account, findAccount } from './account.ts'
-import { http, https } from './builtin-http.ts'
 import { KubeClient } from './kube-client.ts'
 
 const PODS = { apiVersion: 'v1', kind: 'Pod' } as const

@@ -1,12 +1,13 @@
 /** Talks to members: AdminServer, one four-letter word, and short sessions for reconfigurations. */
+
+import { defined } from '../../lib/base/defined.ts'
 import { askHttp, askJson, askPlainWord, askToShed } from '../../lib/base/io/ask.ts'
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { monitorMode } from '../../lib/wire/admin-answers.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import type { Mode } from '../../lib/wire/srvr.ts'
-import { defined } from '../api/defined.ts'
-import { PORTS } from '../api/limits.ts'
 import type {
   Credentials,
   DiskAnswer,

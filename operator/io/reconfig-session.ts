@@ -5,9 +5,10 @@
 
 import type { ZkClient } from '../../client/client.ts'
 import { ZkError, type ZkErrorCode } from '../../client/errors.ts'
+import type { ConnectOptions } from '../../client/io/connect.ts'
+import { inSession } from '../../client/io/short-session.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import type { Credentials, ReconfigOutcome, Reconfiguration } from '../ports/ensemble-api.ts'
-import { asSuperUser, inSession } from './session.ts'
 
 const CONNECT_MS = 10_000
 
@@ -49,4 +50,8 @@ async function sync(client: ZkClient): Promise<void> {
   client.on('state', () => lost.abort())
   if (client.state !== 'connected') return
   await client.sync(CONFIG_PATH, { signal: lost.signal }).catch(() => {})
+}
+
+export function asSuperUser({ digest }: Credentials): ConnectOptions {
+  return { auth: [{ scheme: 'digest', auth: digest }] }
 }

@@ -3,10 +3,10 @@ import { deepEqual, equal, rejects } from 'node:assert/strict'
 import type { RequestListener } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import { http } from '../../lib/base/io/builtin-http.ts'
+import { pauseAfter, pauseAskedFor } from '../../lib/kubernetes/io/retry.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
-import { http } from './builtin-http.ts'
 import { KubeClient } from './kube-client.ts'
-import { pauseAfter, pauseAskedFor } from './retry.ts'
 
 const PODS = { apiVersion: 'v1', kind: 'Pod' } as const
 const POD = { ...PODS, namespace: 'apps', name: 'zk-0' }

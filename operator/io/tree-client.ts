@@ -5,11 +5,11 @@ import { ZkError } from '../../client/errors.ts'
 import { connect } from '../../client/io/connect.ts'
 import { op } from '../../client/multi.ts'
 import { PASSING, unless } from '../../client/persist.ts'
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { LIMITS_NAME, parentOf, QUOTA_PATH, STATS_NAME, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import { printQuota } from '../../lib/wire/quota-text.ts'
-import { PORTS } from '../api/limits.ts'
 import type { Credentials } from '../ports/ensemble-api.ts'
 import {
   type Grant,
@@ -19,7 +19,7 @@ import {
   type TreeSession,
   type Usage,
 } from '../ports/tree-api.ts'
-import { asSuperUser } from './session.ts'
+import { asSuperUser } from './reconfig-session.ts'
 
 const SESSION_MS = 10_000
 /** A large subtree must not delay a new password for longer. */

@@ -3,9 +3,9 @@
  * the live state.
  */
 import type { Log } from '../../lib/base/ports.ts'
+import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { textAt } from '../api/read.ts'
-import { API_VERSION } from '../api/schema.ts'
 import { Label } from '../desired/labels.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import { UserEdits } from '../ports/user-edits.ts'

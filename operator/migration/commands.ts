@@ -1,6 +1,7 @@
 /** The shell commands that the status of a migration prints. The operator runs none of them. */
+
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { PORTS } from '../api/limits.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { NextStep } from '../api/types.ts'
 import { clusterSelector, Label } from '../desired/labels.ts'

@@ -1,29 +1,11 @@
 /** The live migration from another ensemble: spec.migrateFrom, and status.migration. */
+
+import { ACCEPTABLE } from '../../client/migration/obstacles.ts'
 import { foreignList } from '../api/pod-fields.ts'
 import { type Field, integer, OBJECT_NAME, type Rule } from '../api/schema.ts'
 
 /** In their order. */
 export const STAGES = ['Check', 'Shadow', 'Switch', 'Finish'] as const
-
-/** Obstacles that only the user can judge, and may accept. */
-export const ACCEPTABLE = [
-  'ClientSasl',
-  'ClientTls',
-  'ClientsLeft',
-  'DigestsDiffered',
-  'MemberDown',
-  'MemberSasl',
-  'MemberTls',
-  'PlugIns',
-  'PodsUnreachable',
-  'PravegaProbe',
-  'SessionTimeouts',
-  'Settings',
-  'SettingsUnknown',
-  'SkipAcl',
-  'StaticServers',
-  'Ticks',
-] as const
 
 const SERVER = '([-a-zA-Z0-9_.]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5}'
 

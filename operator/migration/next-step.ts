@@ -1,5 +1,5 @@
 /** What the user has to do next in a migration, with the command for this cluster. */
-import { defined } from '../api/defined.ts'
+import { defined } from '../../lib/base/defined.ts'
 import type { NextStep, ObstacleStatus } from '../api/types.ts'
 import { clientHost } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'

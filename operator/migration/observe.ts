@@ -1,12 +1,16 @@
 /** Reads the state of a migration: its record, the ids of the voters, and the old members. */
 
+import { freeFirstId } from '../../client/migration/obstacles.ts'
+import type { OldEnsemble, OldServer } from '../../client/migration/old-ensemble.ts'
+import { placeOf, placesIn, type Survey, surveyOld } from '../../client/migration/survey.ts'
+import { MIGRATION_FIRST_IDS } from '../../lib/kubernetes/zk-cluster.ts'
 import {
   type Member,
   type Membership,
+  membershipIn,
   printDynamicFile,
   votersOf,
 } from '../../lib/wire/config-string.ts'
-import { MIGRATION_FIRST_IDS } from '../api/limits.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { annotationOf, objectAt, textAt } from '../api/read.ts'
 import type { MigrationRecord, MigrationSource } from '../api/types.ts'
@@ -17,13 +21,10 @@ import { readFirstId } from '../observe/members.ts'
 import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { isBehind } from '../ports/lag.ts'
-import { membershipIn } from '../ports/membership.ts'
 import type { Observed, ObservedPod, OldMember } from '../ports/observed.ts'
 import { readOldCredentials } from './credentials.ts'
 import { isOldMember, RECORD_KEY } from './desired.ts'
-import { freeFirstId } from './obstacles.ts'
-import type { OldEnsemble, OldEnsembleApi, OldServer } from './old-ensemble.ts'
-import { placeOf, placesIn, type Survey, surveyOld } from './survey.ts'
+import type { OldEnsembleApi } from './old-ensemble.ts'
 import { observeWorkload } from './workload.ts'
 
 interface Ports {

@@ -1,4 +1,6 @@
 /** How far a migration has come, and what is in the way of its next stage. */
+
+import { findObstacles, obstacle, type Target } from '../../client/migration/obstacles.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { parseTime } from '../api/time.ts'
 import type { MigrationStatus, ObstacleStatus } from '../api/types.ts'
@@ -7,7 +9,6 @@ import { splitText, TWO_ENSEMBLES } from '../plan/split.ts'
 import { isCommittedVoter, knownVoters, listed, voterPods } from '../plan/world.ts'
 import type { Observed, ObservedMigration, ObservedPod, OldMember } from '../ports/observed.ts'
 import { isOldMember, memberSettings } from './desired.ts'
-import { findObstacles, obstacle, type Target } from './obstacles.ts'
 import { oldMembersRemedy } from './split-remedy.ts'
 import { staticServers } from './static-servers.ts'
 

@@ -1,11 +1,11 @@
-import { PORTS } from '../api/limits.ts'
+import { obstacle } from '../../client/migration/obstacles.ts'
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import type { ObstacleStatus } from '../api/types.ts'
 import { memberDomain, voterName } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'
 import { quorumOf } from '../plan/gate.ts'
 import type { Observed, ObservedMigration } from '../ports/observed.ts'
 import { ownMembers } from './desired.ts'
-import { obstacle } from './obstacles.ts'
 
 /** Undefined if old members that restart cannot elect a leader of their own. */
 export function staticServers(

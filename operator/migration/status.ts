@@ -1,8 +1,8 @@
 /** Builds `status.migration`. */
 
+import { defined } from '../../lib/base/defined.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { counterOf, epochOf } from '../../lib/wire/ids.ts'
-import { defined } from '../api/defined.ts'
 import { formatTime } from '../api/time.ts'
 import type { MigrationStatus } from '../api/types.ts'
 import type { DesiredInput } from '../desired/settings.ts'

@@ -1,17 +1,20 @@
 /** Finds the StatefulSet of the old members by their host names, and reads what surrounds it. */
-import { defined } from '../api/defined.ts'
+
+import type { OldServer } from '../../client/migration/old-ensemble.ts'
+import { defined } from '../../lib/base/defined.ts'
+import { unless } from '../../lib/kubernetes/errors.ts'
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { PORTS } from '../api/limits.ts'
 import type { JsonObject, Labels } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import { annotationOf, conditionOf, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { Label, selectorText } from '../desired/labels.ts'
 import { serverContainer, serverVariables } from '../observe/foreign-pods.ts'
-import { type KubeApi, type LiveObject, unless } from '../ports/kube-api.ts'
+import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedMigration } from '../ports/observed.ts'
 import { oldPolicyName } from './desired.ts'
-import type { OldPod, OldServer, OldService, OldWorkload } from './old-ensemble.ts'
+import type { OldPod, OldService, OldWorkload } from './old-ensemble.ts'
 
 const POD_HOST = /^([-a-z0-9]+)-\d+\.[-a-z0-9]+\.([-a-z0-9]+)\.svc(?:\.|$)/
 const RELEASE = 'meta.helm.sh/release-name'

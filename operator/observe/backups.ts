@@ -1,6 +1,8 @@
 /** The archiver, the Job of a restore, and ZkBackups. */
+
+import { defined } from '../../lib/base/defined.ts'
+import { hasReason } from '../../lib/kubernetes/errors.ts'
 import type { Json } from '../api/crd.ts'
-import { defined } from '../api/defined.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkBackup, ZkCluster } from '../api/objects.ts'
 import { conditionOf, controllerUid, listAt, numberAt, textAt } from '../api/read.ts'
@@ -9,7 +11,7 @@ import type { RestoreStatus } from '../api/types.ts'
 import { Label, Role } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
-import { hasReason, type KubeApi, type LiveObject } from '../ports/kube-api.ts'
+import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedArchiver, ObservedBackups, ObservedRestore } from '../ports/observed.ts'
 import { lastEndOf, troubleOf } from './pods.ts'
 import { newestWarning } from './refusals.ts'

@@ -1,4 +1,6 @@
 /** Claims of voters, and why a claim does not grow. */
+
+import { unless } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
@@ -6,7 +8,7 @@ import { conditionOf, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { names } from '../desired/names.ts'
 import { claimedVolumes } from '../desired/pod.ts'
-import { type KubeApi, type LiveObject, unless } from '../ports/kube-api.ts'
+import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedClaim } from '../ports/observed.ts'
 import { newestWarning } from './refusals.ts'
 import { readClaim } from './sets.ts'

@@ -2,11 +2,15 @@
  * Decides which leader the operator follows. Members that have forgotten a reconfiguration, or have
  * missed a recovery, can elect a leader of their own. So it is not enough that a member leads.
  */
-import { isSameMembership, type Membership, votersOf } from '../../lib/wire/config-string.ts'
+import {
+  isSameMembership,
+  type Membership,
+  membershipIn,
+  votersOf,
+} from '../../lib/wire/config-string.ts'
 import { counterOf, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { isOldMember } from '../migration/desired.ts'
-import { membershipIn } from '../ports/membership.ts'
 import type { Observed, ObservedMember } from '../ports/observed.ts'
 
 /** `recorded`: the configuration that the operator followed last; undefined: there is none. */

@@ -1,9 +1,11 @@
 /** Reads the StatefulSet whose claims a cluster is about to adopt, while that still exists. */
+
+import { unless } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { names } from '../desired/names.ts'
-import { type KubeApi, type LiveObject, unless } from '../ports/kube-api.ts'
+import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedPredecessor } from '../ports/observed.ts'
 import { serverContainer, serverVariables } from './foreign-pods.ts'
 

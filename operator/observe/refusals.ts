@@ -5,10 +5,12 @@
  * Pods do not start on their node because their volume is attached to another one, or because IP
  * addresses have run out.
  */
+
+import { unless } from '../../lib/kubernetes/errors.ts'
 import { textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { names } from '../desired/names.ts'
-import { type KubeApi, type LiveObject, unless } from '../ports/kube-api.ts'
+import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedPod } from '../ports/observed.ts'
 
 /** Maximum length of a quoted API server message. */

@@ -3,8 +3,9 @@
  * while the old ensemble still serves, so that mistakes show before its stop.
  */
 
+import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { REFUSED_CONFIG_KEYS, VOTERS_MAX } from '../api/limits.ts'
+import { REFUSED_CONFIG_KEYS } from '../api/limits.ts'
 import { type ObjectKey, shortKey } from '../api/manifest.ts'
 import { textAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'

@@ -1,6 +1,7 @@
 /** Creates an ensemble and the objects around it. */
+
+import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { VOTERS_MAX } from '../api/limits.ts'
 import { shortKey } from '../api/manifest.ts'
 import { voterId } from '../desired/names.ts'
 import type { Observed } from '../ports/observed.ts'

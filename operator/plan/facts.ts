@@ -1,6 +1,8 @@
 /** Derives the facts that the manifests depend on. */
+
+import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import { printDynamicFile } from '../../lib/wire/config-string.ts'
-import { POOL_FIRST_ID, POOL_IDS, POOLS_MAX, VOTERS_MAX } from '../api/limits.ts'
+import { POOL_FIRST_ID, POOL_IDS, POOLS_MAX } from '../api/limits.ts'
 import { memberDomain, names, voterId, voterName } from '../desired/names.ts'
 import { wantedImage } from '../desired/pod.ts'
 import type { DesiredInput, Facts, OperatorSettings, Pool } from '../desired/settings.ts'

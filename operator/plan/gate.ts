@@ -3,6 +3,7 @@
  * again, because a ready pod may still lack transactions.
  */
 
+import { DEFAULT_TIMES, PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import {
   isSameMembership,
   type Membership,
@@ -10,7 +11,6 @@ import {
   votersOf,
 } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { DEFAULT_TIMES, PORTS } from '../api/limits.ts'
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import { isBehind } from '../ports/lag.ts'
 import type { ObservedMember } from '../ports/observed.ts'

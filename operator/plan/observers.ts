@@ -1,6 +1,6 @@
 /** Pools of observers: their size, and whether the ensemble's configuration lists them. */
 
-import { VOTERS_MAX } from '../api/limits.ts'
+import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import type { Manifest } from '../api/manifest.ts'
 import type { DesiredPool } from '../desired/desired.ts'
 import { isPoolId, memberDomain, names, podName, voterId } from '../desired/names.ts'

@@ -2,9 +2,10 @@
  * `spec.rebalanceClients`: one rebalancing after each change of the pods. It is no step of the
  * plan, so it delays neither a repair nor Ready. `status.rebalance` is its only state.
  */
+
+import { defined } from '../../lib/base/defined.ts'
 import { OUTCOME_TEXTS, planRound, ROUND_PAUSE_MS } from '../../lib/base/rebalance.ts'
 import { textHash } from '../../lib/base/text-hash.ts'
-import { defined } from '../api/defined.ts'
 import { formatTime, parseTime } from '../api/time.ts'
 import type { RebalanceStatus } from '../api/types.ts'
 import { names } from '../desired/names.ts'

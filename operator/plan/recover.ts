@@ -5,8 +5,8 @@
  * acts on a decision about other disks than the present ones.
  */
 
+import { defined } from '../../lib/base/defined.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
-import { defined } from '../api/defined.ts'
 import { contentHash } from '../api/manifest.ts'
 import type { RecoveryStatus } from '../api/types.ts'
 import { voterName } from '../desired/names.ts'

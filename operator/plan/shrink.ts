@@ -1,6 +1,7 @@
 /** Removes voters, one at a time. */
+
+import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
-import { VOTERS_MAX } from '../api/limits.ts'
 import { voterId, voterName } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { gate, troubleText } from './gate.ts'

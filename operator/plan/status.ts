@@ -1,9 +1,9 @@
 /** Turns observations into the status of a cluster and of its pools. */
 
+import { defined } from '../../lib/base/defined.ts'
+import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
-import { defined } from '../api/defined.ts'
-import { PORTS } from '../api/limits.ts'
 import type { ZkObservers } from '../api/objects.ts'
 import { formatTime } from '../api/time.ts'
 import type {

@@ -2,52 +2,6 @@
 import type { Kind } from '../api/kinds.ts'
 import type { JsonObject, Manifest, ObjectKey, ObjectRef } from '../api/manifest.ts'
 
-export type KubeErrorReason =
-  | 'NotFound'
-  /** Another client was faster, or the precondition does not hold. */
-  | 'Conflict'
-  | 'Invalid'
-  | 'Forbidden'
-  /** No answer, or an internal error of the API server. */
-  | 'Unavailable'
-
-/** These errors persist until the request or the permissions change. */
-export const REFUSALS: readonly KubeErrorReason[] = ['Forbidden', 'Invalid']
-
-export class KubeError extends Error {
-  readonly reason: KubeErrorReason
-
-  constructor(reason: KubeErrorReason, message: string) {
-    super(message)
-    this.name = 'KubeError'
-    this.reason = reason
-  }
-}
-
-/** A PodDisruptionBudget does not allow an eviction now. */
-export class BudgetError extends KubeError {
-  constructor(message: string) {
-    super('Unavailable', message)
-  }
-}
-
-export function hasReason(
-  error: unknown,
-  ...reasons: readonly KubeErrorReason[]
-): error is KubeError {
-  return error instanceof KubeError && reasons.includes(error.reason)
-}
-
-/** The result of a call; undefined if it fails for this reason. */
-export async function unless<T>(reason: KubeErrorReason, call: Promise<T>): Promise<T | undefined> {
-  try {
-    return await call
-  } catch (error) {
-    if (hasReason(error, reason)) return undefined
-    throw error
-  }
-}
-
 /** An object as the API server returns it. */
 export interface LiveObject extends Manifest {
   readonly metadata: Manifest['metadata'] & {

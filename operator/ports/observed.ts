@@ -1,5 +1,6 @@
 /** One observation: a cluster in Kubernetes, and the answers of its members. */
 
+import type { OldEnsemble } from '../../client/migration/old-ensemble.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -10,7 +11,7 @@ import type { JsonObject } from '../api/manifest.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkBackup, ZkCluster, ZkObservers } from '../api/objects.ts'
 import type { ClientTls, MigrationRecord, RestoreStatus } from '../api/types.ts'
-import type { OldEnsemble, OldRef, OldWorkload } from '../migration/old-ensemble.ts'
+import type { OldRef, OldWorkload } from '../migration/old-ensemble.ts'
 import type { DiskAnswer, MemberAnswer } from './ensemble-api.ts'
 
 /**

@@ -1,9 +1,9 @@
 /** The operator's client gets the refusals of a real API server: stale uids and overload. */
 import { deepEqual, rejects } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { type Account, findAccount } from '../../lib/kubernetes/io/account.ts'
 import { KINDS } from '../../operator/api/kinds.ts'
 import type { ObjectKey } from '../../operator/api/manifest.ts'
-import { type Account, findAccount } from '../../operator/io/account.ts'
 import { KubeClient, TIMEOUTS } from '../../operator/io/kube-client.ts'
 import { poll } from '../interop/harness/wait.ts'
 import { apply, kubectl, written } from './kube.ts'

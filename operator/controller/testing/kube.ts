@@ -3,20 +3,19 @@
  * on purpose: server-side apply knows one manager, and label selectors are equalities.
  */
 import type { Random } from '../../../lib/base/ports.ts'
+import { type Answer, errorOf, KubeError } from '../../../lib/kubernetes/errors.ts'
 import { isObject } from '../../api/defaults.ts'
 import type { JsonObject, Manifest, ObjectKey, OwnerReference } from '../../api/manifest.ts'
 import { canonical, contentHash } from '../../api/manifest.ts'
 import { conditionOf, listAt, numberAt, objectAt, textAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
-import {
-  type EventRecord,
-  type KubeApi,
-  KubeError,
-  type LiveObject,
-  type Precondition,
-  type RemoveOptions,
+import type {
+  EventRecord,
+  KubeApi,
+  LiveObject,
+  Precondition,
+  RemoveOptions,
 } from '../../ports/kube-api.ts'
-import { type Answer, errorOf } from '../../ports/kube-errors.ts'
 import { TestVolumes } from './volumes.ts'
 
 const EVENTS_MAX = 100

@@ -2,11 +2,13 @@
  * Volumes of the model: which sizes the API server lets a claim request, how the resizer and
  * kubelets handle them, and how they report it.
  */
+
+import { KubeError } from '../../../lib/kubernetes/errors.ts'
 import type { JsonObject } from '../../api/manifest.ts'
 import { parseQuantity, printQuantity } from '../../api/quantity.ts'
 import { objectAt, textAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
-import { KubeError, type LiveObject } from '../../ports/kube-api.ts'
+import type { LiveObject } from '../../ports/kube-api.ts'
 
 interface Growth {
   readonly size: string

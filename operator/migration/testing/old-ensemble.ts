@@ -1,4 +1,6 @@
 /** The old members of a migration, as processes of the model that have no pods. */
+
+import type { OldQuestions, OldSettings } from '../../../client/migration/old-ensemble.ts'
 import {
   type HostPort,
   type Membership,
@@ -9,7 +11,7 @@ import { textOfBase64 } from '../../act/credentials.ts'
 import { type Disk, emptyDisk, type TestEnsemble } from '../../controller/testing/ensemble.ts'
 import { linksOf } from '../../controller/testing/links.ts'
 import type { ReconfigOutcome, Reconfiguration } from '../../ports/ensemble-api.ts'
-import type { OldCredentials, OldEnsembleApi, OldQuestions, OldSettings } from '../old-ensemble.ts'
+import type { OldCredentials, OldEnsembleApi } from '../old-ensemble.ts'
 
 const PASSWORD = 'old'
 const DOWN = { failure: 'connection refused' } as const

@@ -5,9 +5,9 @@ import {
   isAnyHost,
   type Member,
   type Membership,
+  membershipIn,
   parseHostPort,
 } from '../../lib/wire/config-string.ts'
-import { membershipIn } from '../ports/membership.ts'
 import type { OldEnsemble, OldQuestions, OldServer } from './old-ensemble.ts'
 
 export function placesIn(servers: string): readonly HostPort[] {

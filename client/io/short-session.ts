@@ -1,12 +1,8 @@
-/** The operator's short sessions, each with exactly one member. */
-import type { ZkClient } from '../../client/client.ts'
-import { type ConnectOptions, connect } from '../../client/io/connect.ts'
-import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
-import type { Credentials } from '../ports/ensemble-api.ts'
+/** A short session with exactly one member. */
 
-export function asSuperUser({ digest }: Credentials): ConnectOptions {
-  return { auth: [{ scheme: 'digest', auth: digest }] }
-}
+import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
+import type { ZkClient } from '../client.ts'
+import { type ConnectOptions, connect } from './connect.ts'
 
 /** Runs `work`, then ends the session. It waits for that end for at most `closeMs`. */
 export async function inSession<T>(

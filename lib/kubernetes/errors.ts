@@ -1,5 +1,50 @@
-/** Translates answers of the API server to errors of the operator. */
-import { BudgetError, KubeError, type KubeErrorReason } from './kube-api.ts'
+/** The errors of the Kubernetes API, and the answers that cause them. */
+
+export type KubeErrorReason =
+  | 'NotFound'
+  /** Another client was faster, or the precondition does not hold. */
+  | 'Conflict'
+  | 'Invalid'
+  | 'Forbidden'
+  /** No answer, or an internal error of the API server. */
+  | 'Unavailable'
+
+/** These errors persist until the request or the permissions change. */
+export const REFUSALS: readonly KubeErrorReason[] = ['Forbidden', 'Invalid']
+
+export class KubeError extends Error {
+  readonly reason: KubeErrorReason
+
+  constructor(reason: KubeErrorReason, message: string) {
+    super(message)
+    this.name = 'KubeError'
+    this.reason = reason
+  }
+}
+
+/** A PodDisruptionBudget does not allow an eviction now. */
+export class BudgetError extends KubeError {
+  constructor(message: string) {
+    super('Unavailable', message)
+  }
+}
+
+export function hasReason(
+  error: unknown,
+  ...reasons: readonly KubeErrorReason[]
+): error is KubeError {
+  return error instanceof KubeError && reasons.includes(error.reason)
+}
+
+/** The result of a call; undefined if it fails for this reason. */
+export async function unless<T>(reason: KubeErrorReason, call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call
+  } catch (error) {
+    if (hasReason(error, reason)) return undefined
+    throw error
+  }
+}
 
 export interface Answer {
   readonly status: number
@@ -25,7 +70,7 @@ const MALFORMED = /^failed to (create typed patch|convert new) object/
 /** Also with status 500, although it lasts until a user deletes a budget. */
 const NOT_EVICTABLE = /more than one PodDisruptionBudget/
 
-/** The fields of a Kubernetes `Status` that the operator reads. */
+/** The fields of a Kubernetes `Status` that describe an error. */
 interface Status {
   readonly message?: string
   readonly details?: { readonly causes?: readonly Cause[] }

@@ -1,10 +1,43 @@
 /** What is in the way of a live migration. The status and `zk migrate --check` show this list. */
-import { isAnyHost, isLoopback, type Member, printHostPort } from '../../lib/wire/config-string.ts'
-import { DEFAULT_TIMES, MIGRATION_FIRST_IDS, VOTERS_MAX } from '../api/limits.ts'
-import type { ObstacleStatus as Obstacle } from '../api/types.ts'
-import { membershipIn } from '../ports/membership.ts'
-import { ACCEPTABLE } from './fields.ts'
+
+import { DEFAULT_TIMES, MIGRATION_FIRST_IDS, VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
+import {
+  isAnyHost,
+  isLoopback,
+  type Member,
+  membershipIn,
+  printHostPort,
+} from '../../lib/wire/config-string.ts'
 import type { OldEnsemble, OldServer } from './old-ensemble.ts'
+
+export interface Obstacle {
+  /** One word, also for `migrateFrom.accept`. */
+  readonly name: string
+  /** The stage that waits. */
+  readonly blocks: 'Check' | 'Shadow' | 'Switch' | 'Finish'
+  readonly message: string
+  readonly remedy: string
+}
+
+/** Obstacles that only the user can judge, and may accept. */
+export const ACCEPTABLE = [
+  'ClientSasl',
+  'ClientTls',
+  'ClientsLeft',
+  'DigestsDiffered',
+  'MemberDown',
+  'MemberSasl',
+  'MemberTls',
+  'PlugIns',
+  'PodsUnreachable',
+  'PravegaProbe',
+  'SessionTimeouts',
+  'Settings',
+  'SettingsUnknown',
+  'SkipAcl',
+  'StaticServers',
+  'Ticks',
+] as const
 
 /** The cluster that takes over. */
 export interface Target {

@@ -1,5 +1,5 @@
 /**
- * Finds the API server and the operator's credentials. In a pod, both are mounted files, read
+ * Finds the API server and the credentials for it. In a pod, both are mounted files, read
  * here: the Kubernetes client library, which knows every other way, needs more memory than the
  * rest of the operator.
  */
@@ -14,7 +14,7 @@ import { proxyFor } from './proxy.ts'
 export interface Account {
   readonly server: URL
   /**
-   * Headers and certificates that authenticate the operator. They may change between two calls. An
+   * Headers and certificates that authenticate a call. They may change between two calls. An
    * agent among them makes the connections, for example through a proxy.
    */
   readonly credentials: () => Promise<RequestOptions>
@@ -96,7 +96,7 @@ async function configuredAccount(env: Environment): Promise<Account> {
 type Pair = Pick<RequestOptions, 'cert' | 'key'>
 
 /**
- * A renewal writes two files, one after the other. Like kubectl, the operator uses the old
+ * A renewal writes two files, one after the other. Like kubectl, the account uses the old
  * certificate until the new one and its key match.
  */
 class ClientCertificate {

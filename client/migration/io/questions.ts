@@ -1,0 +1,131 @@
+/** Talks to the old ensemble of a migration, with `srvr`, short sessions and the AdminServer. */
+
+import { askJson } from '../../../lib/base/io/ask.ts'
+import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
+import type { Zxid } from '../../../lib/wire/ids.ts'
+import { CONFIG_PATH } from '../../../lib/wire/paths.ts'
+import { saysNotServing, srvrField, srvrMode } from '../../../lib/wire/srvr.ts'
+import type { ZkClient } from '../../client.ts'
+import { ZkError } from '../../errors.ts'
+import type { ConnectOptions } from '../../io/connect.ts'
+import { inSession } from '../../io/short-session.ts'
+import { askWord, type TlsOptions } from '../../io/sockets.ts'
+import type { Failure, OldQuestions, OldSettings, OldState } from '../old-ensemble.ts'
+
+/** A session with TLS and SASL takes many round trips, and a commit. */
+const ANSWER_MS = 5000
+/** More than servers grant, so that the answer shows their maxSessionTimeout. */
+const LONG_SESSION_MS = 86_400_000
+/** A write with this version always fails, after the server has checked the ACL. */
+const NO_VERSION = 0x7fff_fffe
+/** pravega's operator keeps the size of the ensemble below this znode. */
+const PRAVEGA_PATH = '/zookeeper-operator'
+
+export function oldQuestions(options: ConnectOptions): OldQuestions {
+  const tls = typeof options.tls === 'object' ? options.tls : undefined
+  return {
+    state: place => askState(place, tls).catch(failureOf),
+    session: place =>
+      atOldMember(place, options, ANSWER_MS, async (zk, signal) => {
+        // Before 3.5 the znode does not exist.
+        const hasConfig = (await zk.exists(CONFIG_PATH, { signal })) !== undefined
+        const config = hasConfig ? (await zk.getConfig({ signal })).text : ''
+        return { config, maxSessionTimeoutMs: zk.sessionTimeoutMs }
+      }).catch(failureOf),
+    settings: async (place, adminPort) => {
+      const [own, skipsAcl, admin, conf] = await Promise.all([
+        atOldMember(place, options, ANSWER_MS, askPermission).catch(() => ({})),
+        atOldMember(place, { tls }, ANSWER_MS, isAclSkipped).catch(() => undefined),
+        askKeys({ host: place.host, port: adminPort }),
+        word(place, 'conf', tls),
+      ])
+      const { keys } = admin
+      return {
+        ...own,
+        ...admin,
+        skipsAcl: skipsAcl ?? (keys && keys.get('skipACL') === 'yes'),
+        tickTimeMs: Number(/^tickTime=(\d+)/m.exec(conf.text)?.[1]) || admin.tickTimeMs,
+      }
+    },
+  }
+}
+
+function failureOf(error: unknown): Failure {
+  return { failure: error instanceof Error ? error.message : String(error) }
+}
+
+function word(place: HostPort, text: string, tls?: TlsOptions): ReturnType<typeof askWord> {
+  return askWord({ ...place, address: place.host, name: printHostPort(place) }, text, tls)
+}
+
+async function askState(place: HostPort, tls: TlsOptions | undefined): Promise<OldState | Failure> {
+  const first = await word(place, 'srvr', tls)
+  // The first handshake of a JVM is slow.
+  const { text, reason } = first.text === '' && tls ? await word(place, 'srvr', tls) : first
+  if (text === '') return { failure: reason.replace(`${printHostPort(place)}: `, '') }
+  const mode = srvrMode(text)
+  if (mode === undefined && !saysNotServing(text)) {
+    return { failure: 'its answer is not that of srvr' }
+  }
+  const zxid = /^0x[0-9a-f]{1,16}$/.exec(srvrField(text, 'Zxid') ?? '')?.[0] ?? -1
+  return {
+    mode,
+    version: /^\d+\.\d+\.\d+/.exec(srvrField(text, 'Zookeeper version') ?? '')?.[0] ?? '',
+    zxid: BigInt.asIntN(64, BigInt(zxid)) as Zxid,
+    connections: Math.max(0, (Number(srvrField(text, 'Connections')) || 0) - 1),
+  }
+}
+
+/** Waits for the end of the session, because its connection would count as that of a client. */
+export function atOldMember<T>(
+  place: HostPort,
+  options: ConnectOptions,
+  limitMs: number,
+  work: (zk: ZkClient, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const times = { sessionTimeoutMs: LONG_SESSION_MS, connectTimeoutMs: ANSWER_MS }
+  const limited = (zk: ZkClient): Promise<T> => work(zk, AbortSignal.timeout(limitMs))
+  return inSession(place, { ...options, ...times, readOnly: false }, limited, ANSWER_MS)
+}
+
+async function askPermission(zk: ZkClient, signal: AbortSignal): Promise<OldSettings> {
+  const isOfPravega = (await zk.exists(PRAVEGA_PATH, { signal })) !== undefined
+  return { isOfPravega, mayReconfig: await mayWriteConfig(zk, signal) }
+}
+
+/** For a session without a log-in. Undefined if the ACL itself may allow the write. */
+async function isAclSkipped(zk: ZkClient, signal: AbortSignal): Promise<boolean | undefined> {
+  if (!(await mayWriteConfig(zk, signal))) return false
+  const { acl } = await zk.getAcl(CONFIG_PATH, { signal })
+  const isOpen = acl.some(({ perms, scheme }) => perms > 1 && ['world', 'ip'].includes(scheme))
+  return isOpen ? undefined : true
+}
+
+async function mayWriteConfig(zk: ZkClient, signal: AbortSignal): Promise<boolean> {
+  try {
+    await zk.setData(CONFIG_PATH, '', { version: NO_VERSION, signal })
+    return true
+  } catch (error) {
+    if (error instanceof ZkError && error.code === 'badVersion') return true
+    if (error instanceof ZkError && error.code === 'noAuth') return false
+    throw error
+  }
+}
+
+/** Empty without an AdminServer. */
+async function askKeys(admin: HostPort): Promise<OldSettings> {
+  const [file, properties, configuration] = await Promise.all(
+    ['initial_configuration', 'system_properties', 'configuration'].map(command =>
+      askJson(`http://${printHostPort(admin)}/commands/${command}`, ANSWER_MS),
+    ),
+  )
+  if (!file || !properties || !configuration) return {}
+  const text = file['initial_configuration']
+  const hasAllKeys = typeof text === 'string'
+  const lines = hasAllKeys ? [...text.matchAll(/^[ \t]*([-\w.]+)[ \t]*=(.*)$/gm)] : []
+  const pairs = [...lines.map(([, key, value]) => [key, value]), ...Object.entries(properties)]
+  const keys = new Map(
+    pairs.map(([key, value]) => [String(key).replace(/^zookeeper\./, ''), String(value).trim()]),
+  )
+  return { keys, hasAllKeys, tickTimeMs: Number(configuration['tick_time']) || undefined }
+}

@@ -1,0 +1,26 @@
+/** Constants of a ZkCluster that both the operator and `zk` need. */
+
+export const GROUP = 'zkcluster.dev'
+export const VERSION = 'v1alpha1'
+export const API_VERSION: string = `${GROUP}/${VERSION}`
+
+export const VOTERS_MAX = 9
+/** Voter N of the StatefulSet has the id N + 1, unless its cluster began with a migration. */
+export const VOTER_ID_OFFSET = 1
+/** After a migration, voters keep the first of these blocks of ids that no old member used. */
+export const MIGRATION_FIRST_IDS: readonly number[] = [11, VOTER_ID_OFFSET, 241]
+
+export const PORTS = {
+  client: 2181,
+  /** The port for TLS clients. */
+  secure: 2281,
+  quorum: 2888,
+  election: 3888,
+  admin: 8080,
+  metrics: 7000,
+  /** The port of the dashboard, which needs a log-in. */
+  dashboard: 8090,
+} as const
+
+/** Keys for the timeouts between members, with the values that members use by default. */
+export const DEFAULT_TIMES = { tickTime: 2000, initLimit: 10, syncLimit: 5 } as const
