@@ -97,7 +97,7 @@ export function commandError(error: unknown): CommandError {
   if (error instanceof UnfinishedError) return withOutcome(error.cause, error.outcome, error.advice)
   if (error instanceof SubtreeError) return new CommandError(error.message, error.advice)
   if (!(error instanceof ZkError)) {
-    return new CommandError(error instanceof Error ? messageOf(error) : String(error))
+    return new CommandError(error instanceof Error ? systemMessage(error) : String(error))
   }
   const { code, path } = error
   if (isWatchRefusal(error)) {
@@ -111,7 +111,7 @@ export function commandError(error: unknown): CommandError {
   return new CommandError(sentence + shownName(path), adviceOf(error), EXIT_FAILED, error)
 }
 
-function messageOf(error: Error & { readonly code?: string; readonly path?: string }): string {
+function systemMessage(error: Error & { readonly code?: string; readonly path?: string }): string {
   const { message, code, path } = error
   const fault = path === undefined ? undefined : FILE_FAULTS.get(code)
   return fault === undefined ? message : `${shownName(path ?? '')}: ${fault} (${code})`

@@ -7,7 +7,7 @@ import { dataJson } from '../client/subtree/znode-json.ts'
 import type { CreateOptions } from '../client/znodes.ts'
 import { hexDump } from '../lib/base/hex-dump.ts'
 import { shownName } from '../lib/base/shown.ts'
-import { base64 } from '../lib/wire/digest-id.ts'
+import { encodeBase64 } from '../lib/wire/base64.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import { decodeUtf8, plainUtf8Bytes } from '../lib/wire/utf8.ts'
 import { parseAcl } from './acl-text.ts'
@@ -77,7 +77,7 @@ async function dataToSet(given: Given, { readBytes }: World): Promise<Uint8Array
 
 function dataText(data: Uint8Array | null, text: string, flags: ReadonlySet<string>): string {
   if (flags.has('x')) return hexDump(data ?? NULL)
-  if (flags.has('b')) return base64(data ?? NULL)
+  if (flags.has('b')) return encodeBase64(data ?? NULL)
   return data === null ? 'null' : text
 }
 

@@ -1,4 +1,6 @@
 /** Turns a request into a promise. */
+
+import { messageOf } from '../lib/base/error-message.ts'
 import { ErrorCode } from '../lib/wire/errors.ts'
 import type { Reader } from '../lib/wire/reader.ts'
 import {
@@ -130,6 +132,6 @@ function resultOf<T>(request: Request<T>, err: number, reader: Reader): T {
 }
 
 function unreadable(request: Asked & { readonly isWrite: boolean }, error: unknown): ZkError {
-  const reason = `the answer cannot be read: ${error instanceof Error ? error.message : String(error)}`
+  const reason = `the answer cannot be read: ${messageOf(error)}`
   return new ZkError('marshallingError', request, { reason, mayHaveHappened: request.isWrite })
 }

@@ -1,8 +1,10 @@
 /** When a client dials again, and when it gives up its session for a server without a quorum. */
+
+import { backoffMs } from '../lib/base/backoff.ts'
 import type { Random } from '../lib/base/ports.ts'
 
-const REST_FIRST_MS = 50
-const REST_MAX_MS = 1000
+const BACK_OFF_FIRST_MS = 50
+const BACK_OFF_MAX_MS = 1000
 /** A connection that lasted this long counts as a success. */
 const PROVEN_MS = 1000
 /**
@@ -56,8 +58,8 @@ export class Attempts {
     const sinceMs = this.#upSinceMs
     this.#upSinceMs = undefined
     if (sinceMs !== undefined && nowMs - sinceMs >= PROVEN_MS) this.#failures = 0
-    const restMs = Math.min(REST_MAX_MS, REST_FIRST_MS * 2 ** this.#failures)
+    const delayMs = backoffMs(BACK_OFF_FIRST_MS, BACK_OFF_MAX_MS, this.#failures)
     const isFirst = this.#failures++ === 0 && sinceMs !== undefined
-    return isFirst ? 0 : restMs / 2 + this.#random.int(restMs / 2)
+    return isFirst ? 0 : delayMs / 2 + this.#random.int(delayMs / 2)
   }
 }

@@ -1,6 +1,8 @@
 /**
  * The requests of a session in the order of the calls: first the sent ones, then the waiting ones.
  */
+
+import { messageOf } from '../lib/base/error-message.ts'
 import { Ring } from '../lib/base/ring.ts'
 import type { BodySink, RequestFrames } from '../lib/wire/client-frames.ts'
 import { JuteError, type Reader } from '../lib/wire/reader.ts'
@@ -167,7 +169,7 @@ function fault(
     requests.request(xid, call.type, call.write)
   } catch (error) {
     // JavaScript allows invalid values. They must not break other requests.
-    return error instanceof Error ? error.message : String(error)
+    return messageOf(error)
   }
   const { lastBytes } = requests
   if (lastBytes <= maxBytes) return undefined

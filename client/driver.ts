@@ -1,4 +1,6 @@
 /** Connects a session with a clock, timers and a transport. */
+
+import { backoffMs } from '../lib/base/backoff.ts'
 import type { Alarm, Clock, Timers } from '../lib/base/ports.ts'
 import type { Call, PendingCall } from './calls.ts'
 import type { ZkError } from './errors.ts'
@@ -101,7 +103,7 @@ export class Driver implements SessionOutputs {
   async backOff(failures: number, signal: Signal | undefined): Promise<void> {
     if (this.session.isOver) return
     const { timers, random } = this.#ports
-    const halfMs = Math.min(BACK_OFF_MAX_MS, BACK_OFF_FIRST_MS * 2 ** (failures - 1)) / 2
+    const halfMs = backoffMs(BACK_OFF_FIRST_MS, BACK_OFF_MAX_MS, failures - 1) / 2
     let wake = (): void => {}
     const due = new Promise<void>(resolve => {
       wake = () => resolve()

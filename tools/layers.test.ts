@@ -26,7 +26,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   'lib/base/io': ['*'],
   'lib/wire': ['lib/base'],
   'lib/kerberos': ['lib/wire'],
-  'lib/kerberos/io': ['*', 'lib/kerberos'],
+  'lib/kerberos/io': ['*', 'lib/base', 'lib/kerberos'],
   'lib/kubernetes': [],
   'lib/kubernetes/io': ['*', 'lib/base', 'lib/base/io', 'lib/kubernetes'],
   'node/zab': ['lib/base', 'lib/wire'],

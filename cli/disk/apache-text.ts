@@ -1,6 +1,6 @@
 /** Transactions and znodes as Apache's TxnLogToolkit and SnapshotFormatter print them. */
 
-import { base64 } from '../../lib/wire/digest-id.ts'
+import { encodeBase64 } from '../../lib/wire/base64.ts'
 import { hex, hexDigits } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
@@ -120,7 +120,7 @@ function znodeText(
   dateText: DateText,
 ): string {
   const { czxid, mzxid, pzxid, ctime, mtime, version, aversion, dataLength } = tree.stat(id)
-  const data = withData ? `data = ${base64(tree.data(id) ?? EMPTY)}` : undefined
+  const data = withData ? `data = ${encodeBase64(tree.data(id) ?? EMPTY)}` : undefined
   return [
     path,
     `  cZxid = ${paddedHex(czxid)}`,

@@ -1,6 +1,7 @@
 /** A client on Node.js. */
 import { randomInt } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
+import { messageOf } from '../../lib/base/error-message.ts'
 import { parseAddresses } from '../addresses.ts'
 import { checkOptions, FLAG, LATER, type Rules, SIGNAL } from '../arguments.ts'
 import type { Signal } from '../ask.ts'
@@ -222,7 +223,7 @@ function tlsOf(tls: ConnectOptions['tls']): () => TlsOptions | undefined {
   try {
     createSecureContext(ask())
   } catch (error) {
-    throw badOption(`tls: ${error instanceof Error ? error.message : String(error)}`)
+    throw badOption(`tls: ${messageOf(error)}`)
   }
   return ask
 }

@@ -1,5 +1,6 @@
 /** Connections over TCP and TLS, one at a time, to the servers that the strategy chooses. */
 import type { Socket } from 'node:net'
+import { messageOf } from '../../lib/base/error-message.ts'
 import type { LinkEvents, Transport } from '../driver.ts'
 import type { Server } from '../strategy.ts'
 import type { Choice } from './choice.ts'
@@ -70,7 +71,7 @@ export class SocketTransport implements Transport {
       if (this.#link === link) this.#open(link, server)
     } catch (error) {
       // No address was found, or the TLS options are invalid.
-      this.#failed(link, '', error instanceof Error ? error.message : String(error))
+      this.#failed(link, '', messageOf(error))
     }
   }
 

@@ -1,4 +1,6 @@
 /** What long work on a subtree reports to its user: progress, skipped znodes and failures. */
+
+import { messageOf } from '../../lib/base/error-message.ts'
 import type { ZkClient } from '../client.ts'
 import { hasCode } from '../persist.ts'
 import { unlessGone } from './requests.ts'
@@ -55,7 +57,7 @@ export class UnfinishedError extends SubtreeError {
   readonly outcome: string
 
   constructor(cause: unknown, outcome: string, advice?: string) {
-    super(`${cause instanceof Error ? cause.message : String(cause)}; ${outcome}`, advice)
+    super(`${messageOf(cause)}; ${outcome}`, advice)
     this.cause = cause
     this.outcome = outcome
   }

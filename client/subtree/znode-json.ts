@@ -1,5 +1,6 @@
 /** Data and ACLs in JSON. Data is text if it is valid text, else Base64. */
-import { base64 as base64Of } from '../../lib/wire/digest-id.ts'
+
+import { encodeBase64 } from '../../lib/wire/base64.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { decodeUtf8, hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 import type { AclEntry } from '../znodes.ts'
@@ -14,7 +15,7 @@ export function dataJson(data: Uint8Array | null): DataJson {
   if (data === null) return { data }
   const text = decodeUtf8(data, 0, data.length)
   const isText = !hasReplacement(text) || isSame(plainUtf8Bytes(text), data)
-  return isText ? { data: text } : { base64: base64Of(data) }
+  return isText ? { data: text } : { base64: encodeBase64(data) }
 }
 
 export function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {

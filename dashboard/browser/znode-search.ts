@@ -4,7 +4,7 @@ import { childOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
 import { hasCode } from '../../client/persist.ts'
 import { type Entered, walkSubtree } from '../../client/walk.ts'
-import { messageOf } from '../state/fault.ts'
+import { messageOf } from '../../lib/base/error-message.ts'
 import { Store } from './store.ts'
 
 export interface Search {

@@ -1,8 +1,8 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { messageOf } from '../../lib/base/error-message.ts'
 import { shownText } from '../../lib/base/shown.ts'
 import { holdPage } from '../browser/fallback.ts'
-import { messageOf } from '../state/fault.ts'
 
 export interface DialogProps {
   readonly title: string

@@ -7,8 +7,8 @@ import { deleteSubtree } from '../../client/subtree/delete.ts'
 import { pathsOf, readSubtree } from '../../client/subtree/paths.ts'
 import { mapMany, unlessGone } from '../../client/subtree/requests.ts'
 import { CREATOR_ONLY, type CreateOptions, OPEN } from '../../client/znodes.ts'
+import { messageOf } from '../../lib/base/error-message.ts'
 import { shownName } from '../../lib/base/shown.ts'
-import { messageOf } from '../state/fault.ts'
 import { Dialog } from './dialog.tsx'
 
 export interface ChangeProps {

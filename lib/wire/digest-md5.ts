@@ -4,7 +4,7 @@
  * handled as binary text, one character a byte, so the hash covers exactly the bytes sent.
  */
 import type { Hash, Random } from '../base/ports.ts'
-import { base64 } from './digest-id.ts'
+import { encodeBase64 } from './base64.ts'
 import { decodeUtf8, plainUtf8Bytes } from './utf8.ts'
 
 /** Parameters that both sides know without sending them. */
@@ -42,7 +42,7 @@ const NONCE_COUNT = '00000001'
 
 /** An unpredictable value: 40 characters of base64. */
 export function makeNonce(random: Random): string {
-  return base64(Uint8Array.from({ length: NONCE_BYTES }, () => random.int(256)))
+  return encodeBase64(Uint8Array.from({ length: NONCE_BYTES }, () => random.int(256)))
 }
 
 /** The password of a user, or several while it is replaced. Undefined: the user is unknown. */

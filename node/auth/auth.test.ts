@@ -4,7 +4,8 @@ import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import type { Hash } from '../../lib/base/ports.ts'
-import { base64, beforeColon, digestId, isDigestId } from '../../lib/wire/digest-id.ts'
+import { encodeBase64 } from '../../lib/wire/base64.ts'
+import { beforeColon, digestId, isDigestId } from '../../lib/wire/digest-id.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { type Acl, type Id, OPEN_ACL, type RawAcl } from '../../lib/wire/records/data.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
@@ -105,7 +106,7 @@ test('addresses are written as Java writes them', () => {
 test('base64 equals that of Node.js', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 50 }), bytes => {
-      assert.equal(base64(bytes), Buffer.from(bytes).toString('base64'))
+      assert.equal(encodeBase64(bytes), Buffer.from(bytes).toString('base64'))
     }),
   )
 })

@@ -1,3 +1,4 @@
+import { messageOf } from '../../lib/base/error-message.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 
 /**
@@ -77,10 +78,5 @@ export async function withRoom<T>(
 /** Wraps a system error in a StorageError; a StorageError is returned unchanged. */
 export function ioError(file: string, offset: number | undefined, cause: unknown): StorageError {
   if (cause instanceof StorageError) return cause
-  return new StorageError(
-    'io',
-    file,
-    offset,
-    cause instanceof Error ? cause.message : String(cause),
-  )
+  return new StorageError('io', file, offset, messageOf(cause))
 }

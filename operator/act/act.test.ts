@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
-import { base64 } from '../../lib/wire/digest-id.ts'
+import { encodeBase64 } from '../../lib/wire/base64.ts'
 import { TestEnsemble } from '../controller/testing/ensemble.ts'
 import { TestKube } from '../controller/testing/kube.ts'
 import { testCluster } from '../desired/testing/input.ts'
@@ -61,7 +61,7 @@ function pod(made: ReturnType<typeof ports>): PodRef {
 
 test('base64 is the standard encoding', () => {
   for (const text of ['', 'a', 'ab', 'abc', 'super:secret\n']) {
-    equal(base64(new TextEncoder().encode(text)), Buffer.from(text).toString('base64'))
+    equal(encodeBase64(new TextEncoder().encode(text)), Buffer.from(text).toString('base64'))
   }
 })
 

@@ -4,7 +4,8 @@
  */
 
 import type { Hash, Random } from '../../lib/base/ports.ts'
-import { base64, digestId } from '../../lib/wire/digest-id.ts'
+import { encodeBase64, textOfBase64 } from '../../lib/wire/base64.ts'
+import { digestId } from '../../lib/wire/digest-id.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import type { Kind } from '../api/kinds.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -41,7 +42,7 @@ export function credentialsManifest(cluster: ObjectMeta, password: string, hash:
       ownerReferences: [ownerOf('ZkCluster', cluster)],
     },
     type: 'Opaque',
-    data: { digest: base64(digest), 'server-jvmflags': base64(utf8Bytes(flag)) },
+    data: { digest: encodeBase64(digest), 'server-jvmflags': encodeBase64(utf8Bytes(flag)) },
   }
 }
 
@@ -53,25 +54,6 @@ export function readCredentials(secret: LiveObject | undefined): Credentials | u
 
 export function passwordOf({ digest }: Credentials): string {
   return digest.slice(digest.indexOf(':') + 1)
-}
-
-const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
-
-/** Decodes base64 to ASCII text, and ignores characters outside the alphabet. */
-export function textOfBase64(text: string): string {
-  let bits = 0
-  let count = 0
-  let out = ''
-  for (const char of text) {
-    const digit = DIGITS.indexOf(char)
-    if (digit < 0) continue
-    bits = ((bits << 6) | digit) & 0xffff
-    count += 6
-    if (count < 8) continue
-    count -= 8
-    out += String.fromCharCode((bits >> count) & 0xff)
-  }
-  return out
 }
 
 /** Reports that a generated Secret was deleted or emptied, and has another password now. */

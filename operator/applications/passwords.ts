@@ -1,9 +1,9 @@
 /** Passwords: from Secrets of users, or generated. */
 
 import type { Random } from '../../lib/base/ports.ts'
-import { base64 } from '../../lib/wire/digest-id.ts'
+import { decodeBase64, encodeBase64 } from '../../lib/wire/base64.ts'
 import { decodeUtf8, hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
-import { newPassword, reportNewPassword, textOfBase64 } from '../act/credentials.ts'
+import { newPassword, reportNewPassword } from '../act/credentials.ts'
 import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Labels } from '../api/manifest.ts'
@@ -29,12 +29,15 @@ const PASSWORD_BYTES_MAX = 128
 export function secretText(secret: unknown, key: string): string | undefined {
   const encoded = textAt(secret, 'data', key)
   if (encoded === undefined) return undefined
-  const bytes = Uint8Array.from(textOfBase64(encoded), each => each.charCodeAt(0))
+  const bytes = decodeBase64(encoded)
   return decodeUtf8(bytes, 0, bytes.length)
 }
 
 export function secretData(texts: Labels): Labels {
-  const entries = Object.entries(texts).map(([key, text]) => [key, base64(plainUtf8Bytes(text))])
+  const entries = Object.entries(texts).map(([key, text]) => [
+    key,
+    encodeBase64(plainUtf8Bytes(text)),
+  ])
   return Object.fromEntries(entries) as Labels
 }
 
@@ -66,7 +69,7 @@ export async function givenPassword(
   const secret = await kube.get({ ...KINDS.secret, namespace, name })
   if (secret === undefined)
     throw new NotReadyError(no('SecretMissing', `Secret ${name} does not exist`))
-  const missing = kube.isGuarded === true && missingGuardLabels(secret.metadata, cluster)
+  const missing = kube.guardsPods === true && missingGuardLabels(secret.metadata, cluster)
   if (missing) {
     const expected = `expected ${missing} on Secret ${name}`
     throw new NotReadyError(

@@ -1,10 +1,9 @@
 /** ZkBackups: each is one request to the archiver. They wait for no step of the plan. */
 
 import { unless } from '../../lib/kubernetes/errors.ts'
+import { textOfBase64 } from '../../lib/wire/base64.ts'
 import type { ActPorts } from '../act/act.ts'
-import { textOfBase64 } from '../act/credentials.ts'
 import { KINDS } from '../api/kinds.ts'
-import { canonical } from '../api/manifest.ts'
 import type { ZkBackup } from '../api/objects.ts'
 import { textAt } from '../api/read.ts'
 import type { ZkBackupStatus } from '../api/types.ts'
@@ -12,10 +11,10 @@ import { TOKEN_KEY } from '../desired/backup.ts'
 import { names } from '../desired/names.ts'
 import { lookAtRequests } from '../observe/backups.ts'
 import { backupHealth } from '../plan/backups.ts'
-import { conditions } from '../plan/conditions.ts'
 import { type Finding, no, yes } from '../plan/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
+import { writeStatus } from './write-status.ts'
 
 function isOpen({ meta, status }: ZkBackup): boolean {
   return !meta.isDeleting && status.zxid === undefined
@@ -29,7 +28,7 @@ export async function serveRequests(ports: ActPorts, observed: Observed): Promis
   let isBusy = health?.status === 'Unknown' && address !== undefined
   for (const request of backups.requests.filter(isOpen)) {
     const write = (finding: Finding, copy: ZkBackupStatus = {}): Promise<void> =>
-      writeStatus(ports.kube, request, finding, copy, nowMs)
+      writeBackupStatus(ports.kube, request, finding, copy, nowMs)
     const copy = answer?.requests[request.meta.uid]
     if (copy !== undefined && copy !== null) {
       const { timeline, zxid, time, znodes, bytes } = copy
@@ -75,34 +74,23 @@ export async function refuseRequests(
 ): Promise<void> {
   const finding = no('ClusterNotFound', `there is no ZkCluster ${cluster} in ${namespace}`)
   for (const request of (await lookAtRequests(kube, namespace, cluster)).filter(isOpen)) {
-    await writeStatus(kube, request, finding, {}, nowMs)
+    await writeBackupStatus(kube, request, finding, {}, nowMs)
   }
 }
 
 /** For exactly the ZkBackup that was observed: a later one with its name needs a later copy. */
-async function writeStatus(
+async function writeBackupStatus(
   kube: KubeApi,
-  { meta, status: before }: ZkBackup,
+  request: ZkBackup,
   finding: Finding,
   copy: ZkBackupStatus,
   nowMs: number,
 ): Promise<void> {
-  const { name, namespace, resourceVersion, generation } = meta
-  const found = conditions(
-    // Helm 4 and Flux wait only for a condition with the name Ready.
-    new Map([
-      ['Complete', finding],
-      ['Ready', finding],
-    ]),
-    before.conditions ?? [],
-    generation,
-    nowMs,
-  )
-  const status = { ...copy, observedGeneration: generation, conditions: found }
-  if (canonical(status) === canonical(before)) return
-  const metadata = { name, namespace, resourceVersion }
-  await unless(
-    'NotFound',
-    unless('Conflict', kube.applyStatus({ ...KINDS.backup, metadata, status })),
-  )
+  // Helm 4 and Flux wait only for a condition with the name Ready.
+  const findings = new Map([
+    ['Complete', finding],
+    ['Ready', finding],
+  ])
+  const written = writeStatus(kube, { ...request, kind: KINDS.backup }, findings, copy, nowMs)
+  await unless('NotFound', unless('Conflict', written))
 }

@@ -3,6 +3,8 @@
  * one worker handles a name at a time; a name added meanwhile is queued again afterwards. Settled
  * clusters take at most every other turn, so that they do not delay clusters with work to do.
  */
+
+import { backoffMs } from '../../lib/base/backoff.ts'
 import type { Alarm, Clock, Random, Timers } from '../../lib/base/ports.ts'
 
 interface QueueOptions {
@@ -155,10 +157,10 @@ export class Queue {
    * spread the names.
    */
   #backOff(name: string): number {
-    const { backOffMs, backOffMaxMs, random } = this.#options
+    const { backOffMs: firstMs, backOffMaxMs: maxMs, random } = this.#options
     const failures = (this.#failures.get(name) ?? 0) + 1
     this.#failures.set(name, failures)
-    const ms = Math.min(backOffMs * 2 ** Math.min(failures - 1, 20), backOffMaxMs)
+    const ms = backoffMs(firstMs, maxMs, failures - 1)
     return ms + random.int(Math.max(1, Math.floor(ms / 2)))
   }
 }

@@ -118,31 +118,44 @@ export async function writePoolStatus(
   await announce(kube, KINDS.pool, meta, news)
 }
 
-/** For kinds whose only condition is Ready. False if the object has changed since it was read. */
-export async function writeReadyStatus<
-  Status extends { readonly conditions?: readonly Condition[] },
->(
+interface WithConditions {
+  readonly conditions?: readonly Condition[]
+}
+
+interface StatusOwner<Status> {
+  readonly kind: Kind
+  readonly meta: ObjectMeta
+  readonly status: Status
+}
+
+/**
+ * Writes `fields` and a condition for each finding, unless the object has them already. Rejects
+ * with a conflict if the object has changed since it was read.
+ */
+export async function writeStatus<Status extends WithConditions>(
   kube: KubeApi,
-  {
-    kind,
-    meta,
-    status: before,
-  }: { readonly kind: Kind; readonly meta: ObjectMeta; readonly status: Status },
+  { kind, meta, status: before }: StatusOwner<Status>,
+  findings: ReadonlyMap<string, Finding>,
+  fields: NoInfer<Status>,
+  nowMs: number,
+): Promise<void> {
+  const { name, namespace, resourceVersion, generation } = meta
+  const found = conditions(findings, before.conditions ?? [], generation, nowMs)
+  const status = { ...fields, observedGeneration: generation, conditions: found }
+  if (!isDifferent(status, before)) return
+  await kube.applyStatus({ ...kind, metadata: { name, namespace, resourceVersion }, status })
+}
+
+/** For kinds whose only condition is Ready. False if the object has changed since it was read. */
+export async function writeReadyStatus<Status extends WithConditions>(
+  kube: KubeApi,
+  object: StatusOwner<Status>,
   finding: Finding,
   fields: NoInfer<Status>,
   nowMs: number,
 ): Promise<boolean> {
-  const { name, namespace, resourceVersion, generation } = meta
-  const found = conditions(
-    new Map([['Ready', finding]]),
-    before.conditions ?? [],
-    generation,
-    nowMs,
-  )
-  const status = { ...fields, observedGeneration: generation, conditions: found }
-  if (canonical(status) === canonical(before)) return true
   try {
-    await kube.applyStatus({ ...kind, metadata: { name, namespace, resourceVersion }, status })
+    await writeStatus(kube, object, new Map([['Ready', finding]]), fields, nowMs)
     return true
   } catch (error) {
     if (error instanceof KubeError) return error.reason === 'NotFound'

@@ -12,7 +12,7 @@ import { KubeClient } from './kube-client.ts'
 const WITH_PODS: readonly string[] = ['StatefulSet', 'Deployment', 'Job']
 
 export class GuardedClient extends KubeClient {
-  readonly isGuarded = true
+  readonly guardsPods = true
 
   override async apply(manifest: Manifest): Promise<void> {
     if (WITH_PODS.includes(manifest.kind)) await this.#judge(manifest)

@@ -27,7 +27,7 @@ export async function readOldCredentials(
     const secret = await kube.get({ ...KINDS.secret, namespace: cluster.namespace, name })
     if (secret === undefined) return { lack: `Secret ${name} does not exist` }
     // The operator sends the content to servers that the author of the ZkCluster names.
-    const labels = kube.isGuarded === true && missingGuardLabels(secret.metadata, cluster)
+    const labels = kube.guardsPods === true && missingGuardLabels(secret.metadata, cluster)
     if (labels) return { lack: `Secret ${name} lacks ${labels}, which guardPods needs` }
     const missing = NEEDED_KEYS[kind].find(key => !textAt(secret, 'data', key))
     if (missing !== undefined) return { lack: `Secret ${name} has no ${missing}` }

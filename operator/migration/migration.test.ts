@@ -357,7 +357,7 @@ test('votes that an administrator gives back in one reconfiguration are followed
 
 test('with guardPods, a Secret without the label of the cluster goes nowhere', async () => {
   const world = begin('Check')
-  world.kube.isGuarded = true
+  world.kube.guardsPods = true
   await assertStuck(world, 'MigrationBlocked', /Secret super lacks the label/)
   deepEqual([...world.old.asked], [])
 })

@@ -34,7 +34,7 @@ export interface EventRecord {
 /** All reads are live: the operator never uses a cache. All calls reject with KubeError. */
 export interface KubeApi {
   /** A cluster may use only Secrets that have its label (`guardPods`). */
-  readonly isGuarded?: boolean
+  readonly guardsPods?: boolean
   /** Undefined if the object does not exist. */
   get(key: ObjectKey): Promise<LiveObject | undefined>
   /** `selector` is a label selector such as `a=b,c=d`; empty means all. */

@@ -1,5 +1,6 @@
 /** Talks to the old ensemble of a migration, with `srvr`, short sessions and the AdminServer. */
 
+import { messageOf } from '../../../lib/base/error-message.ts'
 import { askJson } from '../../../lib/base/io/ask.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
@@ -51,7 +52,7 @@ export function oldQuestions(options: ConnectOptions): OldQuestions {
 }
 
 function failureOf(error: unknown): Failure {
-  return { failure: error instanceof Error ? error.message : String(error) }
+  return { failure: messageOf(error) }
 }
 
 function word(place: HostPort, text: string, tls?: TlsOptions): ReturnType<typeof askWord> {

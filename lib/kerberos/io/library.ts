@@ -1,6 +1,7 @@
 /** Loads MIT's Kerberos library, and declares its C functions (decision 13; RFC 2744). */
 import nodeModule from 'node:module'
 import { join } from 'node:path'
+import { messageOf } from '../../base/error-message.ts'
 import { KerberosError } from '../ports.ts'
 
 const LIBRARY = 'libgssapi_krb5.so.2'
@@ -200,5 +201,5 @@ function loadFile(koffi: Koffi): ReturnType<Koffi['load']> {
 }
 
 function causeOf(error: unknown): string {
-  return String(error instanceof Error ? error.message : error).split('\n')[0] ?? ''
+  return messageOf(error).split('\n')[0] ?? ''
 }

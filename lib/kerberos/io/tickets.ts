@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
+import { backoffMs } from '../../base/backoff.ts'
 import { KerberosError, type KerberosLogin } from '../ports.ts'
 import { GssapiClient, type Opening } from '../sasl-gssapi.ts'
 import { ClientContext } from './gss.ts'
@@ -27,8 +28,8 @@ class Entry {
   failure: string | undefined = undefined
   renewAtMs = 0
   /** The earliest time for another attempt. */
-  restsUntilMs = 0
-  retryMs: number = RETRY_FIRST_MS
+  retryAtMs = 0
+  retries = 0
   refusedAtMs: number = Number.NEGATIVE_INFINITY
   attempt: Promise<void> | undefined = undefined
 
@@ -38,7 +39,7 @@ class Entry {
 
   get isDue(): boolean {
     const nowMs = performance.now()
-    if (this.attempt !== undefined || nowMs < this.restsUntilMs) return false
+    if (this.attempt !== undefined || nowMs < this.retryAtMs) return false
     return this.valid === undefined || nowMs >= this.renewAtMs
   }
 
@@ -48,15 +49,14 @@ class Entry {
     this.attempt = undefined
     if ('failure' in result) {
       this.failure = result.failure
-      this.restsUntilMs = nowMs + this.retryMs
-      this.retryMs = Math.min(2 * this.retryMs, RETRY_MAX_MS)
+      this.retryAtMs = nowMs + backoffMs(RETRY_FIRST_MS, RETRY_MAX_MS, this.retries++)
       return
     }
     this.ticket = result
     this.failure = undefined
     this.renewAtMs = nowMs + (result.endsAtMs - Date.now()) * RENEWAL_SHARE
-    this.restsUntilMs = nowMs + RETRY_FIRST_MS
-    this.retryMs = RETRY_FIRST_MS
+    this.retryAtMs = nowMs + RETRY_FIRST_MS
+    this.retries = 0
   }
 }
 
@@ -110,7 +110,7 @@ export class Tickets {
     if (nowMs - entry.refusedAtMs >= REFUSED_REST_MS) {
       entry.refusedAtMs = nowMs
       entry.renewAtMs = 0
-      entry.restsUntilMs = 0
+      entry.retryAtMs = 0
       this.renew([service])
     }
     return entry.attempt !== undefined

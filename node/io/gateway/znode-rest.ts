@@ -1,5 +1,6 @@
 /** REST API for znodes, for scripts that only use HTTP (docs/user/dashboard.md). */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { messageOf } from '../../../lib/base/error-message.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
@@ -81,7 +82,7 @@ export class ZnodeRest {
       .catch((error: unknown): Answer => {
         return {
           status: statusOf(error),
-          body: { error: error instanceof Error ? error.message : String(error) },
+          body: { error: messageOf(error) },
         }
       })
       .then(answer => {

@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { messageOf } from '../../../lib/base/error-message.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
 import type { Pieces, Slices } from '../../../lib/base/slices.ts'
 import { hex } from '../../../lib/wire/ids.ts'
@@ -231,7 +232,7 @@ class AdminHttp {
     const taken = await view.snapshots.take().catch((error: unknown) => {
       view.metrics.snapshot_error_count.value++
       log.error('snapshot on request failed', { cause: String(error) })
-      return reasonOf(error)
+      return messageOf(error)
     })
     if (typeof taken === 'string') return sendAnswer(response, 500, 'snapshot', taken)
     response.setHeader('last_zxid', hex(taken.lastZxid))
@@ -259,7 +260,7 @@ class AdminHttp {
     const lastZxid = await view.snapshots.restore(request).catch((error: unknown) => {
       view.metrics.restore_error_count.value++
       log.error('restore on request failed', { cause: String(error) })
-      return reasonOf(error)
+      return messageOf(error)
     })
     if (typeof lastZxid === 'string') return sendAnswer(response, 500, 'restore', lastZxid)
     return this.#send(response, commandAnswer('restore', [['last_zxid', lastZxid]], null))
@@ -274,10 +275,6 @@ async function readBody(request: IncomingMessage, maxBytes: number): Promise<str
     if (body.length > maxBytes) return undefined
   }
   return new TextDecoder().decode(body)
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }
 
 /** A malformed escape stays unchanged: it matches no command anyway. */

@@ -37,7 +37,7 @@ export interface Mutable extends Omit<LiveObject, 'metadata'> {
 export class TestKube implements KubeApi {
   readonly objects: Map<string, Mutable> = new Map<string, Mutable>()
   readonly events: EventRecord[] = []
-  isGuarded: boolean = false
+  guardsPods: boolean = false
   /** Called before and after every call that changes an object. It may throw. */
   onCall: (when: 'before' | 'after', what: string) => void = () => {}
   /** Called before a pod is removed. */

@@ -1,13 +1,13 @@
 /** The old members of a migration, as processes of the model that have no pods. */
 
 import type { OldQuestions, OldSettings } from '../../../client/migration/old-ensemble.ts'
+import { textOfBase64 } from '../../../lib/wire/base64.ts'
 import {
   type HostPort,
   type Membership,
   parseMembership,
   printMembership,
 } from '../../../lib/wire/config-string.ts'
-import { textOfBase64 } from '../../act/credentials.ts'
 import { type Disk, emptyDisk, type TestEnsemble } from '../../controller/testing/ensemble.ts'
 import { linksOf } from '../../controller/testing/links.ts'
 import type { ReconfigOutcome, Reconfiguration } from '../../ports/ensemble-api.ts'

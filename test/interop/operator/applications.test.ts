@@ -186,9 +186,9 @@ void describe('applications', () => {
     deepEqual(users.map(reasonOf), ['Accepted', 'Accepted', 'SecretMissing'])
     await accepted({ user: 'odd', password: odd })
     ok(await isAccepted({ user: 'list', password: 'two' }))
-    scene.kube.isGuarded = true
+    scene.kube.guardsPods = true
     await scene.settle()
-    scene.kube.isGuarded = false
+    scene.kube.guardsPods = false
     equal(reasonOf(users[0]!), 'SecretNotAllowed')
     match(secretText(scene.find(KINDS.secret, 'apps/zk-logins'), 'jaas.conf') ?? '', /user_odd=/)
   })
@@ -248,8 +248,8 @@ void describe('applications', () => {
   })
 
   void test('with guardPods, the password for a cluster goes to no namesake elsewhere', async t => {
-    scene.kube.isGuarded = true
-    t.after(() => (scene.kube.isGuarded = false))
+    scene.kube.guardsPods = true
+    t.after(() => (scene.kube.guardsPods = false))
     const { metadata } = scene.secret('a/zk-operator', { password: 'of-the-namesake' })
     metadata.labels = { 'zkcluster.dev/cluster': 'zk' }
     const user = scene.user('a/copy', { password: { secretName: 'zk-operator' } })
