@@ -1,5 +1,5 @@
 /** The state of a member, as its AdminServer reports it, in the terms of `srvr`. */
-import { type AdminAnswers, monitorMode } from '../lib/wire/admin-answers.ts'
+import { type AdminAnswers, monitorMode, readZabState } from '../lib/wire/admin-answers.ts'
 
 /** The role, with the names of `srvr`. Without a quorum there is none. */
 export function reportedRole({ monitor }: AdminAnswers): string {
@@ -7,7 +7,7 @@ export function reportedRole({ monitor }: AdminAnswers): string {
 }
 
 export function reportedZxid({ zabState }: AdminAnswers): bigint | undefined {
-  return zxidFrom(zabState['last_zxid'])
+  return zxidFrom(readZabState(zabState).lastZxid)
 }
 
 /** Undefined if this is no zxid such as `0x10000002a`. */

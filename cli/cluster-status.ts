@@ -1,7 +1,7 @@
 /** `zk status --cluster`: a ZkCluster as its members and the operator describe it. */
 
 import { shownName } from '../lib/base/shown.ts'
-import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
+import { type AdminAnswers, readZabState } from '../lib/wire/admin-answers.ts'
 import { reportedRole, reportedZxid } from './admin-answers.ts'
 import { behindOf } from './status.ts'
 import { tableOf } from './table.ts'
@@ -68,7 +68,8 @@ export function clusterStatus(
   )
   const leaderZxid = leader && reportedZxid(leader)
   const [split] = [...answers].flatMap(([pod, { zabState }]) => {
-    return typeof zabState['split'] === 'string' ? [`${pod} says: ${zabState['split']}`] : []
+    const text = readZabState(zabState).split
+    return text === undefined ? [] : [`${pod} says: ${text}`]
   })
   return {
     ...(split === undefined ? {} : { split }),
@@ -78,7 +79,7 @@ export function clusterStatus(
       const own = answers.get(pod)
       const ownZxid = own && reportedZxid(own)
       const connections = own?.monitor['num_alive_connections']
-      const refusal = own?.zabState['refusal']
+      const refusal = own && readZabState(own.zabState).refusal
       return {
         id,
         pod,
@@ -88,7 +89,7 @@ export function clusterStatus(
         zxid: ownZxid === undefined ? (zxid ?? null) : `0x${ownZxid.toString(16)}`,
         behind: behindOf(ownZxid, leaderZxid) ?? lag ?? null,
         connections: typeof connections === 'number' ? connections : null,
-        refusal: typeof refusal === 'string' ? refusal : null,
+        refusal: refusal ?? null,
         isAsked: own !== undefined,
       }
     }),

@@ -1,8 +1,9 @@
 /** Computes the table of `zk top`, from `/live` of a member or from the answers of all members. */
 
 import { shownName } from '../lib/base/shown.ts'
-import { type AdminAnswers, countsOf, memberOf, silentMember } from '../lib/wire/admin-answers.ts'
+import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
 import type { Member, Role } from '../lib/wire/live.ts'
+import { countsOf, memberOf, silentMember } from '../lib/wire/live-member.ts'
 import { srvrField } from '../lib/wire/srvr.ts'
 import { reportedRole, zxidFrom } from './admin-answers.ts'
 import { behindOf, roleOf } from './status.ts'

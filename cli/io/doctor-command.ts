@@ -4,6 +4,7 @@ import type { TLSSocket } from 'node:tls'
 import { parseAddresses } from '../../client/addresses.ts'
 import { ZkError } from '../../client/errors.ts'
 import { openSocket, type TlsOptions } from '../../client/io/sockets.ts'
+import { askAdmin } from '../../lib/base/io/ask.ts'
 import type { Answer } from '../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
 import { parseProperties } from '../../node/config/properties.ts'
@@ -21,7 +22,7 @@ import {
 import { merged, type Report, reportText } from '../doctor/report.ts'
 import { checkQuotas, checkRoot, checkTree, type Servers, unlessDenied } from '../doctor/znodes.ts'
 import { type MemberStatus, UNLOCATED } from '../status.ts'
-import { adminPortOf, askAdmin, ensembleStatus, portFor, tlsOf } from './members.ts'
+import { adminPortOf, ensembleStatus, portFor, tlsOf } from './members.ts'
 import type { ToolWorld } from './tool.ts'
 
 /** A member in trouble may be slow, and so is the first answer of Apache's AdminServer. */

@@ -5,7 +5,7 @@
 import { parseAddresses } from '../../client/addresses.ts'
 import { connect } from '../../client/io/index.ts'
 import { probe } from '../../client/io/sockets.ts'
-import { askJson } from '../../lib/base/io/ask.ts'
+import { askAdmin } from '../../lib/base/io/ask.ts'
 import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
 import type { Settings } from './settings.ts'
 
@@ -87,8 +87,8 @@ function isOf(candidate: Candidate, { id = 0 }: Asked): boolean {
 }
 
 async function reportedPlace({ id, place: { host } }: Asked, port: number): Promise<HostPort[]> {
-  const url = `http://${printHostPort({ host, port })}/commands/configuration`
-  const { server_id: serverId, client_port: clientPort } = (await askJson(url, ADMIN_MS)) ?? {}
+  const answer = await askAdmin(printHostPort({ host, port }), 'configuration', ADMIN_MS)
+  const { server_id: serverId, client_port: clientPort } = answer ?? {}
   return serverId === id && Number(clientPort) > 0 ? [{ host, port: Number(clientPort) }] : []
 }
 

@@ -1,12 +1,12 @@
 /** What our members report about their disk, their memory and a split. Apache's report nothing. */
 import { askWord, type TlsOptions } from '../../client/io/sockets.ts'
 import { shownBytes } from '../../lib/base/amounts.ts'
-import { askJson } from '../../lib/base/io/ask.ts'
+import { ADMIN_MS, askAdmin } from '../../lib/base/io/ask.ts'
+import { readZabState } from '../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../lib/wire/srvr.ts'
 import type { MemberAnswer } from '../status.ts'
 
-export const ADMIN_MS = 2000
 /** A firewall before the AdminServer of a member that serves must not slow `zk status` much. */
 const SERVING_MS = 500
 const TEXT_MAX = 4000
@@ -23,18 +23,19 @@ export async function reportsOf(
   const admin = printHostPort({ host: place.host, port: adminPort })
   const isOut = saysNotServing(srvr)
   const limitMs = isOut || srvr === '' ? ADMIN_MS : SERVING_MS
-  const state = await askJson(`http://${admin}/commands/zabstate`, limitMs)
-  if (state === undefined) {
+  const answer = await askAdmin(admin, 'zabstate', limitMs)
+  if (answer === undefined) {
     const isOurs = srvrField(srvr, 'Zookeeper version')?.includes('zkcluster') === true
     return isOurs ? await reportsOfMntr(place, admin, tls) : {}
   }
-  const shortage = textOf(state['memory_trouble'])
+  const state = readZabState(answer)
+  const shortage = shortened(state.memoryProblem)
   const memory = shortage === undefined ? {} : { memory: { admin, reason: shortage } }
   if (srvr === '') return memory
-  const reason = textOf(state['refusal'] ?? state['decision'])
-  const trouble = textOf(state['disk_trouble'])
-  const setAside = Array.isArray(state['set_aside']) ? state['set_aside'].map(String) : []
-  const split = textOf(state['split'])
+  const reason = shortened(state.refusal ?? state.decision)
+  const trouble = shortened(state.diskProblem)
+  const { setAside } = state
+  const split = shortened(state.split)
   return {
     ...(split === undefined ? {} : { split: { admin, reason: split } }),
     ...(isOut && reason !== undefined ? { refusal: { admin, reason } } : {}),
@@ -59,6 +60,6 @@ async function reportsOfMntr(
   return { unchecked, memory: { admin, server, reason } }
 }
 
-function textOf(value: unknown): string | undefined {
-  return typeof value === 'string' ? value.slice(0, TEXT_MAX) : undefined
+function shortened(text: string | undefined): string | undefined {
+  return text?.slice(0, TEXT_MAX)
 }

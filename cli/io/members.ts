@@ -8,7 +8,6 @@ import {
   type ZkError,
 } from '../../client/io/index.ts'
 import { askWord } from '../../client/io/sockets.ts'
-import { askJson } from '../../lib/base/io/ask.ts'
 import {
   addLine,
   completeMembership,
@@ -33,7 +32,7 @@ import {
   UNLOCATED,
 } from '../status.ts'
 import { type Asked, locate } from './locate.ts'
-import { ADMIN_MS, reportsOf } from './member-reports.ts'
+import { reportsOf } from './member-reports.ts'
 import type { Settings } from './settings.ts'
 
 const CONNECT_MS = 3000
@@ -278,13 +277,4 @@ async function askAll(
       return text === '' ? { ...answer, failure: reason.replace(`${name}: `, '') } : answer
     }),
   )
-}
-
-/** Undefined if there is no AdminServer, or none that can be reached from here. */
-export async function askAdmin(
-  admin: string,
-  command: string,
-  limitMs: number = ADMIN_MS,
-): Promise<Readonly<Record<string, unknown>> | undefined> {
-  return await askJson(`http://${admin}/commands/${command}`, limitMs)
 }

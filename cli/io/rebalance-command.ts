@@ -1,17 +1,18 @@
 /** `zk rebalance`: finds the members and calls their AdminServers for `cli/rebalance.ts`. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseAddresses } from '../../client/addresses.ts'
-import { askToShed } from '../../lib/base/io/ask.ts'
+import { askAdmin, askToShed } from '../../lib/base/io/ask.ts'
 import { type MemberClients, ROUND_PAUSE_MS } from '../../lib/base/rebalance.ts'
 import { shownName } from '../../lib/base/shown.ts'
-import { type Answer, memberOf } from '../../lib/wire/admin-answers.ts'
+import type { Answer } from '../../lib/wire/admin-answers.ts'
 import { parseHostPort, printHostPort } from '../../lib/wire/config-string.ts'
+import { memberOf } from '../../lib/wire/live-member.ts'
 import type { Given, Result } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
 import { type RebalancePorts, rebalance } from '../rebalance.ts'
 import { adminAuth } from './member-commands.ts'
-import { adminPortOf, askAdmin, ensembleStatus, portFor } from './members.ts'
+import { adminPortOf, ensembleStatus, portFor } from './members.ts'
 import type { ToolWorld } from './tool.ts'
 
 /** `host:port` of the AdminServer, by the id of its member. */

@@ -1,7 +1,8 @@
 /** `zk recover`: shows what the disks hold, and tells the members which one is right. */
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { askHttp, askJson } from '../../lib/base/io/ask.ts'
+import { askAdmin, askHttp, commandUrl } from '../../lib/base/io/ask.ts'
+import { type DisksAnswer, readDisks } from '../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { parseReport } from '../../lib/wire/disk-report.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -55,7 +56,7 @@ interface Answer {
   readonly voters: readonly PeerId[]
   /** Members of version 0.2.0 have neither of these. */
   readonly token: string | undefined
-  readonly whyNoRecovery: string | undefined
+  readonly recoveryRefusal: string | undefined
 }
 
 /** What `zk` sees at one time. */
@@ -194,7 +195,7 @@ async function askClientPort(
 }
 
 async function askMode(url: string): Promise<Server | undefined> {
-  const { server_stats: stats, version } = (await askJson(`${url}/commands/srvr`, ANSWER_MS)) ?? {}
+  const { server_stats: stats, version } = (await askAdmin(url, 'srvr', ANSWER_MS)) ?? {}
   const { server_state: mode } = Object(stats) as Record<string, unknown>
   return typeof mode === 'string' ? serverOf(undefined, url, mode, String(version)) : undefined
 }
@@ -210,33 +211,21 @@ function serverOf(
 
 /** Undefined for Apache's members, standalone members and those of version 0.1.0. */
 async function ask(url: string): Promise<Answer | undefined> {
-  const answer = (await askJson(`${url}/commands/disks`, ANSWER_MS)) ?? {}
-  const listOf = (key: string): readonly unknown[] =>
-    Array.isArray(answer[key]) ? answer[key] : []
-  const [first, ...heard] = listOf('disks').flatMap((disk): MemberDisk[] => {
-    const { member, report: text } = Object(disk) as Record<string, unknown>
-    const report = parseReport(String(text))
-    return report === undefined ? [] : [{ member: Number(member), state: 'not reached', report }]
+  const answer = readDisks((await askAdmin(url, 'disks', ANSWER_MS)) ?? {})
+  const [first, ...heard] = answer.disks.flatMap(({ member, report: text }): MemberDisk[] => {
+    const report = parseReport(text)
+    return report === undefined ? [] : [{ member, state: 'not reached', report }]
   })
   if (first === undefined) return undefined
-  const textOf = (key: string): string | undefined =>
-    typeof answer[key] === 'string' ? answer[key] : undefined
-  const setAside = listOf('set_aside').map(String)
-  const own = { ...first, state: stateOf(answer), split: textOf('split'), setAside }
-  return {
-    url,
-    own,
-    heard,
-    voters: listOf('voters').map(Number),
-    token: textOf('token'),
-    whyNoRecovery: textOf('why_no_recovery'),
-  }
+  const { split, setAside, voters, token, recoveryRefusal } = answer
+  const own = { ...first, state: stateOf(answer), split, setAside }
+  return { url, own, heard, voters, token, recoveryRefusal }
 }
 
-function stateOf(answer: Readonly<Record<string, unknown>>): MemberDisk['state'] {
-  if (answer['is_serving'] === true) return answer['is_leader'] === true ? 'leads' : 'serves'
-  if (answer['is_conflict'] === true) return 'waits for you'
-  return answer['is_chosen'] === true ? 'chosen, no quorum' : 'no leader'
+function stateOf({ isServing, isLeader, isConflict, isChosen }: DisksAnswer): MemberDisk['state'] {
+  if (isServing) return isLeader ? 'leads' : 'serves'
+  if (isConflict) return 'waits for you'
+  return isChosen ? 'chosen, no quorum' : 'no leader'
 }
 
 /** What a member says about its own disk is newer than what others have heard. */
@@ -292,9 +281,12 @@ function checkListed(
 }
 
 /** A member that is cut off does not know that Apache's members serve, so `zk` asks them too. */
-function checkObjections({ own, voters, whyNoRecovery }: Answer, servers: readonly Server[]): void {
+function checkObjections(
+  { own, voters, recoveryRefusal }: Answer,
+  servers: readonly Server[],
+): void {
   const refusal = (why: string): CommandError => new CommandError(`Nothing was changed: ${why}`)
-  if (whyNoRecovery !== undefined) throw refusal(whyNoRecovery)
+  if (recoveryRefusal !== undefined) throw refusal(recoveryRefusal)
   if (isServing(own)) return
   const apache = servers
     .filter(({ isApache, mode }) => isApache && (mode === 'leader' || mode === 'follower'))
@@ -310,7 +302,7 @@ async function order(
   const query = new URLSearchParams()
   if (voters !== undefined) query.set('voters', voters.join(','))
   if (token !== undefined) query.set('token', token)
-  const command = `${url}/commands/recover?${query.toString()}`
+  const command = commandUrl(url, `recover?${query.toString()}`)
   const { status, text } = await askHttp(command, RECOVER_MS, adminAuth(settings))
   if (status === 200) return
   const { error } = JSON.parse(text) as { readonly error?: unknown }

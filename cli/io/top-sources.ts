@@ -1,4 +1,7 @@
 /** The data sources of `zk top`: members that it can reach, or a ZkCluster. */
+
+import { askAdmin } from '../../lib/base/io/ask.ts'
+import { readZabState } from '../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import type { Member } from '../../lib/wire/live.ts'
 import { type Figure, type Top, topOf } from '../../lib/wire/top.ts'
@@ -6,15 +9,7 @@ import { UNLOCATED } from '../status.ts'
 import { isMeasured, loadsOf, loadsOfMembers, type MemberLoad, type Sample } from '../top.ts'
 import { LiveFeed } from './live-feed.ts'
 import { type Asked, locate } from './locate.ts'
-import {
-  askAdmin,
-  askSrvr,
-  type Ensemble,
-  findEnsemble,
-  locateFiled,
-  portFor,
-  tlsOf,
-} from './members.ts'
+import { askSrvr, type Ensemble, findEnsemble, locateFiled, portFor, tlsOf } from './members.ts'
 import type { Settings } from './settings.ts'
 
 export interface TopSource {
@@ -108,7 +103,7 @@ async function lookAt(
   ])
   const server = isUnlocated === true ? place.host : printHostPort(place)
   // On a machine with several members, this may be the AdminServer of another one.
-  const isOwn = id === undefined || zabState['myid'] === undefined || zabState['myid'] === id
+  const isOwn = id === undefined || (readZabState(zabState).id ?? id) === id
   return {
     atMs: performance.now(),
     id,

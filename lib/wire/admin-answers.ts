@@ -1,8 +1,8 @@
 /**
- * The state of a member from the answers of its AdminServer, zkcluster's or Apache's, for the
- * dashboard and `zk top`.
+ * Reads the answers of an AdminServer, zkcluster's or Apache's. Any field may be absent: Apache and
+ * earlier releases have fewer, and so has a member that does not serve.
  */
-import type { Member, Role } from './live.ts'
+import type { PeerId } from './ids.ts'
 import { type Mode, parseMode } from './srvr.ts'
 
 export type Answer = Readonly<Record<string, unknown>>
@@ -15,172 +15,126 @@ export interface AdminAnswers {
   readonly disk?: Answer
 }
 
-/** The facts about a member that the configuration contains. */
-export type KnownMember = Pick<Member, 'id' | 'isVoter' | 'address' | 'admin'>
-
-const FLUSH = 'sync_processor_queue_flush_time_ms'
-
-/** Number of requests and flushes up to a point in time. */
-export interface Counts {
-  readonly atMs: number
-  readonly reads: number
-  readonly writes: number
-  readonly flushes: number
-  readonly flushesMs: number
-}
-
-/** The state of a member that does not answer. */
-export function silentMember(known: KnownMember, role: Role, refusal: string | null): Member {
-  return {
-    ...known,
-    role,
-    zxid: null,
-    epoch: null,
-    isSynced: false,
-    refusal,
-    connections: null,
-    sessions: null,
-    znodes: null,
-    dataBytes: null,
-    readsPerSecond: null,
-    writesPerSecond: null,
-    latencyMs: { average: null, p99: null },
-    fsyncMs: { p99: null },
-    eventLoopMs: { p99: null },
-    disk: { freeBytes: null, sizeBytes: null },
-    uptimeMs: null,
-  }
-}
-
-/** Between the counts `before` and `now`, the requests per second are measured. */
-export function memberOf(
-  known: KnownMember,
-  { monitor, zabState, disk: volume = {} }: AdminAnswers,
-  before: Counts | undefined,
-  now: Counts | undefined,
-): Member {
-  const refusal = textOf(zabState['refusal'])
-  const disk = {
-    freeBytes: numberOf(volume['free_bytes']),
-    sizeBytes: numberOf(volume['size_bytes']),
-  }
-  const folders = [zabState['set_aside']].flat().filter(folder => typeof folder === 'string')
-  const diskTrouble = textOf(zabState['disk_trouble'])
-  const memoryTrouble = textOf(zabState['memory_trouble'])
-  const split = textOf(zabState['split'])
-  const news = {
-    ...(split === null ? {} : { split }),
-    ...(folders.length === 0 ? {} : { setAside: folders }),
-    ...(diskTrouble === null ? {} : { diskTrouble }),
-    ...(memoryTrouble === null ? {} : { memoryTrouble }),
-  }
-  const role = roleOf(monitor)
-  if (role === 'looking') return { ...silentMember(known, role, refusal), ...news, disk }
-  const [, phase] = peerState(monitor)
-  const lagSeconds = numberOf(monitor['nodejs_eventloop_lag_p99_seconds'])
-  return {
-    ...known,
-    role,
-    zxid: textOf(zabState['last_zxid']),
-    epoch: numberOf(zabState['zab_epoch']),
-    isSynced: phase === undefined || phase === 'broadcast',
-    refusal,
-    ...news,
-    connections: numberOf(monitor['num_alive_connections']),
-    sessions: numberOf(monitor['global_sessions']),
-    znodes: numberOf(monitor['znode_count']),
-    dataBytes: numberOf(monitor['approximate_data_size']),
-    watches: numberOf(monitor['watch_count']),
-    ephemerals: numberOf(monitor['ephemerals_count']),
-    ...memoryOf(monitor),
-    readsPerSecond: rateOf('reads', before, now),
-    writesPerSecond: rateOf('writes', before, now),
-    latencyMs: { average: numberOf(monitor['avg_latency']), p99: latencyOf(monitor) },
-    fsyncMs: { p99: quantileOf(monitor, FLUSH), ...recentFlush(before, now) },
-    eventLoopMs: { p99: lagSeconds === null ? null : Math.round(lagSeconds * 1e4) / 10 },
-    disk,
-    uptimeMs: numberOf(monitor['uptime']),
-  }
-}
-
-/** Undefined: the member does not serve. */
-export function countsOf(monitor: Answer, atMs: number): Counts | undefined {
-  if (roleOf(monitor) === 'looking') return undefined
-  const [reads, writes] = [countOf(monitor, 'readlatency'), countOf(monitor, 'updatelatency')]
-  const flushesMs = numberOf(monitor[`${FLUSH}_sum`] ?? monitor[`sum_${FLUSH}`]) ?? 0
-  return { atMs, reads, writes, flushes: countOf(monitor, FLUSH), flushesMs }
-}
-
-function recentFlush(before: Counts | undefined, now: Counts | undefined): { recent?: number } {
-  if (before === undefined || now === undefined || now.flushes <= before.flushes) return {}
-  return { recent: (now.flushesMs - before.flushesMs) / (now.flushes - before.flushes) }
-}
-
-function memoryOf(monitor: Answer): Pick<Member, 'memory'> {
-  const bytes = (name: string): number | null => numberOf(monitor[`memory_${name}_bytes`])
-  const [limitBytes, treeBytes, treeMaxBytes] = [bytes('limit'), bytes('used'), bytes('refusal')]
-  if (limitBytes === null || treeBytes === null || treeMaxBytes === null) return {}
-  const [clientsBytes, clientsMaxBytes] = [bytes('clients'), bytes('clients_max')]
-  return { memory: { limitBytes, treeBytes, treeMaxBytes, clientsBytes, clientsMaxBytes } }
-}
-
-const ROLES: Readonly<Record<string, Role>> = {
-  standalone: 'leading',
-  leader: 'leading',
-  follower: 'following',
-  observer: 'observing',
-}
-
 /** Undefined: the member does not serve. */
 export function monitorMode(monitor: Answer): Mode | undefined {
   return parseMode(monitor['server_state'])
 }
 
-/** A member without a mode, or a read-only one, has no leader. */
-export function roleOfMode(mode: Mode | undefined): Role {
-  return ROLES[mode ?? ''] ?? 'looking'
+/** The 99th percentile of a metric. Its name depends on the metrics provider. */
+export function monitorP99(monitor: Answer, name: string): number | undefined {
+  return asNumber(monitor[`${name}{quantile="0.99"}`]) ?? asNumber(monitor[`p99_${name}`])
 }
 
-function roleOf(monitor: Answer): Role {
-  return roleOfMode(monitorMode(monitor))
+/** The answer to `zabstate`. */
+export interface ZabState {
+  readonly id: PeerId | undefined
+  /** It is in the broadcast phase. */
+  readonly isServing: boolean
+  readonly isVoting: boolean
+  readonly lastZxid: string | undefined
+  readonly epoch: number | undefined
+  /** Why it stays out of the ensemble. */
+  readonly refusal: string | undefined
+  /** A recovery has chosen this member, and waits for a quorum. */
+  readonly decision: string | undefined
+  /** What it hears of a second ensemble. */
+  readonly split: string | undefined
+  /** Folders with data that it has set aside. */
+  readonly setAside: readonly string[]
+  readonly diskProblem: string | undefined
+  readonly memoryProblem: string | undefined
 }
 
-/** Parses `leading - broadcast`. Standalone members do not report it. */
-function peerState(monitor: Answer): readonly string[] {
-  return textOf(monitor['peer_state'])?.split(' - ') ?? []
+export function readZabState(answer: Answer): ZabState {
+  return {
+    id: asNumber(answer['myid']),
+    isServing: answer['zabstate'] === 'broadcast' && answer['error'] === null,
+    isVoting: answer['voting'] === true,
+    lastZxid: asText(answer['last_zxid']),
+    epoch: asNumber(answer['zab_epoch']),
+    refusal: asText(answer['refusal']),
+    decision: asText(answer['decision']),
+    split: asText(answer['split']),
+    setAside: asList(answer['set_aside'], asText),
+    diskProblem: asText(answer['disk_trouble']),
+    memoryProblem: asText(answer['memory_trouble']),
+  }
 }
 
-function latencyOf(monitor: Answer): number | null {
-  const all = ['readlatency', 'updatelatency']
-    .map(name => quantileOf(monitor, name))
-    .filter(value => value !== null)
-  return all.length === 0 ? null : Math.max(...all)
+/** The answer to `disks`, a command that Apache lacks. */
+export interface DisksAnswer {
+  readonly id: PeerId | undefined
+  readonly isServing: boolean
+  readonly isLeader: boolean
+  /** It waits for an administrator's decision between histories. */
+  readonly isConflict: boolean
+  /** A recovery has chosen this member. */
+  readonly isChosen: boolean
+  readonly split: string | undefined
+  readonly setAside: readonly string[]
+  readonly voters: readonly PeerId[]
+  /** 0: the disk knows no recovery. */
+  readonly epochRecovered: number
+  /** Stands for this state in a `recover` command. */
+  readonly token: string | undefined
+  readonly recoveryRefusal: string | undefined
+  /** The member's own disk, then those that it has heard of. */
+  readonly disks: readonly ListedDisk[]
 }
 
-/** Of 99 %. The names of metrics depend on the metrics provider. */
-function quantileOf(monitor: Answer, name: string): number | null {
-  return numberOf(monitor[`${name}{quantile="0.99"}`] ?? monitor[`p99_${name}`])
+interface ListedDisk {
+  readonly member: PeerId
+  readonly znodes: number
+  readonly zxid: string | undefined
+  readonly lastWrite: string | undefined
+  readonly ensembleId: string
+  /** For `parseReport`. */
+  readonly report: string
 }
 
-/** Apache omits a counter until it is first incremented. */
-function countOf(monitor: Answer, name: string): number {
-  return numberOf(monitor[`${name}_count`] ?? monitor[`cnt_${name}`]) ?? 0
+export function readDisks(answer: Answer): DisksAnswer {
+  return {
+    id: asNumber(answer['myid']),
+    isServing: answer['is_serving'] === true,
+    isLeader: answer['is_leader'] === true,
+    isConflict: answer['is_conflict'] === true,
+    isChosen: answer['is_chosen'] === true,
+    split: asText(answer['split']),
+    setAside: asList(answer['set_aside'], asText),
+    voters: asList(answer['voters'], asNumber),
+    epochRecovered: asNumber(answer['epoch_recovered']) ?? 0,
+    token: asText(answer['token']),
+    recoveryRefusal: asText(answer['why_no_recovery']),
+    disks: asList(answer['disks'], asDisk),
+  }
 }
 
-function rateOf(
-  kind: 'reads' | 'writes',
-  before: Counts | undefined,
-  now: Counts | undefined,
-): number | null {
-  if (before === undefined || now === undefined || now.atMs <= before.atMs) return null
-  // `srst` resets the counts.
-  return (Math.max(0, now[kind] - before[kind]) * 1000) / (now.atMs - before.atMs)
+function asDisk(value: unknown): ListedDisk | undefined {
+  const disk = Object(value) as Answer
+  const member = asNumber(disk['member'])
+  if (member === undefined) return undefined
+  return {
+    member,
+    znodes: asNumber(disk['znodes']) ?? 0,
+    zxid: asText(disk['zxid']),
+    lastWrite: asText(disk['last_write']),
+    ensembleId: asText(disk['ensemble_id']) ?? '',
+    report: asText(disk['report']) ?? '',
+  }
 }
 
-function numberOf(value: unknown): number | null {
-  return typeof value === 'number' && Number.isFinite(value) ? value : null
+/** Numbers may arrive as text, even as `NaN`. */
+export function asNumber(value: unknown): number | undefined {
+  const number = asText(value) === undefined ? value : Number(value)
+  return typeof number === 'number' && Number.isFinite(number) ? number : undefined
 }
 
-function textOf(value: unknown): string | null {
-  return typeof value === 'string' && value !== '' ? value : null
+/** Empty text counts as absent. */
+export function asText(value: unknown): string | undefined {
+  return typeof value === 'string' && value !== '' ? value : undefined
+}
+
+/** The items that `read` accepts. */
+export function asList<T>(value: unknown, read: (item: unknown) => T | undefined): readonly T[] {
+  return Array.isArray(value) ? value.map(read).filter(item => item !== undefined) : []
 }

@@ -3,7 +3,15 @@
 import { defined } from '../../lib/base/defined.ts'
 import { askHttp, askJson, askPlainWord, askToShed } from '../../lib/base/io/ask.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
-import { monitorMode } from '../../lib/wire/admin-answers.ts'
+import {
+  type Answer,
+  asList,
+  asNumber,
+  monitorMode,
+  monitorP99,
+  readDisks,
+  readZabState,
+} from '../../lib/wire/admin-answers.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
@@ -30,8 +38,6 @@ interface MemberPorts {
 const TIMEOUT_MS = 2000
 const COMMAND_TIMEOUT_MS = 10_000
 
-type Facts = Readonly<Record<string, unknown>>
-
 export class MemberClient implements EnsembleApi {
   readonly #ports: MemberPorts
 
@@ -42,9 +48,9 @@ export class MemberClient implements EnsembleApi {
   async describe(host: string): Promise<MemberAnswer | undefined> {
     try {
       const [pod, zab, monitor] = await Promise.all([
-        this.#facts(host, '/pod'),
-        this.#facts(host, '/commands/zabstate'),
-        this.#facts(host, '/commands/monitor'),
+        this.#get(host, '/pod'),
+        this.#get(host, '/commands/zabstate'),
+        this.#get(host, '/commands/monitor'),
       ])
       // Last, because this connection would count among the client connections.
       const conf = await askPlainWord(host, this.#ports.client, 'conf', TIMEOUT_MS)
@@ -60,11 +66,11 @@ export class MemberClient implements EnsembleApi {
     return `http://${printHostPort({ host, port: this.#ports.admin })}${path}`
   }
 
-  async #facts(host: string, path: string): Promise<Facts> {
+  async #get(host: string, path: string): Promise<Answer> {
     const { status, text } = await askHttp(this.#url(host, path), TIMEOUT_MS)
     if (status !== 200) return {}
-    const facts: unknown = JSON.parse(text)
-    return typeof facts === 'object' && facts !== null ? (facts as Facts) : {}
+    const answer: unknown = JSON.parse(text)
+    return typeof answer === 'object' && answer !== null ? (answer as Answer) : {}
   }
 
   reconfig(host: string, as: Credentials, change: Reconfiguration): Promise<ReconfigOutcome> {
@@ -81,7 +87,7 @@ export class MemberClient implements EnsembleApi {
   }
 
   async describeDisk(host: string): Promise<DiskAnswer | undefined> {
-    return diskOf((await askJson(this.#url(host, '/commands/disks'), TIMEOUT_MS)) ?? {})
+    return ownDisk((await askJson(this.#url(host, '/commands/disks'), TIMEOUT_MS)) ?? {})
   }
 
   recover(
@@ -131,82 +137,64 @@ function errorIn(body: string): string | undefined {
 
 /** Undefined if the answers do not contain the member's id. */
 export function answerOf(
-  pod: Facts,
-  zab: Facts,
-  monitor: Facts,
+  pod: Answer,
+  zabState: Answer,
+  monitor: Answer,
   conf: string,
 ): MemberAnswer | undefined {
-  const id = numberOf(zab['myid']) ?? numberOf(pod['id'])
+  const zab = readZabState(zabState)
+  const id = zab.id ?? asNumber(pod['id'])
   if (id === undefined) return undefined
-  const isServing = zab['zabstate'] === 'broadcast' && zab['error'] === null
-  const role = isServing ? roleOf(monitorMode(monitor)) : 'looking'
+  const role = zab.isServing ? roleOf(monitorMode(monitor)) : 'looking'
   return {
     id,
     role,
-    isServing: isServing && role !== 'looking',
-    isVoting: zab['voting'] === true,
+    isServing: zab.isServing && role !== 'looking',
+    isVoting: zab.isVoting,
     // A member that does not serve still knows the last zxid on its disk.
-    zxid: zxidOf(zab['last_zxid'] ?? pod['zxid']),
+    zxid: zxidOf(zab.lastZxid ?? pod['zxid']),
     version: typeof monitor['version'] === 'string' ? versionOf(monitor['version']) : '',
-    membership: isServing ? membershipOf(conf) : undefined,
+    membership: zab.isServing ? membershipOf(conf) : undefined,
     lastSeenConfig: zxidIn(pod['lastSeenConfig']),
     leader: role === 'leader' ? leaderOf(monitor) : undefined,
-    connections: numberOf(monitor['num_alive_connections']) ?? 0,
-    readLatencyMs:
-      numberOf(monitor['readlatency{quantile="0.99"}']) ?? numberOf(monitor['p99_readlatency']),
+    connections: asNumber(monitor['num_alive_connections']) ?? 0,
+    readLatencyMs: monitorP99(monitor, 'readlatency'),
     settings: typeof pod['settings'] === 'string' ? pod['settings'] : undefined,
     ...(pod['confinesUsers'] === true && { confinesUsers: true }),
-    loginRevision: numberOf(pod['loginRevision']),
+    loginRevision: asNumber(pod['loginRevision']),
     room: roomOf(pod),
     // The rest is a command for members on machines.
-    refusal: textOf(zab['refusal'])?.split(' To decide:')[0],
-    split: textOf(zab['split'])?.split('. To ')[0],
-    memoryTrouble: textOf(zab['memory_trouble']),
-    setAside: listOf(zab['set_aside']).flatMap(folder => textOf(folder) ?? []),
+    refusal: zab.refusal?.split(' To decide:')[0],
+    split: zab.split?.split('. To ')[0],
+    memoryTrouble: zab.memoryProblem,
+    setAside: zab.setAside,
     ...(pod['calledBy'] === undefined ? {} : { shadow: shadowOf(pod, monitor) }),
   }
 }
 
-function shadowOf(pod: Facts, monitor: Facts): ShadowAnswer {
+function shadowOf(pod: Answer, monitor: Answer): ShadowAnswer {
   return {
-    calledBy: listOf(pod['calledBy']).flatMap(id => numberOf(id) ?? []),
+    calledBy: asList(pod['calledBy'], asNumber),
     hasComparedDigests: pod['hasComparedDigests'] === true,
-    digestMismatches: numberOf(monitor['digest_mismatches_count']) ?? 0,
-    treeBytes: numberOf(monitor['memory_used_bytes']) ?? 0,
+    digestMismatches: asNumber(monitor['digest_mismatches_count']) ?? 0,
+    treeBytes: asNumber(monitor['memory_used_bytes']) ?? 0,
   }
 }
 
-/** The member's own disk is the first in its list. */
-function diskOf(facts: Facts): DiskAnswer | undefined {
-  const id = numberOf(facts['myid'])
-  const own = (listOf(facts['disks'])[0] ?? {}) as Facts
-  if (id === undefined || numberOf(own['member']) !== id) return undefined
-  return {
-    id,
-    znodes: numberOf(own['znodes']) ?? 0,
-    zxid: zxidOf(own['zxid']),
-    lastWrite: textOf(own['last_write']),
-    ensembleId: textOf(own['ensemble_id']) ?? '',
-    epochRecovered: numberOf(facts['epoch_recovered']) ?? 0,
-    voters: listOf(facts['voters']).flatMap(voter => numberOf(voter) ?? []),
-    isConflict: facts['is_conflict'] === true,
-    token: textOf(facts['token']),
-  }
+function ownDisk(answer: Answer): DiskAnswer | undefined {
+  const { id, disks, epochRecovered, voters, isConflict, token } = readDisks(answer)
+  const [own] = disks
+  if (own === undefined || own.member !== id) return undefined
+  const { znodes, lastWrite, ensembleId } = own
+  const zxid = zxidOf(own.zxid)
+  return { id, znodes, zxid, lastWrite, ensembleId, epochRecovered, voters, isConflict, token }
 }
 
-function textOf(value: unknown): string | undefined {
-  return typeof value === 'string' ? value : undefined
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? value : []
-}
-
-function roomOf(pod: Facts): DiskRoom | undefined {
-  const freeBytes = numberOf(pod['freeBytes'])
-  const snapshotBytes = numberOf(pod['snapshotBytes'])
+function roomOf(pod: Answer): DiskRoom | undefined {
+  const freeBytes = asNumber(pod['freeBytes'])
+  const snapshotBytes = asNumber(pod['snapshotBytes'])
   if (freeBytes === undefined || snapshotBytes === undefined) return undefined
-  const logFreeBytes = numberOf(pod['logFreeBytes'])
+  const logFreeBytes = asNumber(pod['logFreeBytes'])
   const room = { freeBytes, snapshotBytes }
   return logFreeBytes === undefined ? room : { ...room, logFreeBytes }
 }
@@ -215,20 +203,14 @@ function roleOf(state: Mode | undefined): MemberRole {
   return state === 'leader' || state === 'follower' || state === 'observer' ? state : 'looking'
 }
 
-function leaderOf(monitor: Facts): LeaderAnswer {
-  const count = (name: string): number => numberOf(monitor[name]) ?? 0
+function leaderOf(monitor: Answer): LeaderAnswer {
+  const count = (name: string): number => asNumber(monitor[name]) ?? 0
   return {
     syncedFollowers: count('synced_followers'),
     syncedNonVotingFollowers: count('synced_non_voting_followers'),
     syncedObservers: count('synced_observers'),
     leadingForMs: count('leader_uptime'),
   }
-}
-
-/** Numbers may arrive as text, even as `NaN`. */
-function numberOf(value: unknown): number | undefined {
-  const number = typeof value === 'string' ? Number(value) : value
-  return typeof number === 'number' && Number.isFinite(number) ? number : undefined
 }
 
 function zxidOf(text: unknown): Zxid {

@@ -1,7 +1,7 @@
 /** Talks to the old ensemble of a migration, with `srvr`, short sessions and the AdminServer. */
 
 import { messageOf } from '../../../lib/base/error-message.ts'
-import { askJson } from '../../../lib/base/io/ask.ts'
+import { askAdmin } from '../../../lib/base/io/ask.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import { CONFIG_PATH } from '../../../lib/wire/paths.ts'
@@ -117,7 +117,7 @@ async function mayWriteConfig(zk: ZkClient, signal: AbortSignal): Promise<boolea
 async function askKeys(admin: HostPort): Promise<OldSettings> {
   const [file, properties, configuration] = await Promise.all(
     ['initial_configuration', 'system_properties', 'configuration'].map(command =>
-      askJson(`http://${printHostPort(admin)}/commands/${command}`, ANSWER_MS),
+      askAdmin(printHostPort(admin), command, ANSWER_MS),
     ),
   )
   if (!file || !properties || !configuration) return {}

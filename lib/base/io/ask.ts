@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { connect, type Socket } from 'node:net'
 
+export const ADMIN_MS = 2000
 const ANSWER_MAX_BYTES = 4 << 20
 const SHED_MS = 10_000
 
@@ -72,6 +73,20 @@ export async function askHttp(
     if (text.length > ANSWER_MAX_BYTES) throw new Error('the answer has no end')
   }
   return { status: response.statusCode ?? 0, text }
+}
+
+/** `admin` is the `host:port` of an AdminServer, or its URL. */
+export function commandUrl(admin: string, command: string): string {
+  return `${admin.includes('://') ? admin : `http://${admin}`}/commands/${command}`
+}
+
+/** Undefined if there is no AdminServer, or none that can be reached from here. */
+export function askAdmin(
+  admin: string,
+  command: string,
+  limitMs: number = ADMIN_MS,
+): ReturnType<typeof askJson> {
+  return askJson(commandUrl(admin, command), limitMs)
 }
 
 /** The JSON object at `url`. Undefined after any failure, or with a status other than 200. */

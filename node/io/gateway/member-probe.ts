@@ -5,18 +5,17 @@
 
 import { askJson, askPlainWord } from '../../../lib/base/io/ask.ts'
 import { hostAndPort } from '../../../lib/base/java-format.ts'
+import { type AdminAnswers, type Answer, readZabState } from '../../../lib/wire/admin-answers.ts'
+import { ANY_HOST, isAnyHost } from '../../../lib/wire/config-string.ts'
+import { type Member, NO_ADMIN_SERVER, type Role } from '../../../lib/wire/live.ts'
 import {
-  type AdminAnswers,
-  type Answer,
   type Counts,
   countsOf,
   type KnownMember,
   memberOf,
   roleOfMode,
   silentMember,
-} from '../../../lib/wire/admin-answers.ts'
-import { ANY_HOST, isAnyHost } from '../../../lib/wire/config-string.ts'
-import { type Member, NO_ADMIN_SERVER, type Role } from '../../../lib/wire/live.ts'
+} from '../../../lib/wire/live-member.ts'
 import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
 import { runCommand } from '../../admin/commands.ts'
 import type { AdminView, HostAndPort, MemberView } from '../../admin/view.ts'
@@ -123,7 +122,7 @@ export class MemberProbe {
     )
     // With several members on one machine, another one may listen there. Without a leader, only
     // `disk` tells its id.
-    const isOwn = [zabState?.['myid'], disk?.['server_id']].every(
+    const isOwn = [readZabState(zabState ?? {}).id, disk?.['server_id']].every(
       id => id === undefined || id === known.id,
     )
     const wasLate = this.#late.delete(known.id)

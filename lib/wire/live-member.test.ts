@@ -1,6 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Answer, countsOf, memberOf, silentMember } from './admin-answers.ts'
+import type { Answer } from './admin-answers.ts'
+import { countsOf, memberOf, silentMember } from './live-member.ts'
 
 const KNOWN = { id: 2, isVoter: true, address: 'b:2181', admin: 'http://b:8080' }
 const ZAB: Answer = { myid: 2, last_zxid: '0x500000007', zab_epoch: 5 }

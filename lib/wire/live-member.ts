@@ -1,0 +1,171 @@
+/**
+ * The state of a member from the answers of its AdminServer, zkcluster's or Apache's, for the
+ * dashboard and `zk top`.
+ */
+
+import { defined } from '../base/defined.ts'
+import {
+  type AdminAnswers,
+  type Answer,
+  asNumber,
+  asText,
+  monitorMode,
+  monitorP99,
+  readZabState,
+} from './admin-answers.ts'
+import type { Member, Role } from './live.ts'
+import type { Mode } from './srvr.ts'
+
+/** The facts about a member that the configuration contains. */
+export type KnownMember = Pick<Member, 'id' | 'isVoter' | 'address' | 'admin'>
+
+const FLUSH = 'sync_processor_queue_flush_time_ms'
+
+/** Number of requests and flushes up to a point in time. */
+export interface Counts {
+  readonly atMs: number
+  readonly reads: number
+  readonly writes: number
+  readonly flushes: number
+  readonly flushesMs: number
+}
+
+/** The state of a member that does not answer. */
+export function silentMember(known: KnownMember, role: Role, refusal: string | null): Member {
+  return {
+    ...known,
+    role,
+    zxid: null,
+    epoch: null,
+    isSynced: false,
+    refusal,
+    connections: null,
+    sessions: null,
+    znodes: null,
+    dataBytes: null,
+    readsPerSecond: null,
+    writesPerSecond: null,
+    latencyMs: { average: null, p99: null },
+    fsyncMs: { p99: null },
+    eventLoopMs: { p99: null },
+    disk: { freeBytes: null, sizeBytes: null },
+    uptimeMs: null,
+  }
+}
+
+/** Between the counts `before` and `now`, the requests per second are measured. */
+export function memberOf(
+  known: KnownMember,
+  { monitor, zabState, disk: volume = {} }: AdminAnswers,
+  before: Counts | undefined,
+  now: Counts | undefined,
+): Member {
+  const zab = readZabState(zabState)
+  const refusal = zab.refusal ?? null
+  const disk = {
+    freeBytes: numberOf(volume['free_bytes']),
+    sizeBytes: numberOf(volume['size_bytes']),
+  }
+  const alerts = defined({
+    split: zab.split,
+    setAside: zab.setAside.length === 0 ? undefined : zab.setAside,
+    diskTrouble: zab.diskProblem,
+    memoryTrouble: zab.memoryProblem,
+  })
+  const role = roleOf(monitor)
+  if (role === 'looking') return { ...silentMember(known, role, refusal), ...alerts, disk }
+  const [, phase] = peerState(monitor)
+  const lagSeconds = numberOf(monitor['nodejs_eventloop_lag_p99_seconds'])
+  return {
+    ...known,
+    role,
+    zxid: zab.lastZxid ?? null,
+    epoch: zab.epoch ?? null,
+    isSynced: phase === undefined || phase === 'broadcast',
+    refusal,
+    ...alerts,
+    connections: numberOf(monitor['num_alive_connections']),
+    sessions: numberOf(monitor['global_sessions']),
+    znodes: numberOf(monitor['znode_count']),
+    dataBytes: numberOf(monitor['approximate_data_size']),
+    watches: numberOf(monitor['watch_count']),
+    ephemerals: numberOf(monitor['ephemerals_count']),
+    ...memoryOf(monitor),
+    readsPerSecond: rateOf('reads', before, now),
+    writesPerSecond: rateOf('writes', before, now),
+    latencyMs: { average: numberOf(monitor['avg_latency']), p99: latencyOf(monitor) },
+    fsyncMs: { p99: monitorP99(monitor, FLUSH) ?? null, ...recentFlush(before, now) },
+    eventLoopMs: { p99: lagSeconds === null ? null : Math.round(lagSeconds * 1e4) / 10 },
+    disk,
+    uptimeMs: numberOf(monitor['uptime']),
+  }
+}
+
+/** Undefined: the member does not serve. */
+export function countsOf(monitor: Answer, atMs: number): Counts | undefined {
+  if (roleOf(monitor) === 'looking') return undefined
+  const [reads, writes] = [countOf(monitor, 'readlatency'), countOf(monitor, 'updatelatency')]
+  const flushesMs = numberOf(monitor[`${FLUSH}_sum`] ?? monitor[`sum_${FLUSH}`]) ?? 0
+  return { atMs, reads, writes, flushes: countOf(monitor, FLUSH), flushesMs }
+}
+
+function recentFlush(before: Counts | undefined, now: Counts | undefined): { recent?: number } {
+  if (before === undefined || now === undefined || now.flushes <= before.flushes) return {}
+  return { recent: (now.flushesMs - before.flushesMs) / (now.flushes - before.flushes) }
+}
+
+function memoryOf(monitor: Answer): Pick<Member, 'memory'> {
+  const bytes = (name: string): number | null => numberOf(monitor[`memory_${name}_bytes`])
+  const [limitBytes, treeBytes, treeMaxBytes] = [bytes('limit'), bytes('used'), bytes('refusal')]
+  if (limitBytes === null || treeBytes === null || treeMaxBytes === null) return {}
+  const [clientsBytes, clientsMaxBytes] = [bytes('clients'), bytes('clients_max')]
+  return { memory: { limitBytes, treeBytes, treeMaxBytes, clientsBytes, clientsMaxBytes } }
+}
+
+const ROLES: Readonly<Record<string, Role>> = {
+  standalone: 'leading',
+  leader: 'leading',
+  follower: 'following',
+  observer: 'observing',
+}
+
+/** A member without a mode, or a read-only one, has no leader. */
+export function roleOfMode(mode: Mode | undefined): Role {
+  return ROLES[mode ?? ''] ?? 'looking'
+}
+
+function roleOf(monitor: Answer): Role {
+  return roleOfMode(monitorMode(monitor))
+}
+
+/** Parses `leading - broadcast`. Standalone members do not report it. */
+function peerState(monitor: Answer): readonly string[] {
+  return asText(monitor['peer_state'])?.split(' - ') ?? []
+}
+
+function latencyOf(monitor: Answer): number | null {
+  const all = ['readlatency', 'updatelatency']
+    .map(name => monitorP99(monitor, name))
+    .filter(value => value !== undefined)
+  return all.length === 0 ? null : Math.max(...all)
+}
+
+/** Apache omits a counter until it is first incremented. */
+function countOf(monitor: Answer, name: string): number {
+  return numberOf(monitor[`${name}_count`] ?? monitor[`cnt_${name}`]) ?? 0
+}
+
+function rateOf(
+  kind: 'reads' | 'writes',
+  before: Counts | undefined,
+  now: Counts | undefined,
+): number | null {
+  if (before === undefined || now === undefined || now.atMs <= before.atMs) return null
+  // `srst` resets the counts.
+  return (Math.max(0, now[kind] - before[kind]) * 1000) / (now.atMs - before.atMs)
+}
+
+/** JSON has no undefined. */
+function numberOf(value: unknown): number | null {
+  return asNumber(value) ?? null
+}
