@@ -24,7 +24,7 @@ export interface Unchecked {
 }
 
 /** What a member says about its disk, also while it serves. */
-export interface DiskNews {
+export interface DiskStatus {
   readonly admin: string
   /** Folders with data that was set aside. */
   readonly setAside: readonly string[]
@@ -44,7 +44,7 @@ export interface MemberAnswer {
   /** Why the member cannot be reached. */
   readonly failure?: string | undefined
   readonly refusal?: Refusal | undefined
-  readonly disk?: DiskNews | undefined
+  readonly disk?: DiskStatus | undefined
   /** What the member refuses for lack of memory. */
   readonly memory?: Shortage | undefined
   readonly unchecked?: Unchecked | undefined
@@ -67,7 +67,7 @@ export interface MemberStatus {
   readonly behind: number | undefined
   readonly connections: number | undefined
   readonly refusal: Refusal | undefined
-  readonly disk?: DiskNews | undefined
+  readonly disk?: DiskStatus | undefined
   /** What the member refuses for lack of memory. */
   readonly memory?: Shortage | undefined
   readonly unchecked?: Unchecked | undefined
@@ -117,7 +117,7 @@ export function behindOf(own: bigint | undefined, leader: bigint | undefined): n
 }
 
 /** Facts that the answers do not contain. */
-export interface Circumstances {
+export interface StatusContext {
   /** The voters as the leader states them. A file may be older than a reconfig or a recovery. */
   readonly voterIds?: readonly number[] | undefined
   /** The ensemble has a hierarchical quorum, so majorities do not count. */
@@ -135,7 +135,7 @@ export interface Circumstances {
 
 export function judge(
   answers: readonly MemberAnswer[],
-  { hasGroups = false, gap: givenGap, isRefusing = false, voterIds }: Circumstances = {},
+  { hasGroups = false, gap: givenGap, isRefusing = false, voterIds }: StatusContext = {},
 ): EnsembleStatus {
   const leader = answers.find(answer => ['leader', 'standalone'].includes(roleOf(answer)))
   const split = splitOf(answers)
@@ -227,14 +227,14 @@ export function statusText(status: EnsembleStatus): string {
       `The member of the AdminServer ${admin} stays out because of its disk: ${shownName(reason)}`,
     ]
   })
-  const news = members.flatMap(({ disk }) => (disk === undefined ? [] : newsText(disk)))
+  const diskLines = members.flatMap(({ disk }) => (disk === undefined ? [] : diskText(disk)))
   const shortages = members.flatMap(({ memory }) =>
     memory === undefined ? [] : [shortageText(memory)],
   )
   return [
     ...lines,
     '',
-    ...new Set([...refusals, ...news, ...shortages, ...uncheckedText(members)]),
+    ...new Set([...refusals, ...diskLines, ...shortages, ...uncheckedText(members)]),
     quorumText(status),
   ].join('\n')
 }
@@ -252,7 +252,7 @@ export function shortageText({ admin, server, reason }: Shortage): string {
   return `The member ${member} is short of memory: ${shownName(reason)}`
 }
 
-function newsText({ admin, setAside, trouble }: DiskNews): readonly string[] {
+function diskText({ admin, setAside, trouble }: DiskStatus): readonly string[] {
   const facts = [
     ...setAside.map(
       folder => `has set data aside in ${folder}; delete it when you have looked at it`,

@@ -5,7 +5,7 @@ import { shownName } from '../lib/base/shown.ts'
 import { FIGURES, type Figure, type Rates, shownPath, type Top } from '../lib/wire/top.ts'
 import { tableOf } from './table.ts'
 
-/** The room that names need beside the figures. A narrow terminal shows fewer figures. */
+/** The width that names need beside the figures. A narrow terminal shows fewer figures. */
 const WIDE_COLUMNS = 100
 
 /** At most `rows` lines, each table after an empty one. */

@@ -13,7 +13,7 @@ const REPORT_SHARE = 0.3
 /** The share of the timeout between two probes of a guarded session. */
 const PROBE_SHARE = 0.1
 /** The share of the timeout for which a guarded session waits for a silent server. */
-const PATIENCE_SHARE = 0.3
+const SILENCE_SHARE = 0.3
 /** Of the requests within this share of the timeout, only one is remembered. */
 const SAMPLE_SHARE = 0.02
 
@@ -92,7 +92,7 @@ export class Contact {
   /** A guarded session leaves a silent server early, so that another one can confirm it in time. */
   giveUpAtMs(heardMs: number, timeoutMs: number): number {
     if (!this.isGuarded || this.#xid === 0) return NEVER
-    return Math.max(heardMs, this.#xidMs) + timeoutMs * PATIENCE_SHARE
+    return Math.max(heardMs, this.#xidMs) + timeoutMs * SILENCE_SHARE
   }
 
   /** A server has accepted the session, for which it has asked the leader. */

@@ -128,7 +128,7 @@ export class Session {
   #greetedMs = 0
   #session: Credentials | undefined = undefined
   /** This connection asks for a temporary session on a server without a quorum. */
-  #isGuest = false
+  #isTemporarySession = false
   #isReadOnly = false
   #timeoutMs: number
   #lastZxid = 0n
@@ -205,9 +205,9 @@ export class Session {
     this.#connection.open(nowMs)
     // With few servers left, three refusals can take longer than the session lasts.
     const isUrgent = nowMs >= this.#expiresAtMs - this.#timeoutMs
-    this.#isGuest =
+    this.#isTemporarySession =
       this.#options.readOnly && this.#session !== undefined && this.#attempts.isRefused(isUrgent)
-    const { id, password } = (this.#isGuest ? undefined : this.#session) ?? NO_SESSION
+    const { id, password } = (this.#isTemporarySession ? undefined : this.#session) ?? NO_SESSION
     this.#connection.requests.connect({
       // A server that is behind an event would show again what the event has ended.
       lastZxidSeen: maxOf(this.#lastZxid, this.#lastEventZxid),
@@ -222,7 +222,7 @@ export class Session {
   received(bytes: Uint8Array, nowMs: number): void {
     this.#nowMs = nowMs
     // The timer may be late, and these answers may end a doubt that callers have seen.
-    this.#tellIfDoubted()
+    this.#emitIfDoubted()
     try {
       this.#connection.received(bytes, nowMs)
     } catch (error) {
@@ -262,12 +262,12 @@ export class Session {
     if (this.#phase === 'over') return
     this.#calls.expire(nowMs)
     this.#login.expire(nowMs)
-    this.#tellIfDoubted()
+    this.#emitIfDoubted()
     // A listener may have closed the client.
     if (this.isOver) return
     if (nowMs >= this.#closeByMs) this.#finish('closed', 'closing')
     else if (nowMs >= this.#expiresAtMs) this.#unreached()
-    else if (this.#phase === 'up') this.#keepUp()
+    else if (this.#phase === 'up') this.#keepAlive()
     else if (nowMs < this.#phaseEndMs) return
     else if (this.#phase === 'resting') this.#dial()
     else this.#drop('the server does not answer')
@@ -423,7 +423,7 @@ export class Session {
 
   #greeted({ timeOut, sessionId: id, passwd, readOnly }: ConnectResponse): void {
     if (timeOut <= 0 || id === 0n) {
-      if (this.#session === undefined || this.#isGuest) {
+      if (this.#session === undefined || this.#isTemporarySession) {
         this.#drop('the server refuses a session')
         return
       }
@@ -432,7 +432,7 @@ export class Session {
       return
     }
     this.#attempts.accepted()
-    if (this.#isGuest && readOnly !== true) {
+    if (this.#isTemporarySession && readOnly !== true) {
       // This server has a quorum, so it can resume the real session. The session that it has just
       // created is closed.
       this.#ask(1, OpCode.closeSession)
@@ -464,7 +464,7 @@ export class Session {
     this.flush(this.#nowMs)
     this.#become(this.#isReadOnly ? 'read-only' : 'connected')
     this.#watches.restored()
-    this.#tellIfCertain()
+    this.#emitIfCertain()
   }
 
   #answered(xid: number, zxid: bigint, err: number, reader: Reader): void {
@@ -495,16 +495,16 @@ export class Session {
       // Watchers would wait for ever. The next connection asks again, from the same zxid.
       this.#drop('the server refuses to restore the watches')
     }
-    this.#tellIfCertain()
+    this.#emitIfCertain()
   }
 
-  #tellIfDoubted(): void {
+  #emitIfDoubted(): void {
     if (!this.#contact.doubts(this.#nowMs, this.#timeoutMs)) return
     this.#isDoubted = true
     this.#outputs.doubted()
   }
 
-  #tellIfCertain(): void {
+  #emitIfCertain(): void {
     if (!this.#isDoubted || this.#nowMs >= this.certainUntilMs) return
     this.#isDoubted = false
     this.#outputs.confirmed()
@@ -548,7 +548,7 @@ export class Session {
     return this.#isReadOnly ? NEVER : this.#contact.probeAtMs(this.#timeoutMs)
   }
 
-  #keepUp(): void {
+  #keepAlive(): void {
     if (this.#nowMs >= this.#giveUpAtMs) {
       this.#drop('the server does not answer')
       return

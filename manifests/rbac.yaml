@@ -61,7 +61,7 @@ rules:
   - apiGroups: [apps]
     resources: [controllerrevisions]
     verbs: [list]
-  # The operator replaces broken members by deleting their pods. An annotation hurries new passwords.
+  # The operator replaces broken members by deleting their pods. An annotation speeds up new passwords.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch, delete]

@@ -84,7 +84,7 @@ server.1=127.0.0.1:1:2;3`
     for (let turns = 0; !isDone() && turns < 10_000; turns++) await setImmediate()
   }
   await until(() => server.pipeline.isServing && disk.paths.some(path => path.endsWith('ballast')))
-  await disk.writeFile('/other', new Uint8Array((await disk.room('/')).freeBytes), { sync: false })
+  await disk.writeFile('/other', new Uint8Array((await disk.space('/')).freeBytes), { sync: false })
   const { pipeline } = server
   const member = { pipeline, database: pipeline.database, durableZxid: zxid(2n ** 40n) }
   const client = new TestClient(member as unknown as TestMember, '127.0.0.1', 1, false)

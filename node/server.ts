@@ -19,7 +19,7 @@ import type { SubtreesOf } from './auth/subtrees.ts'
 import { X509 } from './auth/x509.ts'
 import type { Config, QuorumConfig } from './config/config.ts'
 import { memoryShares } from './config/memory.ts'
-import { DiskDuties } from './member/disk-duties.ts'
+import { DiskTasks } from './member/disk-tasks.ts'
 import { Ensemble } from './member/ensemble.ts'
 import { fullVoters } from './member/full-voters.ts'
 import { Housekeeping } from './member/housekeeping.ts'
@@ -94,7 +94,7 @@ export class Server {
   readonly #ports: ServerPorts
   readonly #dirs: DataDirs
   #whitelist!: ReadonlySet<string>
-  readonly #duties: RoleDuties
+  readonly #roleTasks: RoleDuties
   readonly #housekeeping: Housekeeping
   /** The present transaction log. A restore or a snapshot starts a new file. */
   #log: LogWriter | undefined = undefined
@@ -178,7 +178,7 @@ export class Server {
         const { learners, ...rest } = ensemble.describe()
         const successors = successorsOf({
           ...rest,
-          learners: learners.filter(({ hasRoom }) => hasRoom),
+          learners: learners.filter(({ hasSpace }) => hasSpace),
         })
         return successors.length > 0 && ensemble.handOver(undefined)
       },
@@ -187,7 +187,7 @@ export class Server {
       isLooking: () => this.ensemble?.describe().role === 'looking',
       writer: () => this.#log,
     })
-    this.#duties = new RoleDuties(this.pipeline, ports.timers)
+    this.#roleTasks = new RoleDuties(this.pipeline, ports.timers)
     if (member !== undefined) this.#connectEnsemble(recovery, member)
     this.view = new MemberView(
       this.pipeline,
@@ -214,7 +214,7 @@ export class Server {
     this.pipeline.isServing = true
     adoptSessions(this.pipeline)
     giveRootToUsers(this.pipeline)
-    this.#duties.begin('standalone')
+    this.#roleTasks.begin('standalone')
   }
 
   /** Handles a new connection; undefined: it was refused. */
@@ -258,7 +258,7 @@ export class Server {
   /** Hands over leadership, answers open requests and closes the log. Writes nothing afterwards. */
   async stop(): Promise<void> {
     await this.#handOver()
-    this.#duties.end()
+    this.#roleTasks.end()
     this.#housekeeping.stop()
     const { clock } = this.#ports
     const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
@@ -293,14 +293,14 @@ export class Server {
     )
     if (ensemble === undefined) {
       // No proposal may be made during the restore.
-      this.#duties.end()
+      this.#roleTasks.end()
       try {
         await restore(database, pipeline, snapshots, timers, () => this.#log?.roll())
       } catch (error) {
         this.#ports.onFatal(ioError(this.#dirs.snapshots, undefined, error))
         throw error
       }
-      this.#duties.begin('standalone')
+      this.#roleTasks.begin('standalone')
     } else {
       await ensemble.restore(database)
       await this.#until(() => pipeline.isServing)
@@ -323,7 +323,7 @@ export class Server {
       turn: this.ensemble?.shared,
       loaded: recovered.snapshot,
       txnsReplayed: recovered.txnsReplayed,
-      onLogged: bytes => this.#housekeeping.room.logged(bytes),
+      onLogged: bytes => this.#housekeeping.space.logged(bytes),
       onTaken: durationMs => {
         metrics.snapshottime.observe(durationMs)
         this.#housekeeping.snapshotTaken()
@@ -400,7 +400,7 @@ export class Server {
           closeRestoredSessions(this.pipeline, restoredSessions)
           giveRootToUsers(this.pipeline)
         }
-        this.#duties.begin(role)
+        this.#roleTasks.begin(role)
         this.snapshots.resume()
         // Not before: a disk that does not belong to the ensemble stays untouched.
         this.snapshots.startIfOwed()
@@ -408,8 +408,8 @@ export class Server {
         // A person who has made the wrong choice looks for the folder at once.
         void this.#housekeeping.setAside.check()
       },
-      onLooking: () => this.#duties.end(),
-      isShortOfRoom: () => this.#housekeeping.room.isShort,
+      onLooking: () => this.#roleTasks.end(),
+      isLowOnSpace: () => this.#housekeeping.space.isShort,
       onSnapshotTurn: () => timers.soon(() => this.snapshots.startIfOwed()),
     })
   }
@@ -418,12 +418,12 @@ export class Server {
     const { ensemble } = this
     const { recovered, epochs, records } = member
     if (ensemble === undefined) return
-    const duties = new DiskDuties(
+    const tasks = new DiskTasks(
       {
         recovery,
         snapshots: this.snapshots,
         openLog: (lastZxid, onDurable) => this.#openLog(lastZxid, onDurable),
-        makeRoom: () => this.#makeRoom(),
+        reclaimSpace: () => this.#reclaimSpace(),
         writeNextConfig: membership => this.#ports.configFiles.writeNext(membership),
         events: ensemble,
         bufferBytes: this.pipeline.memory.shares.bufferBytes,
@@ -431,7 +431,7 @@ export class Server {
       },
       { database: recovered.database, lastLogged: recovered.lastZxid, epochs, records },
     )
-    ensemble.connect(this.pipeline, duties)
+    ensemble.connect(this.pipeline, tasks)
   }
 
   #openLog(lastZxid: Zxid, onDurable: (upTo: Zxid) => void): LogWriter {
@@ -446,7 +446,7 @@ export class Server {
       mustNotBlock: () => this.snapshots.isWriting || this.#housekeeping.mayHandOver,
       onDurable,
       onFailure: onFatal,
-      makeRoom: () => this.#makeRoom(),
+      reclaimSpace: () => this.#reclaimSpace(),
       onWrite: (durationMs, waitedMs, entries) => {
         countWrite(this.metrics, durationMs, waitedMs, entries)
         this.pipeline.slowRequests.logWritten(durationMs)
@@ -465,14 +465,14 @@ export class Server {
   }
 
   /** If no other member can serve, this one goes on as long as it can. */
-  async #makeRoom(): Promise<boolean> {
+  async #reclaimSpace(): Promise<boolean> {
     const { ensemble } = this
-    const { room } = this.#housekeeping
-    if (!this.#hasOtherVoters && (await room.releaseBallast())) return true
+    const { space } = this.#housekeeping
+    if (!this.#hasOtherVoters && (await space.releaseBallast())) return true
     if (ensemble === undefined) return false
-    const hasRoom = room.waitForSpace()
+    const hasSpace = space.waitForSpace()
     ensemble.diskIsFull()
-    return hasRoom
+    return hasSpace
   }
 
   // ----------------------------------------------------------------------------------- stopping

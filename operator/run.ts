@@ -92,7 +92,7 @@ const PACE = {
   workersMax: WORKERS_MAX,
 }
 
-const queue: Queue = new Queue({ ...PACE, work: look })
+const queue: Queue = new Queue({ ...PACE, work: reconcileCluster })
 
 const forApplications: ApplicationPorts = {
   ...controller.ports,
@@ -114,7 +114,7 @@ const applications = new Queue({
 
 const metrics: OperatorMetrics = new OperatorMetrics(() => queue.depth)
 
-async function look(name: string): Promise<Result> {
+async function reconcileCluster(name: string): Promise<Result> {
   const [namespace = '', cluster = ''] = name.split('/')
   const startedMs = systemClock.monotonicMs()
   try {

@@ -56,7 +56,7 @@ export async function* logEntries(disk: Disk, path: string): AsyncGenerator<LogE
       if (kind !== 'stopped') end = { kind, offset: scan.position, problem: undefined }
     } catch (error) {
       if (!(error instanceof StorageError) || error.kind !== 'corrupt') throw error
-      // A member may have written here while the file was read, so only the second look counts.
+      // A member may have written here while the file was read, so only the second read counts.
       if (damagedAt === scan.position) {
         end = { kind: 'damaged', offset: error.offset ?? 0, problem: error.message }
       }

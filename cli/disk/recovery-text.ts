@@ -8,7 +8,7 @@ import { keepsSessions, stateToken } from '../../node/zab/recovery.ts'
 import { contains } from '../../node/zab/terms.ts'
 import { tableOf } from '../table.ts'
 
-export { apacheObjection } from '../../node/zab/recovery.ts'
+export { apacheRefusal } from '../../node/zab/recovery.ts'
 
 export interface MemberDisk {
   readonly member: PeerId

@@ -2,13 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { splitText } from '../../node/zab/disk-text.ts'
 import { diskOf } from '../../node/zab/testing/disks.ts'
-import {
-  apacheObjection,
-  lossesOf,
-  type MemberDisk,
-  noticesOf,
-  votersText,
-} from './recovery-text.ts'
+import { apacheRefusal, lossesOf, type MemberDisk, noticesOf, votersText } from './recovery-text.ts'
 import { noDiskAdvice, remainderOf, type Server, type Sides, splitOf, votersWith } from './sides.ts'
 
 function disk(member: number, state: MemberDisk['state'], ensembleId = 0xabn): MemberDisk {
@@ -22,7 +16,7 @@ function server(mode: string, isApache = false): Server {
 const ONE = disk(1, 'leads')
 
 test('the advice to give up a member covers its voters, too', () => {
-  for (const text of [apacheObjection(1, [2, 3]), splitText(1, 3, [3], true)]) {
+  for (const text of [apacheRefusal(1, [2, 3]), splitText(1, 3, [3], true)]) {
     assert.match(text, /To keep .* To give it up, .*data and its list of members.*#give-up-one/)
   }
 })

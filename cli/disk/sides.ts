@@ -69,12 +69,12 @@ export interface Remainder {
 export function remainderOf(chosen: MemberDisk, before: Sides, now: Sides): Remainder | undefined {
   const own = now.disks.find(({ member }) => member === chosen.member)
   const rivals = own === undefined ? [] : rivalsOf(own, now)
-  const mend = 'Check the network, and that the zoo.cfg of each member lists all members.'
+  const remedy = 'Check the network, and that the zoo.cfg of each member lists all members.'
   if (rivals.length > 0) {
     const names = rivals.join(', ')
     const text =
       `There are still two ensembles: clients get other data from ${names}. Stop ${names} now. ` +
-      `${mend} Then start what you stopped, and run \`zk recover\` again ${PAGE}.`
+      `${remedy} Then start what you stopped, and run \`zk recover\` again ${PAGE}.`
     return { isSplit: true, text }
   }
   const split = splitOf(now)
@@ -84,7 +84,7 @@ export function remainderOf(chosen: MemberDisk, before: Sides, now: Sides): Rema
     .map(({ member }) => member)
     .filter(id => !now.disks.some(disk => disk.member === id && isServing(disk)))
   if (missing.length === 0) return undefined
-  return { isSplit: false, text: `The ensemble still lacks ${named(missing)}. ${mend}` }
+  return { isSplit: false, text: `The ensemble still lacks ${named(missing)}. ${remedy}` }
 }
 
 /** The voters to suggest if `chosen` has no vote. A recovery took those of its whole side. */

@@ -235,7 +235,14 @@ function checkMemory(
   const maxBytes = Number(monitor['memory_refusal_bytes'])
   if (!(usedBytes > 0 && maxBytes > 0)) return undefined
   const state = `The tree takes ${shownBytes(usedBytes)} of the memory of ${name}. From ${shownBytes(maxBytes)} on, writes that add data are refused.`
-  return checkRoom('memory', state, TREE_REMEDY, usedBytes, maxBytes, outlook?.['memory_growth'])
+  return checkCapacity(
+    'memory',
+    state,
+    TREE_REMEDY,
+    usedBytes,
+    maxBytes,
+    outlook?.['memory_growth'],
+  )
 }
 
 function checkWatchMemory({ outlook = {}, status }: Examined, name: string): Finding | undefined {
@@ -246,7 +253,14 @@ function checkWatchMemory({ outlook = {}, status }: Examined, name: string): Fin
   const most = countOf(outlook['most_watches'])
   const holder = most === undefined ? '' : ` (${most.session})`
   const state = `Watches take ${shownBytes(usedBytes)} of the memory of ${name}. From ${shownBytes(maxBytes)} on, the session with most watches${holder} gets no new ones.`
-  return checkRoom('memory', state, WATCHES_REMEDY, usedBytes, maxBytes, outlook['watches_growth'])
+  return checkCapacity(
+    'memory',
+    state,
+    WATCHES_REMEDY,
+    usedBytes,
+    maxBytes,
+    outlook['watches_growth'],
+  )
 }
 
 function checkClientMemory({ monitor = {} }: Examined, name: string): Finding | undefined {
@@ -256,7 +270,7 @@ function checkClientMemory({ monitor = {} }: Examined, name: string): Finding | 
   const state = `Connections, watches, requests and replies take ${shownBytes(usedBytes)} of the memory of ${name}. Above ${shownBytes(maxBytes)}, the client that holds most is disconnected.`
   const remedy =
     'The Sessions view of the dashboard shows who holds watches, and `zk top --by bytes` who transfers most. Or give the members more memory.'
-  return checkRoom('memory', state, remedy, usedBytes, maxBytes, undefined)
+  return checkCapacity('memory', state, remedy, usedBytes, maxBytes, undefined)
 }
 
 function checkDisk(
@@ -269,7 +283,7 @@ function checkDisk(
   if (!(sizeBytes > 0) || status.disk?.trouble !== undefined) return undefined
   const state = `The disk of ${name} has ${shownBytes(freeBytes)} of ${shownBytes(sizeBytes)} free, and takes no writes below ${shownBytes(reserveBytes)}.`
   const remedy = `${isPurging === false ? 'Set autopurge.purgeInterval=1, free' : 'Free'} some space, or enlarge the volume.`
-  return checkRoom(
+  return checkCapacity(
     'disk',
     state,
     remedy,
@@ -279,7 +293,7 @@ function checkDisk(
   )
 }
 
-function checkRoom(
+function checkCapacity(
   check: Check,
   state: string,
   remedy: string,

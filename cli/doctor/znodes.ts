@@ -75,10 +75,10 @@ export class ZnodeChecks {
     const { maxBufferBytes } = this.#servers
     if (listBytes >= maxBufferBytes * NEAR) {
       const isOver = listBytes > maxBufferBytes
-      const room = ((maxBufferBytes - listBytes) * stat.numChildren) / listBytes
+      const remaining = ((maxBufferBytes - listBytes) * stat.numChildren) / listBytes
       const when = isOver
         ? 'Java clients cannot'
-        : `After about ${shownCount(room)} more, Java clients cannot`
+        : `After about ${shownCount(remaining)} more, Java clients cannot`
       this.#add(listBytes / maxBufferBytes, {
         level: isOver ? 'problem' : 'warning',
         check: 'child-list',

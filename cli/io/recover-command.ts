@@ -9,7 +9,7 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import { srvrMode } from '../../lib/wire/srvr.ts'
 import type { Given, Result } from '../command.ts'
 import {
-  apacheObjection,
+  apacheRefusal,
   clientsText,
   diskJson,
   disksText,
@@ -46,7 +46,7 @@ const SERVE_MS = 30_000
 /** A leader that has lost its followers serves until syncLimit, which is usually 10 s. */
 const GIVE_WAY_MS = 15_000
 const POLL_MS = 200
-const LOOK_AGAIN = 'run `zk recover` to see the present state'
+const RERUN_ADVICE = 'run `zk recover` to see the present state'
 
 /** The answer of one member to `/commands/disks`. */
 interface Answer {
@@ -82,8 +82,8 @@ export async function recover(
   const [where] = given.words
   const ensemble = isList(where) ? undefined : await findEnsemble(world.settings, where)
   const admins = ensemble === undefined ? where!.split(',') : adminsOf(ensemble, adminPorts)
-  const look = (): Promise<View> => viewOf(admins, ensemble?.members, world)
-  const view = await look()
+  const readView = (): Promise<View> => viewOf(admins, ensemble?.members, world)
+  const view = await readView()
   const { answers, disks, servers } = view
   const split = splitOf(view)
   const exitCode = split === undefined ? 0 : 1
@@ -119,11 +119,11 @@ export async function recover(
   if (!world.wantsJson) world.terminal.print(plan.join('\n'))
   if (!flags.has('yes')) {
     await world.confirm(`Keep the data of member ${member}?`)
-    const now = await look()
+    const now = await readView()
     if (meaningOf(member, now.disks) !== meaningOf(member, disks)) {
       throw new CommandError(
         'Nothing was changed: the members are no longer as they were shown',
-        LOOK_AGAIN,
+        RERUN_ADVICE,
       )
     }
     checkObjections(chosen, now.servers)
@@ -134,8 +134,8 @@ export async function recover(
   const hasQuorum = await serves(chosen)
   const outcome = hasQuorum
     ? `Member ${member} serves with a quorum.`
-    : noQuorumText(member, (await look().catch(() => view)).disks)
-  const left = hasQuorum ? await awaitLosers(chosen.own, view, look) : undefined
+    : noQuorumText(member, (await readView().catch(() => view)).disks)
+  const left = hasQuorum ? await awaitLosers(chosen.own, view, readView) : undefined
   const isSplit = left?.isSplit === true
   return {
     text: [outcome, left?.text ?? []].flat().join('\n'),
@@ -147,11 +147,11 @@ export async function recover(
 async function awaitLosers(
   chosen: MemberDisk,
   before: View,
-  look: () => Promise<View>,
+  readView: () => Promise<View>,
 ): Promise<Remainder | undefined> {
   const endMs = performance.now() + GIVE_WAY_MS
   for (;;) {
-    const left = remainderOf(chosen, before, await look())
+    const left = remainderOf(chosen, before, await readView())
     if (left === undefined || performance.now() >= endMs) return left
     await pause(POLL_MS)
   }
@@ -285,13 +285,14 @@ function checkObjections(
   { own, voters, recoveryRefusal }: Answer,
   servers: readonly Server[],
 ): void {
-  const refusal = (why: string): CommandError => new CommandError(`Nothing was changed: ${why}`)
+  const refusal = (reason: string): CommandError =>
+    new CommandError(`Nothing was changed: ${reason}`)
   if (recoveryRefusal !== undefined) throw refusal(recoveryRefusal)
   if (isServing(own)) return
   const apache = servers
     .filter(({ isApache, mode }) => isApache && (mode === 'leader' || mode === 'follower'))
     .flatMap(({ id }) => (id !== undefined && voters.includes(id) ? [id] : []))
-  if (apache.length * 2 > voters.length) throw refusal(apacheObjection(own.member, apache))
+  if (apache.length * 2 > voters.length) throw refusal(apacheRefusal(own.member, apache))
 }
 
 async function order(
@@ -326,7 +327,7 @@ async function serves({ url }: Answer): Promise<boolean> {
     if (own.report.ensembleId === identity) return true
     throw new CommandError(
       `member ${own.member} serves other data: a later decision or later writes have replaced this decision`,
-      LOOK_AGAIN,
+      RERUN_ADVICE,
     )
   }
   return false

@@ -51,8 +51,8 @@ test('of two authorities with the same name, each is tried', async () => {
 })
 
 test('the certificate must be of a trusted authority and have the name of the server', async () => {
-  const stranger = new Authority(NAME).issue({ name: 'server', ...LOCALHOST })
-  match(await ask(stranger), /CN=server is signed by no authority that is trusted here$/)
+  const untrusted = new Authority(NAME).issue({ name: 'server', ...LOCALHOST })
+  match(await ask(untrusted), /CN=server is signed by no authority that is trusted here$/)
   for (const authority of authorities) {
     const other = authority.issue({ name: 'server', hosts: ['example.org'] })
     match(await ask(other), /Host: localhost. is not in the cert's altnames/)

@@ -48,7 +48,9 @@ export async function serverSource(
   const portOf = (i: number): number => portFor(adminPorts ?? [ensemble.adminPort], i)
   const query = sampled(async () => {
     const tls = tlsOf(settings.options)
-    return await Promise.all(ensemble.members.map((member, i) => lookAt(member, portOf(i), tls)))
+    return await Promise.all(
+      ensemble.members.map((member, i) => queryMember(member, portOf(i), tls)),
+    )
   })
   return {
     loads: async () => {
@@ -90,7 +92,7 @@ function sampled(sample: () => Promise<readonly Sample[]>): TopSource['loads'] {
   }
 }
 
-async function lookAt(
+async function queryMember(
   { id, place, isUnlocated }: Asked,
   adminPort: number,
   tls: Parameters<typeof askSrvr>[1],

@@ -12,13 +12,13 @@ import type { TopSource } from './top-sources.ts'
 
 const INTERVAL_S = '1'
 const INTERVAL_MAX_S = 3600
-const LOOKS_PER_SEARCH = 10
+const FRAMES_PER_SEARCH = 10
 const ROWS = '10'
 /** Clients and paths are measured for at most the end of a longer interval. */
 const MEASURED_MAX_MS: number = COUNTS_FOR_MS / 2
 const ANY_SIZE: Size = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }
 
-interface Look {
+interface Frame {
   readonly members: readonly MemberLoad[]
   readonly ranking: Top
   readonly by: Figure
@@ -36,19 +36,19 @@ export async function top(
     rows === 0
       ? { isMeasured: true, clients: [], paths: [], missing: [] }
       : await source.ranking(figure, rows)
-  const look = async (figure: Figure): Promise<Look> => {
+  const readFrame = async (figure: Figure): Promise<Frame> => {
     const [members, ranking] = await Promise.all([source.loads(), rank(figure)])
     return { members, ranking, by: figure }
   }
-  const first = await look(by)
-  const next = async (signal?: AbortSignal): Promise<Look> => {
+  const first = await readFrame(by)
+  const next = async (signal?: AbortSignal): Promise<Frame> => {
     const idleMs = seconds * 1000 - MEASURED_MAX_MS
     if (idleMs > 0) {
       await pause(idleMs, undefined, { signal })
       await unlessEnded(rank(by), signal)
     }
     await pause(Math.min(seconds * 1000, MEASURED_MAX_MS), undefined, { signal })
-    return await unlessEnded(look(by), signal)
+    return await unlessEnded(readFrame(by), signal)
   }
   // In the shell, the keys belong to the next command.
   if (flags.has('once') || isShell) {
@@ -63,7 +63,7 @@ export async function top(
     if (screen.isFull) screen.show(textOf(first, screen.size))
     for (let count = 0; ; count++) {
       // If the search fails, the known members stay.
-      if (count % LOOKS_PER_SEARCH === 0) source.search(screen.ended).catch(() => undefined)
+      if (count % FRAMES_PER_SEARCH === 0) source.search(screen.ended).catch(() => undefined)
       const found = await next(screen.ended)
       if (wantsJson)
         terminal.print(shownJson({ time: new Date().toISOString(), ...jsonOf(found) }, 0))
@@ -78,13 +78,13 @@ export async function top(
   }
 }
 
-function textOf({ members, ranking, by }: Look, size: Size): string {
+function textOf({ members, ranking, by }: Frame, size: Size): string {
   const lines = topText(members, size).split('\n')
   const more = rankingLines(ranking, by, size.columns, size.rows - lines.length)
   return [...lines, ...more.map(line => line.slice(0, size.columns))].join('\n')
 }
 
-function jsonOf({ members, ranking: { clients, paths, missing } }: Look): object {
+function jsonOf({ members, ranking: { clients, paths, missing } }: Frame): object {
   return { members, clients, paths, unranked: missing }
 }
 

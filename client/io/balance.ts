@@ -52,13 +52,13 @@ export class Balance {
     if (this.#driver.session.isOver || (ms === 0 && !isReadOnly)) return
     const inMs = (isReadOnly ? READ_ONLY_MS : ms) * (0.5 + Math.random())
     this.#alarm = setTimeout(() => {
-      void this.#look().finally(() => this.#plan())
+      void this.#check().finally(() => this.#plan())
     }, inMs)
     // This timer alone must not keep the process alive.
     this.#alarm.unref()
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { state } = this.#driver.session
     if (state !== 'connected' && state !== 'read-only') return
     try {

@@ -77,7 +77,7 @@ function isInBlock(id: number, firstId: number): boolean {
 }
 
 export function findObstacles(old: OldEnsemble, target: Target): readonly Obstacle[] {
-  const first = whyNoEnsemble(old)
+  const first = ensembleObstacle(old)
   if (first !== undefined) return [first]
   const checks = [ofMembers, ofReconfig, ofTimes, ofAccess, ofSecurity, ofSettings]
   return checks.flatMap(check => [...check(old, target)])
@@ -91,12 +91,16 @@ function failuresOf(servers: readonly OldServer[]): string {
   return servers.map(({ place, failure }) => `${printHostPort(place)}: ${failure}`).join('; ')
 }
 
-function whyNoEnsemble({ lack, membership, servers }: OldEnsemble): Obstacle | undefined {
-  if (lack !== undefined) {
+function ensembleObstacle({
+  secretProblem,
+  membership,
+  servers,
+}: OldEnsemble): Obstacle | undefined {
+  if (secretProblem !== undefined) {
     return obstacle(
       'SecretMissing',
       'Shadow',
-      `${lack}.`,
+      `${secretProblem}.`,
       'Create or correct it in this namespace.',
     )
   }

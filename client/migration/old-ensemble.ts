@@ -63,5 +63,5 @@ export interface OldEnsemble {
   /** Absent: they were not read, because no old member leads or votes have moved. */
   readonly settings?: OldSettings
   /** Why the servers were not asked: a Secret is unusable. */
-  readonly lack?: string
+  readonly secretProblem?: string
 }

@@ -15,8 +15,8 @@ declare global {
 
 /** The reason in `Hold.signal`, and the error of `run` if the hold was lost. */
 export class LostHoldError extends Error {
-  constructor(path: string, why: string) {
-    super(`${path} is not certain any more: ${why}`)
+  constructor(path: string, reason: string) {
+    super(`${path} is not certain any more: ${reason}`)
     this.name = 'LostHoldError'
   }
 }
@@ -107,10 +107,10 @@ export class Hold {
     return this.#removal
   }
 
-  #lose(why: string): void {
+  #lose(reason: string): void {
     if (this.#removal !== undefined) return
     this.#end().catch(() => {})
-    this.#aborter.abort(new LostHoldError(this.path, why))
+    this.#aborter.abort(new LostHoldError(this.path, reason))
   }
 
   /** Watches the znode, because an administrator may delete it. */

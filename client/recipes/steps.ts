@@ -57,11 +57,11 @@ export async function untilClient(
 ): Promise<void> {
   const offs: (() => void)[] = []
   const done = new Promise<void>(resolve => {
-    const look = (): void => {
+    const check = (): void => {
       if (isDone()) resolve()
     }
-    offs.push(zk.on('state', look), zk.on('doubt', look), zk.on('certain', look))
-    look()
+    offs.push(zk.on('state', check), zk.on('doubt', check), zk.on('certain', check))
+    check()
   })
   try {
     await orAbort(done, signal)

@@ -14,21 +14,21 @@ const CHILDREN_MAX = 100
 const AT_ONCE = 50
 
 /**
- * Compares the ACLs that `member` and `guest` may see, first at `selected`, then from the root.
- * Returns why the password is in doubt; undefined if the user sees more than the guest.
+ * Compares the ACLs that `member` and `anonymous` may see, first at `selected`, then from the root.
+ * Returns why the password is in doubt; undefined if the user sees more than that session.
  */
 export async function doubtAbout(
   user: string,
   member: ZkClient,
-  guest: ZkClient,
+  anonymous: ZkClient,
   selected: string,
 ): Promise<string | undefined> {
   const paths = new Set([selected, ...foldersAbove(selected)])
   let denied: string | undefined
   let wrong: string | undefined
   let isProven = false
-  const look = async (path: string): Promise<void> => {
-    const [own, open] = await Promise.all([aclOf(member, path), aclOf(guest, path)])
+  const compare = async (path: string): Promise<void> => {
+    const [own, open] = await Promise.all([aclOf(member, path), aclOf(anonymous, path)])
     if (own === 'gone' || open === 'gone') return
     if (own === 'denied') {
       denied ??= path
@@ -43,7 +43,7 @@ export async function doubtAbout(
   for (let at = 0; at < Math.min(paths.size, ZNODES_MAX); ) {
     const batch = [...paths].slice(at, at + AT_ONCE)
     at += batch.length
-    await Promise.all(batch.map(look))
+    await Promise.all(batch.map(compare))
     if (isProven) return undefined
   }
   if (wrong !== undefined) return `Wrong password: the ACL of ${wrong} has another one for ${user}.`
@@ -58,7 +58,7 @@ async function aclOf(zk: ZkClient, path: string): Promise<readonly AclEntry[] | 
     return (await zk.getAcl(path)).acl
   } catch (error) {
     if (hasCode(error, 'noNode')) return 'gone'
-    // Servers may close the sessions of guests.
+    // Servers may close anonymous sessions.
     if (hasCode(error, 'noAuth', 'sessionClosedRequireSaslAuth') || zk.isOver) return 'denied'
     throw error
   }

@@ -144,8 +144,10 @@ export class PageSession {
   }
 
   async #check({ user }: Login, client: ZkClient, selected: string): Promise<void> {
-    const guest = openSession(this.#url)
-    const doubt = await doubtAbout(user, client, guest, selected).finally(() => void guest.close())
+    const anonymous = openSession(this.#url)
+    const doubt = await doubtAbout(user, client, anonymous, selected).finally(
+      () => void anonymous.close(),
+    )
     if (doubt !== undefined) throw new DoubtError(doubt)
   }
 

@@ -24,7 +24,7 @@ export interface Search {
 const AT_ONCE = 32
 const FOUND_MAX = 1000
 const SEEN_MAX = 2_000_000
-const TELL_MS = 150
+const PUBLISH_MS = 150
 
 export class ZnodeSearch {
   readonly search: Store<Search>
@@ -52,9 +52,9 @@ export class ZnodeSearch {
 
   async #walk(): Promise<void> {
     const found: string[] = []
-    let [seen, hidden, toldAtMs] = [0, 0, 0]
+    let [seen, hidden, publishedAtMs] = [0, 0, 0]
     let fault: string | undefined
-    const tell = (isRunning: boolean): void => {
+    const publish = (isRunning: boolean): void => {
       const { words } = this.search.value
       this.search.set({ words, isRunning, found: [...found], seen, hidden, fault })
     }
@@ -79,15 +79,15 @@ export class ZnodeSearch {
       if (found.length >= FOUND_MAX)
         throw new Error(`These are the first ${FOUND_MAX}: be more precise.`)
       if (seen >= SEEN_MAX) throw new Error('There are too many znodes to look at all.')
-      if (performance.now() - toldAtMs < TELL_MS) return
-      toldAtMs = performance.now()
-      tell(true)
+      if (performance.now() - publishedAtMs < PUBLISH_MS) return
+      publishedAtMs = performance.now()
+      publish(true)
     }
     try {
       await walkSubtree('/', { enter, progress, atOnce: AT_ONCE })
     } catch (error) {
       if (!this.#stop.signal.aborted) fault = messageOf(error)
     }
-    tell(false)
+    publish(false)
   }
 }

@@ -72,7 +72,7 @@ export function adviceOf(live: Live): Advice {
     twoEnsembles(members) ??
     noQuorum(live) ??
     electing(members) ??
-    troubled(members) ??
+    problemAdvice(members) ??
     missing(members) ??
     slow(live) ??
     withImbalance(healthy(members), members)
@@ -135,23 +135,23 @@ function electing(members: readonly Member[]): Advice | undefined {
 }
 
 /** What members report about their disks and their memory. */
-export function troublesOf(
+export function memberProblems(
   members: readonly Member[],
 ): readonly { readonly title: string; readonly reason: string }[] {
   return members.flatMap(({ id, diskTrouble, memoryTrouble }) => {
-    const troubles = [
+    const problems = [
       ['has trouble with its disk', diskTrouble],
       ['is short of memory', memoryTrouble],
     ] as const
-    return troubles.flatMap(([what, reason]) => {
+    return problems.flatMap(([what, reason]) => {
       return reason === undefined ? [] : [{ title: `${capital(nameOf(id))} ${what}`, reason }]
     })
   })
 }
 
 /** A member that waits for its disk looks for no leader, so this comes before its role. */
-function troubled(members: readonly Member[]): Advice | undefined {
-  const [first] = troublesOf(members)
+function problemAdvice(members: readonly Member[]): Advice | undefined {
+  const [first] = memberProblems(members)
   return first && advice('warn', `${first.title}.`, 'Its reason is above.')
 }
 

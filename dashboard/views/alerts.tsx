@@ -1,11 +1,11 @@
-/** What every view shows above its content: a split, a lost quorum, disk or memory trouble. */
+/** What every view shows above its content: a split, a lost quorum, disk or memory problems. */
 import type { JSX } from 'preact'
 import { shownName, shownText } from '../../lib/base/shown.ts'
 import {
   capital,
+  memberProblems,
   nameOf,
   noQuorum,
-  troublesOf,
   twoEnsembles,
   waitingMembers,
 } from '../state/ensemble.ts'
@@ -32,7 +32,7 @@ export function Alerts({ live, hasAdvice }: AlertsProps): JSX.Element {
           <pre>{shownText(refusal ?? '')}</pre>
         </details>
       ))}
-      {troublesOf(live.members).map(({ title, reason }) => (
+      {memberProblems(live.members).map(({ title, reason }) => (
         <p key={title} class="alert bad" role="alert">
           <strong>{title}:</strong> {shownName(reason)}.
         </p>

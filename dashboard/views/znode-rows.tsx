@@ -26,8 +26,8 @@ export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.
   const [cursor, setCursor] = useState(selected)
   const { holder, slice, reveal } = useWindow(rows.length)
   const at = useMemo(() => lineOf(rows, cursor), [rows, cursor])
-  const inSight = rows.slice(slice.from, slice.to)
-  const sight = inSight.map(({ path }) => path).join('\n')
+  const visible = rows.slice(slice.from, slice.to)
+  const visiblePaths = visible.map(({ path }) => path).join('\n')
 
   useEffect(() => {
     setCursor(selected)
@@ -38,15 +38,15 @@ export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.
     if (at >= 0) reveal(at)
   }, [cursor, at >= 0])
   useEffect(() => {
-    const paths = sight.split('\n')
-    const show = (): void => void (sight !== '' && tree.show(paths))
+    const paths = visiblePaths.split('\n')
+    const show = (): void => void (visiblePaths !== '' && tree.show(paths))
     const soon = setTimeout(show, REST_MS)
     const timer = setInterval(show, REFRESH_MS)
     return () => {
       clearTimeout(soon)
       clearInterval(timer)
     }
-  }, [tree, sight])
+  }, [tree, visiblePaths])
 
   const toggle = ({ path, isOpen }: Row): void => {
     if (isOpen) tree.close(path)
@@ -75,7 +75,7 @@ export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.
       >
         <div style={{ height: `${rows.length * ROW_PX}px` }}>
           <div style={{ transform: `translateY(${slice.from * ROW_PX}px)` }}>
-            {inSight.map((row, i) => (
+            {visible.map((row, i) => (
               <Line
                 key={row.path}
                 id={`row-${slice.from + i}`}

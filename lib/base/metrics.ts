@@ -23,8 +23,8 @@ export const OVERFLOW_KEY = '_other'
 /** The key for `name` in a set that has the keys `known`. */
 export function keyBeside(known: ReadonlyMap<string, unknown>, name: string): string {
   if (known.has(name)) return name
-  const hasRoom = known.size < KEYS_PER_SET_MAX && name.length <= KEY_LENGTH_MAX
-  return hasRoom ? name : OVERFLOW_KEY
+  const hasSpace = known.size < KEYS_PER_SET_MAX && name.length <= KEY_LENGTH_MAX
+  return hasSpace ? name : OVERFLOW_KEY
 }
 
 /** Never decreases: `counter.value++` or `counter.value += n`. */

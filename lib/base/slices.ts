@@ -4,7 +4,7 @@ import type { Clock, Timers } from './ports.ts'
 /** Limits of a round, shared by all texts. */
 export const ROUND_MS = 4
 export const ROUND_LENGTH: number = 256 << 10
-const PIECES_PER_LOOK = 8
+const PIECES_PER_CLOCK_READ = 8
 /** Pause between two rounds. A callback of `soon` could run within the same round. */
 const PAUSE_MS = 1
 
@@ -46,7 +46,7 @@ export class Slices {
     let text = ''
     for (let i = 0; this.#length < ROUND_LENGTH; i++) {
       // Reading the clock takes as long as a short piece.
-      if (i % PIECES_PER_LOOK === 0 && this.#isRoundOver) break
+      if (i % PIECES_PER_CLOCK_READ === 0 && this.#isRoundOver) break
       const { done, value } = pieces.next()
       if (done === true) return { text, isLast: true }
       text += value

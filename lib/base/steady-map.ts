@@ -1,11 +1,11 @@
 import { Ring } from './ring.ts'
 
 /** So many deleted keys keep their place. */
-const RESTING_MAX = 128
+const TOMBSTONES_MAX = 128
 
 interface Slot<V> {
   value: V | undefined
-  isResting: boolean
+  hasTombstone: boolean
 }
 
 /**
@@ -15,7 +15,7 @@ interface Slot<V> {
  */
 export class SteadyMap<K, V extends object | number> {
   readonly #slots = new Map<K, Slot<V>>()
-  readonly #resting = new Ring<readonly [K, Slot<V>]>()
+  readonly #tombstones = new Ring<readonly [K, Slot<V>]>()
   #size = 0
 
   get size(): number {
@@ -29,7 +29,7 @@ export class SteadyMap<K, V extends object | number> {
   set(key: K, value: V): void {
     const slot = this.#slots.get(key)
     if (slot?.value === undefined) this.#size++
-    if (slot === undefined) this.#slots.set(key, { value, isResting: false })
+    if (slot === undefined) this.#slots.set(key, { value, hasTombstone: false })
     else slot.value = value
   }
 
@@ -38,12 +38,12 @@ export class SteadyMap<K, V extends object | number> {
     if (slot?.value === undefined) return
     slot.value = undefined
     this.#size--
-    if (slot.isResting) return
-    slot.isResting = true
-    this.#resting.push([key, slot])
-    if (this.#resting.length <= RESTING_MAX) return
-    const [oldKey, oldSlot] = this.#resting.shift()!
-    oldSlot.isResting = false
+    if (slot.hasTombstone) return
+    slot.hasTombstone = true
+    this.#tombstones.push([key, slot])
+    if (this.#tombstones.length <= TOMBSTONES_MAX) return
+    const [oldKey, oldSlot] = this.#tombstones.shift()!
+    oldSlot.hasTombstone = false
     if (oldSlot.value === undefined) this.#slots.delete(oldKey)
   }
 

@@ -189,8 +189,8 @@ function parseDecimal(text: string): number | undefined {
   return Number(text)
 }
 
-function badMember(id: PeerId, value: string, why: string): ConfigStringError {
-  return new ConfigStringError(`server.${id}=${value}: ${why}; expected ${MEMBER_FORM}`)
+function badMember(id: PeerId, value: string, reason: string): ConfigStringError {
+  return new ConfigStringError(`server.${id}=${value}: ${reason}; expected ${MEMBER_FORM}`)
 }
 
 /**

@@ -57,7 +57,7 @@ export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
   const missing: Top['missing'][number][] = []
   let isMeasured = true
   for (const [member, answer] of answers) {
-    const reason = whyUnusable(member, answer)
+    const reason = answerProblem(member, answer)
     if (reason !== undefined) missing.push({ member, reason })
     if (reason !== undefined || answer === undefined) continue
     if (answer['seconds'] === 0) isMeasured = false
@@ -126,7 +126,7 @@ function totalOf(rows: readonly Rates[]): Rates {
   return rows.reduce((sum, row) => sumOf(row, sum), sumOf({}))
 }
 
-function whyUnusable(member: number, answer: Json | undefined): string | undefined {
+function answerProblem(member: number, answer: Json | undefined): string | undefined {
   if (answer === undefined) return 'its AdminServer does not answer'
   const { error, server_id: id } = answer
   if (typeof error === 'string') {

@@ -98,11 +98,11 @@ test('no text needs more bytes than reserved', () => {
   const anything = fc.string({ unit: fc.integer({ min: 0, max: 0xffff }).map(String.fromCharCode) })
   fc.assert(
     fc.property(anything, fc.nat(20), (text, at) => {
-      const room = new Uint8Array(at + utf8MaxLength(text) + 8).fill(0xee)
-      const end = encodeUtf8(text, room, at)
+      const buffer = new Uint8Array(at + utf8MaxLength(text) + 8).fill(0xee)
+      const end = encodeUtf8(text, buffer, at)
       assert.ok(end <= at + utf8MaxLength(text))
-      assert.deepEqual(room.slice(at, end), utf8Bytes(text))
-      assert.ok(room.subarray(end).every(byte => byte === 0xee))
+      assert.deepEqual(buffer.slice(at, end), utf8Bytes(text))
+      assert.ok(buffer.subarray(end).every(byte => byte === 0xee))
     }),
   )
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { COMMAND_NAMES, DUTY_ALIASES, findCommand, runCommand } from './commands.ts'
+import { COMMAND_NAMES, findCommand, runCommand, SNAPSHOT_COMMANDS } from './commands.ts'
 import { JsonDouble, printJson } from './json.ts'
 import { FAKE_CONNECTION, FAKE_QUORUM, FAKE_VERSION, fakeView } from './testing/view.ts'
 import type { AdminView } from './view.ts'
@@ -36,7 +36,7 @@ test('aliases give the same answer as the primary name', () => {
     assert.equal(ask(alias), ask(name))
     assert.equal(answerOf(alias)['command'], name)
   }
-  assert.equal(DUTY_ALIASES.get('snap'), 'snapshot')
+  assert.equal(SNAPSHOT_COMMANDS.get('snap'), 'snapshot')
 })
 
 test('ruok, and an unknown command', () => {

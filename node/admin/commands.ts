@@ -12,7 +12,7 @@ import { SHED } from './shed-command.ts'
 import type { AdminView } from './view.ts'
 
 /** Commands with bodies, credentials and rate limits. The HTTP side carries them out. */
-export const DUTY_ALIASES: ReadonlyMap<string, 'snapshot' | 'restore'> = new Map([
+export const SNAPSHOT_COMMANDS: ReadonlyMap<string, 'snapshot' | 'restore'> = new Map([
   ['snapshot', 'snapshot'],
   ['snap', 'snapshot'],
   ['restore', 'restore'],

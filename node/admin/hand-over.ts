@@ -19,7 +19,7 @@ export function successorsOf({ learners, committedConfig }: Leadership): readonl
 /**
  * Why this member cannot hand over its leadership, to `to` or to any voter; undefined if it can.
  */
-export function whyNoHandOver(member: Leadership, to: PeerId | undefined): string | undefined {
+export function handOverRefusal(member: Leadership, to: PeerId | undefined): string | undefined {
   if (member.role !== 'leading') return NOT_LEADING
   const successors = successorsOf(member)
   if (successors.length === 0)

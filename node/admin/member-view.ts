@@ -18,20 +18,20 @@ import type { SystemMemory } from '../pipeline/memory/system-memory.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { SessionTracker } from '../sessions/tracker.ts'
 import type { DataDirs } from '../storage/file-names.ts'
-import type { VolumeRoom } from '../storage/room.ts'
 import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
+import type { VolumeSpace } from '../storage/space.ts'
 import { ROOT } from '../tree/data-tree.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Disks } from '../zab/verdict.ts'
 import { firstOf, groups } from './groups.ts'
-import { whyNoHandOver } from './hand-over.ts'
+import { handOverRefusal } from './hand-over.ts'
 import { Outlook } from './outlook.ts'
 import { NOT_LEADING } from './own-commands.ts'
 import { quorumView } from './quorum-view.ts'
 import type {
   AdminView,
-  AskerView,
   Authorization,
+  CallerView,
   ConfigurationView,
   ConnectionCounts,
   ConnectionView,
@@ -49,7 +49,7 @@ import type {
   ServerMode,
   SessionCounts,
   SessionsView,
-  SnapshotDuties,
+  SnapshotOperations,
   SnapshotView,
   TreeCounts,
   WatchSummary,
@@ -89,7 +89,7 @@ export class MemberView implements AdminView {
   readonly stats: ServerStats
   prometheus: PrometheusView | undefined = undefined
   certificate: AdminView['certificate'] = () => undefined
-  readonly snapshots: SnapshotDuties
+  readonly snapshots: SnapshotOperations
   readonly shedConnections: AdminView['shedConnections']
   readonly #pipeline: Pipeline
   readonly #config: Config
@@ -110,7 +110,7 @@ export class MemberView implements AdminView {
     keeper: SnapshotKeeper,
     dirs: DataDirs,
     ensemble: Ensemble | undefined,
-    restore: SnapshotDuties['restore'],
+    restore: SnapshotOperations['restore'],
     shedConnections: AdminView['shedConnections'],
   ) {
     this.shedConnections = shedConnections
@@ -132,7 +132,7 @@ export class MemberView implements AdminView {
       isRestoreEnabled: config.admin.restoreEnabled,
       isRestorable: config.storage.serializeLastProcessedZxid,
       rateLimiterIntervalMs: config.admin.rateLimiterIntervalMs,
-      whyNoRestore: () => this.#ensemble?.whyNoRestore(),
+      restoreRefusal: () => this.#ensemble?.restoreRefusal(),
       take: async () => {
         const file = await keeper.take()
         return {
@@ -370,13 +370,13 @@ export class MemberView implements AdminView {
     }
   }
 
-  volume(): VolumeRoom | undefined {
-    return this.#housekeeping.room.scarcest
+  volume(): VolumeSpace | undefined {
+    return this.#housekeeping.space.scarcest
   }
 
   disk(): DiskView {
-    const { diskTrouble, setAside, stall } = this.#housekeeping
-    return { logWriteMs: stall.writingForMs, setAside: setAside.folders, trouble: diskTrouble }
+    const { diskProblem, setAside, stall } = this.#housekeeping
+    return { logWriteMs: stall.writingForMs, setAside: setAside.folders, problem: diskProblem }
   }
 
   memory(): MemoryView {
@@ -392,7 +392,7 @@ export class MemberView implements AdminView {
       refusedWrites: memory.tree.refusedWrites,
       refusedWatches: memory.offenders.refusedWatches,
       disconnections: memory.offenders.disconnections,
-      trouble: this.#housekeeping.memory.trouble,
+      problem: this.#housekeeping.memory.problem,
     }
   }
 
@@ -446,7 +446,7 @@ export class MemberView implements AdminView {
   handOver(to: PeerId | undefined): string | null {
     const ensemble = this.#ensemble
     if (ensemble === undefined) return 'a standalone member cannot hand over its leadership'
-    const refusal = whyNoHandOver(ensemble.describe(), to)
+    const refusal = handOverRefusal(ensemble.describe(), to)
     if (refusal !== undefined) return refusal
     return ensemble.handOver(to) ? null : NOT_LEADING
   }
@@ -460,16 +460,16 @@ export class MemberView implements AdminView {
     return await this.#ensemble.recover(voters)
   }
 
-  authorizeOnRoot(scheme: string, auth: string | null, asker: AskerView): Authorization {
+  authorizeOnRoot(scheme: string, auth: string | null, caller: CallerView): Authorization {
     const { schemes, database } = this.#pipeline
     const credentials = auth === null ? null : utf8Bytes(auth)
-    const outcome = schemes.get(scheme)?.authenticate(credentials, asker)
+    const outcome = schemes.get(scheme)?.authenticate(credentials, caller)
     if (outcome?.outcome !== 'ok') return 'unauthenticated'
     const acl = database.tree.acl(ROOT)
     const needed = [Perms.read, Perms.write, Perms.create, Perms.delete, Perms.admin]
     const all = needed.every(perm => mayAccess(schemes, acl, perm, outcome.ids))
     if (!all) return 'denied'
-    return asker.isLocal || isProven(outcome.ids, acl) ? 'authorized' : 'unproven'
+    return caller.isLocal || isProven(outcome.ids, acl) ? 'authorized' : 'unproven'
   }
 
   setLogLevel(level: LogLevel): void {

@@ -3,7 +3,7 @@ import { largest } from '../../lib/base/largest.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { watchCount } from '../pipeline/limits/session-limits.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
-import { writeReserve } from '../storage/room.ts'
+import { writeReserve } from '../storage/space.ts'
 import { Trend } from './trend.ts'
 import type { AdminView, OutlookView } from './view.ts'
 

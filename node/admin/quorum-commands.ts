@@ -41,7 +41,7 @@ export const QUORUM_COMMANDS: readonly Command[] = [
         .map(member => [String(member.id), memberFields(member)]),
     ),
   })),
-  command('zabstate', [], view => ({ ...zabState(view), ...troubleFields(view) }), false),
+  command('zabstate', [], view => ({ ...zabState(view), ...problemFields(view) }), false),
 ]
 
 function observerFields({ id, traffic }: ObserverLink): JsonObject {
@@ -80,16 +80,16 @@ const PENDING_DECISION =
   'a recovery has chosen the data of this member, and takes effect when it has a quorum. `zk recover` shows the disks'
 
 /** Apache has none of these. They appear whether the member serves or not. */
-function troubleFields(view: AdminView): JsonObject {
-  const { setAside, trouble } = view.disk()
-  const memoryTrouble = view.memory().trouble
+function problemFields(view: AdminView): JsonObject {
+  const { setAside, problem } = view.disk()
+  const memoryProblem = view.memory().problem
   const split = view.quorum()?.split
   return {
     ...(split === undefined ? {} : { split }),
     ...(view.quorum()?.isChosen === true ? { decision: PENDING_DECISION } : {}),
     ...(setAside.length === 0 ? {} : { set_aside: setAside }),
-    ...(trouble === undefined ? {} : { disk_trouble: trouble }),
-    ...(memoryTrouble === undefined ? {} : { memory_trouble: memoryTrouble }),
+    ...(problem === undefined ? {} : { disk_trouble: problem }),
+    ...(memoryProblem === undefined ? {} : { memory_trouble: memoryProblem }),
   }
 }
 
@@ -105,7 +105,7 @@ function disks(view: AdminView): JsonObject {
     refusal: quorum?.refusal ?? null,
     split: quorum?.split ?? null,
     is_chosen: quorum?.isChosen === true,
-    why_no_recovery: quorum?.whyNoRecovery ?? null,
+    why_no_recovery: quorum?.recoveryRefusal ?? null,
     token: tokenOf(view),
     set_aside: view.disk().setAside,
     voters: (quorum?.members ?? []).filter(each => each.isParticipant).map(({ id }) => id),

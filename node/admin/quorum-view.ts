@@ -35,7 +35,7 @@ export function quorumView(
     awaitsDecision: peer.question !== undefined && peer.question.kind !== 'id is in use',
     split: peer.split,
     isChosen: peer.isChosen,
-    whyNoRecovery: ensemble.whyNoRecovery([peer.id]),
+    recoveryRefusal: ensemble.recoveryRefusal([peer.id]),
     leader: peer.role === 'leading' ? leaderView(peer, pendingSyncs, roleForMs) : undefined,
     observers: ensemble.observers(),
   }

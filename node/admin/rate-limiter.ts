@@ -1,5 +1,5 @@
 /** Pause between two uses of a command that changes something, if other machines send it. */
-export const CHANGES_FROM_AFAR_INTERVAL_MS = 1000
+export const REMOTE_CHANGE_INTERVAL_MS = 1000
 
 /** One use per interval: the limit on commands over HTTP that change something. */
 export class RateLimiter {

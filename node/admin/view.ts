@@ -9,7 +9,7 @@ import type { ServerStats } from '../../lib/base/server-stats.ts'
 import type { PeerId, SessionId, Zxid } from '../../lib/wire/ids.ts'
 import type { MemberTop } from '../../lib/wire/top.ts'
 import type { ObserverLink } from '../member/ports.ts'
-import type { VolumeRoom } from '../storage/room.ts'
+import type { VolumeSpace } from '../storage/space.ts'
 import type { Disks } from '../zab/verdict.ts'
 import type { Growth } from './trend.ts'
 
@@ -58,7 +58,7 @@ export interface AdminView {
   /** Sizes of all files in the data and log directories. */
   directorySizes(): DirectorySizes
   /** Of the volumes with these directories, the one with less free space. */
-  volume(): VolumeRoom | undefined
+  volume(): VolumeSpace | undefined
   disk(): DiskView
   memory(): MemoryView
   /** The configuration file as it was read; null in a quorum, as Apache answers. */
@@ -93,8 +93,8 @@ export interface AdminView {
    * Whether these credentials have all five permissions on the ACL of `/`. If the request comes
    * from another machine, they must also prove an identity.
    */
-  authorizeOnRoot(scheme: string, auth: string | null, asker: AskerView): Authorization
-  readonly snapshots: SnapshotDuties
+  authorizeOnRoot(scheme: string, auth: string | null, caller: CallerView): Authorization
+  readonly snapshots: SnapshotOperations
 }
 
 /** What the Prometheus exporter adds to the metrics of the member. */
@@ -211,7 +211,7 @@ interface RemoteView {
 }
 
 /** The sender of a request that changes something. */
-export interface AskerView extends RemoteView {
+export interface CallerView extends RemoteView {
   /** The request comes from this machine, without a proxy in between. */
   readonly isLocal: boolean
 }
@@ -272,7 +272,7 @@ export interface DiskView {
   /** Paths of the folders with data that was set aside, oldest first. */
   readonly setAside: readonly string[]
   /** Why a full or hung disk keeps the member from serving or from writing. */
-  readonly trouble: string | undefined
+  readonly problem: string | undefined
 }
 
 export interface MemoryView {
@@ -291,7 +291,7 @@ export interface MemoryView {
   readonly refusedWatches: number
   readonly disconnections: number
   /** What is refused, and why. */
-  readonly trouble: string | undefined
+  readonly problem: string | undefined
 }
 
 export interface DirectorySizes {
@@ -345,7 +345,7 @@ export interface QuorumView {
   /** A recovery has chosen this member, which waits for a quorum. */
   readonly isChosen: boolean
   /** Why this member would refuse a recovery with any voters. */
-  readonly whyNoRecovery: string | undefined
+  readonly recoveryRefusal: string | undefined
   /** Undefined unless this member is the leader. */
   readonly leader: LeaderView | undefined
   /** Non-voting learners that are attached here; undefined if this member accepts none. */
@@ -385,14 +385,14 @@ export type Authorization = 'authorized' | 'unauthenticated' | 'denied' | 'unpro
  * Snapshot and restore on request. If a promise is rejected, the AdminServer answers with status
  * 500.
  */
-export interface SnapshotDuties {
+export interface SnapshotOperations {
   readonly isSnapshotEnabled: boolean
   readonly isRestoreEnabled: boolean
   /** False when serializeLastProcessedZxid is off: no snapshot can be restored then. */
   readonly isRestorable: boolean
   readonly rateLimiterIntervalMs: number
   /** Undefined if this member could take a snapshot for its tree now. */
-  whyNoRestore(): string | undefined
+  restoreRefusal(): string | undefined
   /** Writes a new snapshot file now. */
   take(): Promise<TakenSnapshot>
   /** Replaces the tree of this member only; returns the last zxid of the new tree. */

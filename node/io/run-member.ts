@@ -17,7 +17,7 @@ import { adviceFor, StorageError } from '../storage/storage-error.ts'
 import { systemClock, systemRandom, systemTimers } from './clock.ts'
 import { configFilesOf } from './disk/config-files.ts'
 import { DirectoryLocks } from './disk/directory-lock.ts'
-import { diskRoom } from './disk/disk-room.ts'
+import { diskSpace } from './disk/disk-space.ts'
 import { FileDisk } from './disk/file-disk.ts'
 import { zlibCompression } from './disk/gzip.ts'
 import { fileOracle } from './disk/oracle-file.ts'
@@ -223,7 +223,7 @@ function podFacts(
     id: pod.id,
     settings: () => settings.hash,
     loginRevision: logins.revision,
-    room: () => diskRoom(snapshots, logs),
+    space: () => diskSpace(snapshots, logs),
   }
   if (pod.migrating === undefined || network === undefined) return facts
   const { election } = network

@@ -73,7 +73,7 @@ export class ClientService {
   }
 
   /** A role begins, or ends with `looking`. */
-  become(role: Role, why: string): void {
+  become(role: Role, reason: string): void {
     this.#cancel('readOnly')
     this.#isWithoutLease = false
     if (role !== 'looking') {
@@ -83,7 +83,7 @@ export class ClientService {
       return
     }
     this.#awaitReadOnly()
-    this.endReadOnly(why)
+    this.endReadOnly(reason)
     if (this.#state === 'serving' && this.#leases.isRunningOut) {
       // A learner leaves an unreachable leader before syncLimit. Its clients must not lose by that:
       // the network may return, and no other member may serve yet.
@@ -133,8 +133,9 @@ export class ClientService {
     this.#checkLease()
   }
 
-  endReadOnly(why: string): void {
-    if (this.#pipeline.isServing && this.#pipeline.role === 'readOnly') abandon(this.#pipeline, why)
+  endReadOnly(reason: string): void {
+    if (this.#pipeline.isServing && this.#pipeline.role === 'readOnly')
+      abandon(this.#pipeline, reason)
   }
 
   stop(): void {

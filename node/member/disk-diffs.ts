@@ -80,7 +80,7 @@ export class DiskDiffs {
     }
     if (feed.isBroken) this.#broken(feed.last)
     const { log } = this.#options.recovery
-    log.info('the log does not serve a learner', { link, reason: feed.trouble })
+    log.info('the log does not serve a learner', { link, reason: feed.problem })
     return undefined
   }
 

@@ -12,7 +12,7 @@ import type { Effect } from '../zab/effects.ts'
 import type { Entry } from '../zab/inputs.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../zab/options.ts'
 import { emptyState } from '../zab/testing/state.ts'
-import type { DiskDuties } from './disk-duties.ts'
+import type { DiskTasks } from './disk-tasks.ts'
 import { Ensemble, type EnsembleOptions } from './ensemble.ts'
 import type { Network } from './ports.ts'
 
@@ -57,7 +57,7 @@ function leader(
     onServe: NOTHING,
     onLooking: NOTHING,
     onFatal: error => assert.fail(error),
-    isShortOfRoom: () => false,
+    isLowOnSpace: () => false,
     onSnapshotTurn: NOTHING,
     ...options,
   })
@@ -75,7 +75,7 @@ function leader(
     flush: shell.flush.bind(shell),
   })
   member.pipeline.onFlushed = () => left.push('to a client')
-  shell.connect(member.pipeline, disk as unknown as DiskDuties)
+  shell.connect(member.pipeline, disk as unknown as DiskTasks)
   void shell.start()
   const settle = (): void => {
     for (let next = done.shift(); next !== undefined; next = done.shift()) next()

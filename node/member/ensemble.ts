@@ -9,7 +9,7 @@ import { type Membership, votersOf } from '../../lib/wire/config-string.ts'
 import { hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { encodeNotification, readNotification } from '../../lib/wire/notification.ts'
 import { encodePingNotes, readPingNotes, withNotes } from '../../lib/wire/records/ping-notes.ts'
-import { PacketType, type QuorumPacket, SHORT_OF_ROOM } from '../../lib/wire/records/quorum.ts'
+import { LOW_DISK_SPACE, PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
 import { RecordWriter } from '../../lib/wire/writer.ts'
 import { deliverEntry } from '../pipeline/commit.ts'
@@ -34,7 +34,7 @@ import { isQuorum, quorumRule } from '../zab/quorum.ts'
 import type { Disks } from '../zab/verdict.ts'
 import { ClientService, type ServiceEvents } from './client-service.ts'
 import { useConfig } from './config-in-force.ts'
-import type { Ack, DiskDuties, DutyEvents } from './disk-duties.ts'
+import type { Ack, DiskTaskEvents, DiskTasks } from './disk-tasks.ts'
 import { InputQueue, packetsFrom } from './input-queue.ts'
 import { concernsLeases, Leases } from './leases.ts'
 import type { ConfigFiles, Network, NetworkEvents, ObserverLink } from './ports.ts'
@@ -60,13 +60,13 @@ export interface EnsembleOptions extends ServiceEvents {
   /** A disk operation failed: the member must stop. */
   readonly onFatal: (error: StorageError) => void
   /** The disk has too little space for more writes. */
-  readonly isShortOfRoom: () => boolean
+  readonly isLowOnSpace: () => boolean
   readonly treeLimits?: TreeLimitStore
   /** This member may write the snapshot for which it has asked `shared`. */
   readonly onSnapshotTurn: () => void
 }
 
-export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEvents {
+export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DiskTaskEvents {
   readonly shared: SharedResources
   readonly #options: Omit<EnsembleOptions, 'state'>
   readonly #peer: Peer
@@ -74,7 +74,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   readonly #alarms = new Map<AlarmName, Alarm>()
   readonly #entries = new RecordWriter()
   #pipeline!: Pipeline
-  #disk!: DiskDuties
+  #disk!: DiskTasks
   #clients!: ClientService
   readonly #leases: Leases
   #isStepping = false
@@ -119,10 +119,10 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
   }
 
   /**
-   * Pipeline and disk duties need this object at their own construction, so they are set later.
+   * Pipeline and disk tasks need this object at their own construction, so they are set later.
    * Nothing happens before `start`.
    */
-  connect(pipeline: Pipeline, disk: DiskDuties): void {
+  connect(pipeline: Pipeline, disk: DiskTasks): void {
     this.#pipeline = pipeline
     this.#disk = disk
     this.#clients = new ClientService(pipeline, this.#peer, this.#leases, this.#options)
@@ -149,8 +149,8 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
    */
   async recover(voters: readonly PeerId[] | undefined): Promise<string | undefined> {
     const { clock, freshId } = this.#options
-    const objection = this.whyNoRecovery(voters)
-    if (objection !== undefined) return objection
+    const refusal = this.recoveryRefusal(voters)
+    if (refusal !== undefined) return refusal
     const order = { voters, sessions: this.#pipeline.database.sessions.size, id: freshId() }
     await new Promise<void>(resolve => {
       this.#onRecovered = resolve
@@ -160,9 +160,9 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     return undefined
   }
 
-  whyNoRecovery(voters: readonly PeerId[] | undefined): string | undefined {
+  recoveryRefusal(voters: readonly PeerId[] | undefined): string | undefined {
     if (this.#onRecovered !== undefined) return 'a recovery is in progress'
-    return this.#peer.whyNoRecovery(voters)
+    return this.#peer.recoveryRefusal(voters)
   }
 
   /** Observers that are connected to this member; undefined if it accepts none. */
@@ -176,7 +176,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     })
   }
 
-  /** See `DiskDuties.logged`. */
+  /** See `DiskTasks.logged`. */
   logged(upTo: Zxid): Promise<void> {
     return this.#disk.logged(upTo)
   }
@@ -203,7 +203,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
    * another member.
    */
   diskIsFull(): void {
-    this.#input({ on: 'diskFailed', why: 'it is full' })
+    this.#input({ on: 'diskFailed', reason: 'it is full' })
     this.#pipeline.turn(() => abandon(this.#pipeline, 'the disk of this member is full'))
   }
 
@@ -219,8 +219,8 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
    * voters would have to agree. The member serves again a moment later.
    */
   async restore(database: Database): Promise<void> {
-    const objection = this.whyNoRestore()
-    if (objection !== undefined) throw new Error(objection)
+    const refusal = this.restoreRefusal()
+    if (refusal !== undefined) throw new Error(refusal)
     const { lastLogged } = this.#peer.describe()
     if (database.lastZxid <= lastLogged) database.lastZxid = (lastLogged + 1n) as Zxid
     const replaced = this.#disk.replace(database)
@@ -228,7 +228,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     await replaced
   }
 
-  whyNoRestore(): string | undefined {
+  restoreRefusal(): string | undefined {
     const { committedConfig, id } = this.#peer.describe()
     const voters = votersOf(committedConfig).map(voter => voter.id)
     if (voters.length === 1 && this.#peer.canPropose) return undefined
@@ -339,8 +339,8 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     this.#input({ on: 'connected', attempt, link })
   }
 
-  onConnectFailed(attempt: number, why: string): void {
-    this.#options.log.info('the leader cannot be reached', { reason: why })
+  onConnectFailed(attempt: number, reason: string): void {
+    this.#options.log.info('the leader cannot be reached', { reason })
     this.#input({ on: 'connectFailed', attempt })
   }
 
@@ -388,8 +388,8 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     return new Comparison(incoming, this.#pipeline.database, this.#disk.committed, isThorough)
   }
 
-  onLinkDown(link: LinkId, why: string): void {
-    this.#options.log.info('quorum link down', { member: this.#memberOn(link), reason: why })
+  onLinkDown(link: LinkId, reason: string): void {
+    this.#options.log.info('quorum link down', { member: this.#memberOn(link), reason })
     this.onChange()
     this.shared.onLinkClosed(link)
     this.#leases.onLinkClosed(link)
@@ -496,7 +496,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
       case 'close':
         this.#options.log.info('quorum link closed', {
           member: named(effect.member),
-          reason: effect.why,
+          reason: effect.reason,
         })
         network.close(effect.link)
         this.shared.onLinkClosed(effect.link)
@@ -541,7 +541,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
         return
       case 'endReadOnly':
         this.onChange()
-        this.#clients.endReadOnly(effect.why)
+        this.#clients.endReadOnly(effect.reason)
         return
       case 'recovered':
         this.#onRecovered?.()
@@ -568,7 +568,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
           ...this.shared.notesForLeader(effect.link),
           ...this.#leases.notesForLeader(),
         })
-        if (this.#options.isShortOfRoom()) notes.push(...SHORT_OF_ROOM)
+        if (this.#options.isLowOnSpace()) notes.push(...LOW_DISK_SPACE)
         const authinfo = notes.length === 0 ? null : notes
         this.#send(effect.link, { ...packet(PacketType.ping, effect.zxid, touches), authinfo })
         return
@@ -645,14 +645,14 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DutyEve
     )
   }
 
-  #become({ role, leader, why }: Extract<Effect, { do: 'become' }>): void {
+  #become({ role, leader, reason }: Extract<Effect, { do: 'become' }>): void {
     const { log, network } = this.#options
-    log.info('role', { role, leader, reason: why })
+    log.info('role', { role, leader, reason })
     this.onChange()
     this.#metrics.became(role)
     this.shared.became(role)
     this.#comparison = undefined
-    this.#clients.become(role, why)
+    this.#clients.become(role, reason)
     this.#leases.became(role)
     if (role !== 'looking') this.isExact = false
     network.listen(role === 'leading' ? 'quorum' : undefined)

@@ -30,7 +30,7 @@ class Scene {
 
   constructor(config: Keys = {}, serverId?: number) {
     this.member = new TestMember({ config, ...(serverId === undefined ? {} : { serverId }) })
-    this.disk.room = async () => ({ sizeBytes: SIZE_BYTES, freeBytes: this.freeBytes })
+    this.disk.space = async () => ({ sizeBytes: SIZE_BYTES, freeBytes: this.freeBytes })
     const every: Timers['every'] = (ms, callback) => {
       this.#every.push({ ms, callback })
       return { cancel: () => undefined }
@@ -146,10 +146,10 @@ test('a leader refuses writes while no quorum has disk space', async () => {
   scene.fullVoters = [2, 3]
   await scene.pass(2000)
   assert.deepEqual([scene.takesWrites, scene.count(/too few voters/)], [false, 1])
-  assert.match(scene.housekeeping.diskTrouble ?? '', /writes are refused .*: 2, 3$/)
+  assert.match(scene.housekeeping.diskProblem ?? '', /writes are refused .*: 2, 3$/)
   scene.fullVoters = []
   await scene.pass(LOOK_MS)
-  assert.deepEqual([scene.takesWrites, scene.housekeeping.diskTrouble], [true, undefined])
+  assert.deepEqual([scene.takesWrites, scene.housekeeping.diskProblem], [true, undefined])
 })
 
 test('a leader whose disk hangs hands over only if the others commit without it', async () => {
@@ -159,7 +159,7 @@ test('a leader whose disk hangs hands over only if the others commit without it'
   scene.writer.durableZxid = pipeline.database.lastZxid
   await scene.hang(40_000)
   assert.deepEqual([scene.handOvers, scene.count(/does not end/)], [0, 2], 'all disks hang')
-  assert.match(scene.housekeeping.diskTrouble ?? '', /hangs: .* 40 s ago/)
+  assert.match(scene.housekeeping.diskProblem ?? '', /hangs: .* 40 s ago/)
   pipeline.database.lastZxid = zxid(pipeline.database.lastZxid + 1n)
   await scene.hang(4500)
   assert.equal(scene.handOvers, 0)

@@ -8,11 +8,11 @@ import { abandon } from '../pipeline/role-change.ts'
 import type { Compression, Disk } from '../storage/disk.ts'
 import type { DataDirs } from '../storage/file-names.ts'
 import { onlyNeeded, purge, purgeBefore } from '../storage/purge.ts'
-import { logBetweenSnapshots } from '../storage/room.ts'
 import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
+import { logBetweenSnapshots } from '../storage/space.ts'
 import { MemoryReport } from './memory-report.ts'
-import { RoomWatch } from './room-watch.ts'
 import { SetAsideWatch } from './set-aside-watch.ts'
+import { SpaceWatch } from './space-watch.ts'
 import { StallWatch, type StallWatchOptions } from './stall-watch.ts'
 
 interface HousekeepingPorts {
@@ -51,7 +51,7 @@ interface Lead {
 }
 
 export class Housekeeping {
-  readonly room: RoomWatch
+  readonly space: SpaceWatch
   readonly stall: StallWatch
   readonly memory: MemoryReport
   readonly setAside: SetAsideWatch
@@ -85,11 +85,11 @@ export class Housekeeping {
     this.#lead = lead
     const { storage } = this.#config
     const isPurging = storage.purge.intervalMs > 0
-    this.room = new RoomWatch({
+    this.space = new SpaceWatch({
       disk: ports.disk,
       dirs,
       log: ports.log,
-      makeRoom: isPurging ? [() => this.#purge(), () => this.#purgeToNewest()] : [],
+      reclaimSpace: isPurging ? [() => this.#purge(), () => this.#purgeToNewest()] : [],
       hasOthers: lead.hasOthers,
       // Called during an append, when consensus must not get another input: so the decision waits.
       onChange: () => ports.timers.soon(() => this.decideOnWrites()),
@@ -98,7 +98,7 @@ export class Housekeeping {
       log: ports.log,
       dir: dirs.logs,
       // A write that waits for space is reported as a full disk.
-      writer: () => (this.room.isWaiting ? undefined : lead.writer()),
+      writer: () => (this.space.isWaiting ? undefined : lead.writer()),
       committed: () => pipeline.database.lastZxid,
       thresholdMs: storage.fsyncWarningThresholdMs,
     })
@@ -107,9 +107,9 @@ export class Housekeeping {
   }
 
   /** Why disks keep this member from serving or from writing, for administrators. */
-  get diskTrouble(): string | undefined {
+  get diskProblem(): string | undefined {
     const { logs, snapshots } = this.#dirs
-    if (this.room.isWaiting) {
+    if (this.space.isWaiting) {
       const dirs = logs === snapshots ? logs : `${logs} or ${snapshots}`
       return `the disk of ${dirs} is full: this member serves again when it has free space`
     }
@@ -117,7 +117,7 @@ export class Housekeeping {
       const seconds = Math.round(this.stall.writingForMs / 1000)
       return `the disk of ${logs} hangs: a write of the transaction log began ${seconds} s ago`
     }
-    if (this.room.isShort) return `the disk of ${logs} is nearly full: free some space`
+    if (this.space.isShort) return `the disk of ${logs} is nearly full: free some space`
     if (this.#fullVoters.length === 0) return undefined
     return `writes are refused until voters have free disk space: ${this.#fullVoters.join(', ')}`
   }
@@ -147,7 +147,7 @@ export class Housekeeping {
 
   stop(): void {
     for (const alarm of this.#alarms) alarm.cancel()
-    this.room.stop()
+    this.space.stop()
   }
 
   /** A new snapshot makes an older one superfluous. */
@@ -162,13 +162,13 @@ export class Housekeeping {
   }
 
   async #checkDisk(): Promise<void> {
-    await this.room.check()
-    this.#snapshots.logMaxBytes = logBetweenSnapshots(this.room.sizeBytes)
+    await this.space.check()
+    this.#snapshots.logMaxBytes = logBetweenSnapshots(this.space.sizeBytes)
     this.decideOnWrites()
     const nowMs = this.#pipeline.ports.clock.monotonicMs()
-    if (!this.room.isWaiting || nowMs - this.#fullLoggedAtMs < FULL_AGAIN_MS) return
+    if (!this.space.isWaiting || nowMs - this.#fullLoggedAtMs < FULL_AGAIN_MS) return
     this.#fullLoggedAtMs = nowMs
-    this.#ports.log.warn('this member does not serve', { reason: this.diskTrouble })
+    this.#ports.log.warn('this member does not serve', { reason: this.diskProblem })
   }
 
   /**
@@ -182,8 +182,8 @@ export class Housekeeping {
     if (quorum === undefined || !this.stall.isStalled) return
     const limitMs = (quorum.syncLimitTicks * tickTimeMs) / 2
     const nowMs = pipeline.ports.clock.monotonicMs()
-    const isRested = nowMs - this.#stallHandOverAtMs >= HAND_OVER_LEAST_MS
-    if (this.stall.overtakenMs >= limitMs && isRested && this.#lead.handOver()) {
+    const isPastCooldown = nowMs - this.#stallHandOverAtMs >= HAND_OVER_LEAST_MS
+    if (this.stall.overtakenMs >= limitMs && isPastCooldown && this.#lead.handOver()) {
       this.#ports.log.warn('the leadership is handed over: the disk of this member hangs')
       this.#stallHandOverAtMs = nowMs
     }
@@ -205,14 +205,14 @@ export class Housekeeping {
   decideOnWrites(): void {
     const { limits, role, ports } = this.#pipeline
     const decides = role === 'standalone' || role === 'leader'
-    if (!this.room.isShort) this.#handOverWaitMs = HAND_OVER_LEAST_MS
+    if (!this.space.isShort) this.#handOverWaitMs = HAND_OVER_LEAST_MS
     this.mayHandOver = role === 'leader' && this.#lead.hasOthers()
     this.#noteFullVoters(role === 'leader' ? this.#lead.fullVoters() : [])
     if (this.#fullVoters.length > 0) {
       limits.writesRefusedUntilMs = Number.POSITIVE_INFINITY
       return
     }
-    if (!this.room.isShort || !decides) {
+    if (!this.space.isShort || !decides) {
       if (limits.writesRefusedUntilMs === Number.POSITIVE_INFINITY) limits.writesRefusedUntilMs = 0
       return
     }

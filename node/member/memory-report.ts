@@ -6,7 +6,7 @@ import type { Pipeline } from '../pipeline/pipeline.ts'
 import { largestSubtree, type Subtree } from '../tree/largest-subtree.ts'
 
 /** Use that wavers at the limit must not fill the log. */
-const RELIEVED = 0.95
+const LOW_WATERMARK = 0.95
 const TREE_REMEDY =
   "run zk du outside the member's container, and delete znodes. Or give the voters more memory"
 const CLIENT_REMEDY = 'correct or restart the client, or give this member more memory'
@@ -25,7 +25,7 @@ export class MemoryReport {
   }
 
   /** What is refused, as of the last check. */
-  get trouble(): string | undefined {
+  get problem(): string | undefined {
     const texts = [this.#clientText, this.#isTreeFull ? this.#treeText() : undefined]
     return texts.filter(text => text !== undefined).join('; ') || undefined
   }
@@ -37,12 +37,12 @@ export class MemoryReport {
     }
     this.#pipeline.turn(() => memory.review())
     const [wasTreeFull, hadClient] = [this.#isTreeFull, this.#clientText !== undefined]
-    const fullBytes = memory.tree.bytes * (wasTreeFull ? RELIEVED : 1)
+    const fullBytes = memory.tree.bytes * (wasTreeFull ? LOW_WATERMARK : 1)
     this.#isTreeFull = database.tree.footprintBytes >= fullBytes
     this.#clientText = this.#watchesText() ?? this.#crowdText() ?? memory.offenders.latest
     if (this.#clientText !== undefined && !hadClient) this.#report(this.#clientText, CLIENT_REMEDY)
     if (this.#isTreeFull && !wasTreeFull) this.#reportTree()
-    if ((wasTreeFull || hadClient) && this.trouble === undefined) {
+    if ((wasTreeFull || hadClient) && this.problem === undefined) {
       this.#log.info('there is free memory again')
     }
   }

@@ -15,14 +15,14 @@ export interface NetworkEvents {
   onPeerDown(peer: PeerId): void
   onAccepted(link: LinkId): void
   onConnected(attempt: number, link: LinkId): void
-  onConnectFailed(attempt: number, why: string): void
+  onConnectFailed(attempt: number, reason: string): void
   /** Packets that arrived together. */
   onPackets(link: LinkId, packets: readonly QuorumPacket[]): void
   /** A complete snapshot has been received. */
   onSnapshot(link: LinkId, zxid: Zxid, database: Database): void
   /** A long transfer makes progress. `incoming` is the part of a snapshot that has arrived. */
   onProgress(link: LinkId, incoming?: Database): void
-  onLinkDown(link: LinkId, why: string): void
+  onLinkDown(link: LinkId, reason: string): void
 }
 
 /** Traffic of one link since it was opened, or since its counters were reset. */

@@ -14,7 +14,7 @@ async function startWith(content: Uint8Array | undefined): Promise<readonly unkn
   const ensemble = {
     start: async () => void calls.push('start'),
     recover: async (voters?: readonly number[]) => void calls.push(voters ?? 'all'),
-    whyNoRecovery: (voters?: readonly number[]) =>
+    recoveryRefusal: (voters?: readonly number[]) =>
       voters?.includes(9) ? 'no line for 9' : undefined,
   }
   await startOrRecover(ensemble, { disk, log }, '/data')

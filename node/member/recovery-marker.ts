@@ -19,7 +19,7 @@ export function parseVoters(text: string): readonly PeerId[] | undefined {
  * recover the leader's data instead of its own. It counts for one start.
  */
 export async function startOrRecover(
-  ensemble: Pick<Ensemble, 'start' | 'recover' | 'whyNoRecovery'>,
+  ensemble: Pick<Ensemble, 'start' | 'recover' | 'recoveryRefusal'>,
   { disk, log }: { readonly disk: Disk; readonly log: Log },
   dataDir: string,
 ): Promise<void> {
@@ -29,12 +29,12 @@ export async function startOrRecover(
   // Digits in UTF-16 have a zero byte beside them, and a byte order mark is no ASCII.
   const text = content.replace(/[^\t-~]/g, '').trim()
   const voters = parseVoters(text)
-  const objection =
+  const refusal =
     text !== '' && voters === undefined
       ? 'expected an empty file, or the ids of the voters: 1,2'
-      : ensemble.whyNoRecovery(voters)
+      : ensemble.recoveryRefusal(voters)
   // Without the recovery the member might replace the data that the administrator wants to keep.
-  if (objection !== undefined) throw new StorageError('corrupt', file, undefined, objection)
+  if (refusal !== undefined) throw new StorageError('corrupt', file, undefined, refusal)
   await ensemble.start()
   await ensemble.recover(voters)
   await disk.remove(file)

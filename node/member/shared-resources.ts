@@ -59,12 +59,12 @@ export class SharedResources implements SnapshotTurn {
     const before = this.#heard.get(link)
     this.#heard.set(link, notes)
     if (this.#role !== 'leading') return
-    const { 'tree-room': room, 'snapshot-ticket': ticket = 0 } = notes
+    const { 'tree-room': capacity, 'snapshot-ticket': ticket = 0 } = notes
     // Apache's learner sends the leader's notes back. It may have replaced one of ours.
     const isApache = before === undefined && notes['tree-limit'] !== undefined
-    if (isApache || (room !== undefined && room !== before?.['tree-room'])) {
+    if (isApache || (capacity !== undefined && capacity !== before?.['tree-room'])) {
       const learner = this.#options.describe().learners.find(each => each.link === link)
-      if (learner !== undefined) this.#options.limits.set(learner.id, room)
+      if (learner !== undefined) this.#options.limits.set(learner.id, capacity)
       this.chooseTreeLimit()
     }
     this.#queue(link, ticket)
@@ -107,9 +107,9 @@ export class SharedResources implements SnapshotTurn {
     const { limits } = this.#options
     const tree = this.#options.tree()
     const notes = this.#heard.get(link) ?? {}
-    const { 'tree-limit': bytes, 'tree-rooms': rooms, 'snapshot-turn': turn } = notes
-    if (rooms !== undefined) limits.replace(rooms)
-    if (rooms !== undefined || bytes !== tree.ofOthers?.bytes) {
+    const { 'tree-limit': bytes, 'tree-rooms': capacities, 'snapshot-turn': turn } = notes
+    if (capacities !== undefined) limits.replace(capacities)
+    if (capacities !== undefined || bytes !== tree.ofOthers?.bytes) {
       const smallest = this.#smallestOfOthers()
       tree.ofOthers =
         bytes === undefined ? undefined : smallest?.bytes === bytes ? smallest : { bytes }

@@ -5,7 +5,7 @@ import { TestRandom } from '../../lib/base/testing/random.ts'
 import { type SessionId, sessionId } from '../../lib/wire/ids.ts'
 import { SessionTracker } from './tracker.ts'
 
-interface Twin {
+interface Model {
   timeoutMs: number
   /** As in client.md "Session expiry"; undefined once the session is closing. */
   expiresAtMs: number | undefined
@@ -22,40 +22,40 @@ test('sessions expire at the specified time, for any sequence of calls', () => {
       const random = new TestRandom(seed)
       let nowMs = random.int(100_000) + random.int(1000) / 1000
       const tracker = new SessionTracker(tickMs, nowMs)
-      const twins = new Map<SessionId, Twin>()
+      const models = new Map<SessionId, Model>()
       for (let i = 0; i < 400; i++) {
         nowMs += random.oneIn(30) ? random.int(20 * tickMs) : random.int(tickMs) / 3
         const id = sessionId(BigInt(random.int(12)))
         const session = tracker.get(id)
-        const twin = twins.get(id)
-        assert.equal(session === undefined, twin === undefined)
+        const model = models.get(id)
+        assert.equal(session === undefined, model === undefined)
         switch (random.int(6)) {
           case 0:
           case 1: {
             const timeoutMs = random.between(1, 8 * tickMs)
             tracker.add(id, timeoutMs, nowMs)
-            const closing = twin !== undefined && twin.expiresAtMs === undefined
+            const closing = model !== undefined && model.expiresAtMs === undefined
             const expiresAtMs = closing ? undefined : expiry(nowMs, timeoutMs, tickMs)
-            twins.set(id, { timeoutMs, expiresAtMs })
+            models.set(id, { timeoutMs, expiresAtMs })
             break
           }
           case 2:
           case 3:
-            if (session === undefined || twin === undefined) break
+            if (session === undefined || model === undefined) break
             tracker.touch(session, nowMs)
-            if (twin.expiresAtMs !== undefined) {
-              twin.expiresAtMs = expiry(nowMs, twin.timeoutMs, tickMs)
+            if (model.expiresAtMs !== undefined) {
+              model.expiresAtMs = expiry(nowMs, model.timeoutMs, tickMs)
             }
             break
           case 4:
             tracker.remove(id)
-            twins.delete(id)
+            models.delete(id)
             if (session !== undefined) assert.ok(session.isGone)
             break
           default: {
             const due = tracker.expire(nowMs).map(one => one.id)
             const expected: SessionId[] = []
-            for (const [one, state] of twins) {
+            for (const [one, state] of models) {
               if (state.expiresAtMs === undefined || state.expiresAtMs > nowMs) continue
               state.expiresAtMs = undefined
               expected.push(one)
@@ -64,12 +64,12 @@ test('sessions expire at the specified time, for any sequence of calls', () => {
             assert.equal(due.length, expected.length)
             for (const one of due) assert.ok(tracker.get(one)!.isClosing)
             expired += due.length
-            const next = Math.min(...[...twins.values()].map(one => one.expiresAtMs ?? Infinity))
+            const next = Math.min(...[...models.values()].map(one => one.expiresAtMs ?? Infinity))
             assert.ok(nowMs + tracker.untilNextMs(nowMs) <= Math.max(next, nowMs + 1))
           }
         }
-        assert.equal(tracker.size, twins.size)
-        const alive = [...twins.values()].filter(one => one.expiresAtMs !== undefined)
+        assert.equal(tracker.size, models.size)
+        const alive = [...models.values()].filter(one => one.expiresAtMs !== undefined)
         assert.equal(
           tracker.buckets().reduce((sum, one) => sum + one.sessions.length, 0),
           alive.length,

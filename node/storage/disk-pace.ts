@@ -1,4 +1,4 @@
-/** Writes in a row without a hiccup before the event loop waits for one. */
+/** Writes in a row without an outlier before the event loop waits for one. */
 const LEAST_RUN = 32
 /**
  * Single writes in a row before the event loop waits for one: otherwise others would arrive
@@ -6,8 +6,8 @@ const LEAST_RUN = 32
  */
 const LEAST_LONE_RUN = 16
 const LONGEST_RUN: number = 1 << 16
-/** A hiccup is a write that takes this many times as long as a quick one. */
-const HICCUP_FACTOR = 10
+/** An outlier is a write that takes this many times as long as a quick one. */
+const OUTLIER_FACTOR = 10
 /**
  * Up to this many times the duration of a quick write, asking several disks for the quickest still
  * gains nothing.
@@ -19,14 +19,14 @@ const WEIGHT: number = 1 / 16
 /**
  * Decides whether the disk is so quick that waiting for a single write on the event loop costs less
  * than handing it to another thread and being woken again. A trip to the thread pool takes 30 us of
- * CPU and 70 us of latency, a sync on a good disk 60 to 150 us. After a hiccup during such a wait,
+ * CPU and 70 us of latency, a sync on a good disk 60 to 150 us. After an outlier in such a wait,
  * twice as many writes must pass before the next wait.
  */
 export class DiskPace {
   readonly #quickMs: number
   #averageMs: number
   #needed = LEAST_RUN
-  /** Writes since the last hiccup. */
+  /** Writes since the last outlier. */
   #run = 0
   /** Writes of a single entry since the last write of several. */
   #loneRun = 0
@@ -54,9 +54,9 @@ export class DiskPace {
   /** A write has ended for which the event loop did not wait, so its duration did no harm. */
   written(durationMs: number, entries: number): void {
     this.#loneRun = entries === 1 ? this.#loneRun + 1 : 0
-    const hiccupMs = this.#quickMs * HICCUP_FACTOR
-    this.#averageMs += (Math.min(durationMs, hiccupMs) - this.#averageMs) * WEIGHT
-    this.#run = durationMs < hiccupMs ? this.#run + 1 : 0
+    const outlierMs = this.#quickMs * OUTLIER_FACTOR
+    this.#averageMs += (Math.min(durationMs, outlierMs) - this.#averageMs) * WEIGHT
+    this.#run = durationMs < outlierMs ? this.#run + 1 : 0
   }
 
   /** A single write has ended for which the event loop waited. */

@@ -45,7 +45,7 @@ export class DiskRecords {
   #syncedEpoch = -1
   /** Completes when earlier writes of note and lineage have ended. */
   #writing: Promise<void> = Promise.resolve()
-  #hasComplained = false
+  #hasWarned = false
 
   private constructor(disk: Disk, dir: string, log: Log) {
     this.#disk = disk
@@ -122,8 +122,8 @@ export class DiskRecords {
 
   /** The record may lag behind, so the member can continue without a new one. */
   readonly #complain = (error: unknown): void => {
-    if (this.#hasComplained) return
-    this.#hasComplained = true
+    if (this.#hasWarned) return
+    this.#hasWarned = true
     this.#log.warn('the last commit cannot be recorded', { error: String(error) })
   }
 

@@ -5,7 +5,7 @@
  */
 
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
-import type { VolumeRoom } from './room.ts'
+import type { VolumeSpace } from './space.ts'
 
 /** A stream of bytes; null at the end. A chunk belongs to the caller. */
 export interface ByteSource {
@@ -44,9 +44,9 @@ export interface Disk {
   size(file: string): Promise<number | undefined>
   /**
    * Up to `length` bytes from `at`; fewer only at the end of the file. The result may lie in
-   * `room`, if that is given and large enough: this saves allocations when much is read.
+   * `buffer`, if that is given and large enough: this saves allocations when much is read.
    */
-  read(file: string, at: number, length: number, room?: Uint8Array): Promise<Uint8Array>
+  read(file: string, at: number, length: number, buffer?: Uint8Array): Promise<Uint8Array>
   /** Creates or replaces the file; with sync its bytes are durable afterwards. */
   writeFile(file: string, bytes: Uint8Array, options: { readonly sync: boolean }): Promise<void>
   /**
@@ -75,7 +75,7 @@ export interface Disk {
   /** Removes the directory and everything in it; a missing one is no error. */
   removeDir(dir: string): Promise<void>
   /** Space on the volume of the directory. */
-  room(dir: string): Promise<VolumeRoom>
+  space(dir: string): Promise<VolumeSpace>
   /** Makes creations, renames and removals in the directory durable. */
   syncDir(dir: string): Promise<void>
   /** Creates the file, empties an existing one. */

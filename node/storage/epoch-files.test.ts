@@ -101,7 +101,7 @@ test('the current epoch is at most the accepted one, and at least that of the la
   fc.assert(
     fc.property(epoch, epoch, epoch, fc.nat(5), (accepted, current, interrupted, last) => {
       const verdict = judgeEpochs({ accepted, current, interrupted }, makeZxid(last, 3))
-      if ('trouble' in verdict) return
+      if ('problem' in verdict) return
       assert.ok(verdict.current <= verdict.accepted)
       assert.ok(verdict.current >= last, 'it includes the last transaction')
       if (current !== undefined && current >= last) assert.equal(verdict.current, current)

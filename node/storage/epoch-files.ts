@@ -60,7 +60,7 @@ interface FoundEpochs {
 }
 
 /** The epochs with which a member starts, or what is wrong with its files. */
-type EpochVerdict = Epochs | { readonly file: EpochFile; readonly trouble: string }
+type EpochVerdict = Epochs | { readonly file: EpochFile; readonly problem: string }
 
 /**
  * The epochs of a member whose newest transaction is `lastZxid` (disk.md "Epoch checks at start").
@@ -89,13 +89,13 @@ export function judgeEpochs(files: FoundEpochs, lastZxid: Zxid): EpochVerdict {
     else if (found.interrupted !== undefined && found.interrupted >= last) {
       entered = found.interrupted
     } else {
-      const trouble = `current epoch ${entered} is older than the last zxid's, ${last}`
-      return { file: EPOCH_FILES.current, trouble }
+      const problem = `current epoch ${entered} is older than the last zxid's, ${last}`
+      return { file: EPOCH_FILES.current, problem }
     }
   }
   if (accepted < entered) {
-    const trouble = `accepted epoch ${accepted} is less than the current epoch ${entered}`
-    return { file: EPOCH_FILES.accepted, trouble }
+    const problem = `accepted epoch ${accepted} is less than the current epoch ${entered}`
+    return { file: EPOCH_FILES.accepted, problem }
   }
   return { accepted, current: entered, isPromiseLost }
 }
@@ -128,14 +128,14 @@ export async function loadEpochs(
   const interrupted =
     isBehind && !isPromised ? await readEpoch(disk, dir, `${EPOCH_FILES.current}.tmp`) : undefined
   const verdict = judgeEpochs({ accepted, current, interrupted }, lastZxid)
-  if ('trouble' in verdict) {
-    throw new StorageError('corrupt', `${dir}/${verdict.file}`, undefined, verdict.trouble)
+  if ('problem' in verdict) {
+    throw new StorageError('corrupt', `${dir}/${verdict.file}`, undefined, verdict.problem)
   }
   if (current !== verdict.current) await writeEpoch(disk, dir, EPOCH_FILES.current, verdict.current)
   if (verdict.isPromiseLost) {
     // The assumed value is not written: it is not binding (`answerEpoch`), and must not become so.
-    const why = accepted === undefined ? 'is missing' : 'cannot be right'
-    log.warn(`acceptedEpoch ${why}, though there are transactions of an ensemble`, {
+    const reason = accepted === undefined ? 'is missing' : 'cannot be right'
+    log.warn(`acceptedEpoch ${reason}, though there are transactions of an ensemble`, {
       file: `${dir}/${EPOCH_FILES.accepted}`,
       found: accepted,
       assumed: verdict.accepted,

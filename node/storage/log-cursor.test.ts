@@ -50,7 +50,7 @@ async function all(feed: LogCursor, upTo: Zxid): Promise<{ bases: Zxid[]; zxids:
   const zxids: Zxid[] = []
   while (zxids.at(-1) !== upTo) {
     const slice = await feed.next(upTo, 7, 5 * ENTRY_BYTES)
-    assert.ok(slice !== undefined, `${feed.trouble} after ${hex(zxids.at(-1) ?? 0n)}`)
+    assert.ok(slice !== undefined, `${feed.problem} after ${hex(zxids.at(-1) ?? 0n)}`)
     assert.ok(slice.entries.length >= 1 && slice.entries.length <= 7)
     bases.push(slice.base)
     zxids.push(...slice.entries.map(entry => entry.zxid))
@@ -116,14 +116,14 @@ test('a gap is refused: at the beginning, within an epoch, and at its end', asyn
   await late.append(1, 10, 20)
   const begins = await late.feed(makeZxid(1, 5))
   assert.equal(await begins?.next(makeZxid(1, 20), 100, 1 << 20), undefined)
-  assert.match(begins?.trouble ?? '', /begins with/)
+  assert.match(begins?.problem ?? '', /begins with/)
 
   const torn = new Log()
   await torn.append(1, 1, 10)
   await torn.append(1, 12, 20)
   const inside = await torn.feed(makeZxid(1, 5))
   assert.equal(await inside?.next(makeZxid(1, 20), 100, 1 << 20), undefined)
-  assert.match(inside?.trouble ?? '', /0x10000000a and 0x10000000c/)
+  assert.match(inside?.problem ?? '', /0x10000000a and 0x10000000c/)
 
   // A snapshot was received at 1,15; the log before it was never written here.
   const jumped = new Log()
@@ -133,7 +133,7 @@ test('a gap is refused: at the beginning, within an epoch, and at its end', asyn
   await jumped.disk.writeFile(snapshot, new Uint8Array(10), { sync: true })
   const atEnd = await jumped.feed(makeZxid(1, 5))
   assert.equal(await atEnd?.next(makeZxid(2, 10), 100, 1 << 20), undefined)
-  assert.match(atEnd?.trouble ?? '', /0x10000000a and 0x200000001/)
+  assert.match(atEnd?.problem ?? '', /0x10000000a and 0x200000001/)
   const behind = await jumped.feed(makeZxid(2, 5))
   const slice = await behind?.next(makeZxid(2, 10), 100, 1 << 20)
   assert.equal(slice?.entries.length, 5)

@@ -53,7 +53,7 @@ export class LogCursor {
   #upTo: Zxid
   #entriesLeft = 0
   #bytesLeft = 0
-  #trouble: string | undefined = undefined
+  #problem: string | undefined = undefined
   #isBroken = false
 
   private constructor(options: LogCursorOptions, snapshots: readonly Zxid[]) {
@@ -89,16 +89,16 @@ export class LogCursor {
   }
 
   /** Why the last `next` returned nothing. */
-  get trouble(): string | undefined {
-    return this.#trouble
+  get problem(): string | undefined {
+    return this.#problem
   }
 
-  /** The trouble lies in the files and does not go away. */
+  /** The problem lies in the files and does not go away. */
   get isBroken(): boolean {
     return this.#isBroken
   }
 
-  /** The last transaction before any trouble. */
+  /** The last transaction before any problem. */
   get last(): Zxid {
     return this.#last ?? this.#after
   }
@@ -120,10 +120,10 @@ export class LogCursor {
     this.#entriesLeft = maxEntries
     this.#bytesLeft = maxBytes
     const isThere = this.#last !== undefined && this.#last >= upTo
-    if (this.#trouble === undefined && !isThere) await this.#scan.run()
+    if (this.#problem === undefined && !isThere) await this.#scan.run()
     const base = this.#base
-    if (base === undefined) this.#trouble ??= `the log ends before ${hex(upTo)}`
-    if (base === undefined || this.#trouble !== undefined) return undefined
+    if (base === undefined) this.#problem ??= `the log ends before ${hex(upTo)}`
+    if (base === undefined || this.#problem !== undefined) return undefined
     const entries = this.#entries
     return base === this.#after
       ? { base, checksum: this.#checksumOfAfter, entries }
@@ -155,8 +155,8 @@ export class LogCursor {
     return zxid < this.#upTo
   }
 
-  #breaks(trouble: string): false {
-    this.#trouble = trouble
+  #breaks(problem: string): false {
+    this.#problem = problem
     this.#isBroken = true
     return false
   }

@@ -454,7 +454,7 @@ for (const isWaitedFor of [false, true]) {
     const world: World = new World({
       preAllocSizeBytes: 0,
       ...(isWaitedFor ? { fsyncQuickMs: 5, timers: promptTimers } : {}),
-      makeRoom: async () => {
+      reclaimSpace: async () => {
         world.disk.capacityBytes = asked++ === 0 ? Number.MAX_SAFE_INTEGER : 0
         return asked === 1
       },
@@ -480,7 +480,7 @@ test('a write is repeated until no other program takes the new space first', asy
   let asked = 0
   const world: World = new World({
     preAllocSizeBytes: 0,
-    makeRoom: async () => {
+    reclaimSpace: async () => {
       asked++
       if (asked === 3) world.disk.capacityBytes = Number.MAX_SAFE_INTEGER
       return true

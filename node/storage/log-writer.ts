@@ -13,7 +13,7 @@ import type { Config } from '../config/config.ts'
 import type { Disk, LogFile } from './disk.ts'
 import { DiskPace } from './disk-pace.ts'
 import { logName } from './file-names.ts'
-import { ioError, isFull, type StorageError, withRoom } from './storage-error.ts'
+import { ioError, isFull, retryWhileFull, type StorageError } from './storage-error.ts'
 import { beginRecord, endRecord, writeLogHeader } from './txn-log.ts'
 
 /** A file grows when less than this is left of it (disk.md "Log files"). */
@@ -61,7 +61,7 @@ export interface LogWriterOptions extends LogConfig {
    * The disk is full. Resolves, at once or when it has space again, to whether the same bytes
    * should be written again. Until then nothing is written or reported.
    */
-  readonly makeRoom?: () => Promise<boolean>
+  readonly reclaimSpace?: () => Promise<boolean>
   /**
    * Called for every batch, for metrics and the slow sync warning: how long its write took, and how
    * long its first entry took from its append until the write had ended.
@@ -246,7 +246,7 @@ export class LogWriter {
     try {
       file.handle.writeNow(bytes.subarray(0, length), file.position)
     } catch (error) {
-      if (isFull(error) && this.#options.makeRoom !== undefined) this.#writeWhatWaits()
+      if (isFull(error) && this.#options.reclaimSpace !== undefined) this.#writeWhatWaits()
       else this.#fail(ioError(file.path, file.position, error))
       return
     }
@@ -333,11 +333,11 @@ export class LogWriter {
    * directory).
    */
   #beginFile(name: Zxid, bytes: Uint8Array, next: () => void): void {
-    const { disk, dir, forceSync, makeRoom } = this.#options
+    const { disk, dir, forceSync, reclaimSpace } = this.#options
     const path = `${dir}/${logName(name)}`
     const old = this.#file
     this.#file = null
-    withRoom(() => disk.openLog(path, { sync: forceSync }), makeRoom).then(
+    retryWhileFull(() => disk.openLog(path, { sync: forceSync }), reclaimSpace).then(
       handle => {
         const file: OpenFile = { handle, path, position: 0, size: 0 }
         this.#file = file
@@ -391,13 +391,13 @@ export class LogWriter {
    * part. Other programs may take the new space first, so the disk can be full again.
    */
   #put(file: OpenFile, bytes: Uint8Array, done: (error?: Error) => void): void {
-    const { makeRoom } = this.#options
+    const { reclaimSpace } = this.#options
     file.handle.write(bytes, file.position, error => {
-      if (error === undefined || makeRoom === undefined || !isFull(error)) {
+      if (error === undefined || reclaimSpace === undefined || !isFull(error)) {
         done(error)
         return
       }
-      makeRoom().then(
+      reclaimSpace().then(
         isMade => (isMade ? this.#put(file, bytes, done) : done(error)),
         () => done(error),
       )

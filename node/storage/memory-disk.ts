@@ -5,7 +5,7 @@
  * the next synced write, reads see everything written.
  */
 import type { ByteSink, Disk, LogFile } from './disk.ts'
-import type { VolumeRoom } from './room.ts'
+import type { VolumeSpace } from './space.ts'
 
 class Inode {
   bytes: Uint8Array = new Uint8Array(0)
@@ -172,7 +172,7 @@ export class MemoryDisk implements Disk {
     }
   }
 
-  async room(_dir: string): Promise<VolumeRoom> {
+  async space(_dir: string): Promise<VolumeSpace> {
     let used = 0
     for (const inode of this.#entries.values()) used += inode.length
     return { sizeBytes: this.capacityBytes, freeBytes: this.capacityBytes - used }

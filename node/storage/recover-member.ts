@@ -57,8 +57,8 @@ async function repair(
     await startOver(options, records, damage)
     return true
   }
-  const why = `${damage.message}; the member continues from ${hex(after)}`
-  await giveUp(options, records, why, isHole ? zxid(after + 1n) : undefined)
+  const reason = `${damage.message}; the member continues from ${hex(after)}`
+  await giveUp(options, records, reason, isHole ? zxid(after + 1n) : undefined)
   await removeSnapshotsAfter(options, after)
   await cutLogs(options, { path: damage.file, offset: damage.offset ?? 0 })
   return true
@@ -77,11 +77,11 @@ async function startOver(
 async function giveUp(
   options: RecoveryOptions,
   records: DiskRecords,
-  why: string,
+  reason: string,
   lostFrom: Zxid | undefined,
 ): Promise<void> {
   const { disk, dirs } = options
-  await setAside(options, why)
+  await setAside(options, reason)
   if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
   if (lostFrom !== undefined) {
     // Files from Apache have no record of the last commit, but their names show how far they reach.
@@ -94,7 +94,7 @@ async function giveUp(
     const upTo = known.reduce((a, b) => (a > b ? a : b), lostFrom)
     if (upTo > NO_ZXID) await recordHole(disk, dirs.snapshots, upTo)
   }
-  await records.lose(why)
+  await records.lose(reason)
 }
 
 /**

@@ -32,12 +32,12 @@ interface Place {
  * meanwhile. Rejects with StorageError when a disk operation fails: then nothing is kept, and
  * nothing may be truncated.
  */
-export async function setAside(options: RecoveryOptions, why: string): Promise<void> {
+export async function setAside(options: RecoveryOptions, reason: string): Promise<void> {
   const { disk, dirs, log } = options
   const places = await placesOf(disk, dirs)
   if (places.every(({ files }) => files.every(isEmptySnapshot))) return
   const finished = await removeUnfinished(disk, places)
-  const facts = { zxid: hex(await newestOf(disk, dirs)), reason: why }
+  const facts = { zxid: hex(await newestOf(disk, dirs)), reason }
   for (const name of finished) {
     if (!(await holdsAll(disk, places, name))) continue
     log.warn('this data was set aside before', { folder: `${places[0]!.under}/${name}`, ...facts })
@@ -47,7 +47,7 @@ export async function setAside(options: RecoveryOptions, why: string): Promise<v
   const folder = `${places[0]!.under}/${name}`
   try {
     for (const place of places) await keep(disk, place, name)
-    const about = `Set aside: ${why}\nNewest transaction: ${facts.zxid}\n`
+    const about = `Set aside: ${reason}\nNewest transaction: ${facts.zxid}\n`
     await writeAtomically(disk, folder, ABOUT, utf8Bytes(about))
   } catch (error) {
     log.error('data cannot be set aside: it stays unchanged', {

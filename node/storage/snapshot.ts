@@ -203,12 +203,12 @@ export function borrowedSnapshotSource(
   file: SnapshotFile,
 ): ByteSource {
   if (file.method !== 'plain') return snapshotSource(disk, compression, file)
-  let room: Uint8Array | undefined
+  let buffer: Uint8Array | undefined
   let at = 0
   return {
     async next(): Promise<Uint8Array | null> {
-      const bytes = await disk.read(file.path, at, READ_CHUNK_BYTES, room)
-      room ??= bytes
+      const bytes = await disk.read(file.path, at, READ_CHUNK_BYTES, buffer)
+      buffer ??= bytes
       at += bytes.length
       return bytes.length === 0 ? null : bytes
     },

@@ -62,16 +62,16 @@ export function isFull(error: unknown): boolean {
   return /ENOSPC|EDQUOT/.test(String(error))
 }
 
-/** Repeats `work` as long as the disk is full and `makeRoom` says that there is room now. */
-export async function withRoom<T>(
+/** Repeats `work` as long as the disk is full and `reclaimSpace` says that there is space now. */
+export async function retryWhileFull<T>(
   work: () => Promise<T>,
-  makeRoom: (() => Promise<boolean>) | undefined,
+  reclaimSpace: (() => Promise<boolean>) | undefined,
 ): Promise<T> {
   try {
     return await work()
   } catch (error) {
-    if (makeRoom === undefined || !isFull(error) || !(await makeRoom())) throw error
-    return withRoom(work, makeRoom)
+    if (reclaimSpace === undefined || !isFull(error) || !(await reclaimSpace())) throw error
+    return retryWhileFull(work, reclaimSpace)
   }
 }
 

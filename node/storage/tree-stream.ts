@@ -18,7 +18,7 @@ const TREE_CHUNK_BYTES: number = 256 << 10
 /** Size of aclId and StatPersisted, which follow path and data. */
 const NODE_TAIL_BYTES = 68
 /** More than the incomplete record at the end of most chunks. */
-const ROOM_SPARE_BYTES: number = 16 << 10
+const BUFFER_SPARE_BYTES: number = 16 << 10
 const SLASH = 0x2f
 
 interface TreeWriterOptions {
@@ -144,7 +144,7 @@ export class TreeParser {
   #pieces: Uint8Array[] = []
   #gatheredBytes = 0
   /** Where the rest of a chunk is joined with the next one. */
-  #room: Uint8Array = new Uint8Array(0)
+  #buffer: Uint8Array = new Uint8Array(0)
   #step: Step = 'sessionCount'
   #sessionsLeft = 0
   /** Progress of the walk over the ACL section, from `#position`. */
@@ -193,7 +193,7 @@ export class TreeParser {
     if (length === chunk.length) {
       this.#bytes = chunk
     } else {
-      const joined = this.#roomFor(length)
+      const joined = this.#bufferFor(length)
       let at = 0
       for (const piece of [this.#bytes.subarray(this.#position), ...this.#pieces, chunk]) {
         joined.set(piece, at)
@@ -210,9 +210,9 @@ export class TreeParser {
   }
 
   /** A new array for each chunk would cost the kernel as many fresh pages as the whole tree. */
-  #roomFor(length: number): Uint8Array {
-    if (this.#room.length < length) this.#room = new Uint8Array(length + ROOM_SPARE_BYTES)
-    return this.#room.subarray(0, length)
+  #bufferFor(length: number): Uint8Array {
+    if (this.#buffer.length < length) this.#buffer = new Uint8Array(length + BUFFER_SPARE_BYTES)
+    return this.#buffer.subarray(0, length)
   }
 
   /** Takes one step if there are enough bytes; false when more are needed. */

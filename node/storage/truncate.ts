@@ -78,6 +78,6 @@ export async function cutLogs(options: RecoveryOptions, cut: LogPosition): Promi
   if (!whole) await disk.truncate(cut.path, cut.offset)
 }
 
-function refused(file: string, target: Zxid, why: string): StorageError {
-  return new StorageError('truncate', file, undefined, `cannot cut at ${hex(target)}, ${why}`)
+function refused(file: string, target: Zxid, reason: string): StorageError {
+  return new StorageError('truncate', file, undefined, `cannot cut at ${hex(target)}, ${reason}`)
 }

@@ -159,7 +159,7 @@ export class FileScan {
   #size = 0
   #window: Uint8Array = new Uint8Array(0)
   /** Buffer for one window after the other. */
-  #room: Uint8Array = new Uint8Array(0)
+  #buffer: Uint8Array = new Uint8Array(0)
   #view: DataView = new DataView(this.#window.buffer)
   /** Offset in the file of the window's first byte. */
   #base = 0
@@ -287,8 +287,8 @@ export class FileScan {
   async #load(at: number, atLeast: number): Promise<void> {
     const length = Math.min(Math.max(atLeast, this.#chunkBytes), this.#size - at)
     // Most logs are shorter than a chunk.
-    if (this.#room.length < length) this.#room = new Uint8Array(length)
-    const bytes = await this.#disk.read(this.file.path, at, length, this.#room)
+    if (this.#buffer.length < length) this.#buffer = new Uint8Array(length)
+    const bytes = await this.#disk.read(this.file.path, at, length, this.#buffer)
     if (bytes.length < atLeast) throw this.#corrupt(at, 'log became shorter while it was read')
     this.#window = bytes
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)

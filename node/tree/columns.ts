@@ -51,7 +51,7 @@ const NEXT_FREE = 0
 const NO_PAGE: Int32Array = new Int32Array(0)
 
 /**
- * Records of one size. A new record goes to the lowest page with room, so that the highest pages
+ * Records of one size. A new record goes to the lowest page with space, so that the highest pages
  * become empty when the number of records falls.
  */
 export class Columns {
@@ -62,7 +62,7 @@ export class Columns {
   readonly #touched: number[] = []
   readonly #firstFree: number[] = []
   /** All lower pages are full. */
-  #lowestWithRoom = 0
+  #lowestWithSpace = 0
   #count = 0
   #touchedCount = 0
   #emptyPages = 0
@@ -110,7 +110,7 @@ export class Columns {
 
   /** A record with every word zero. */
   allocate(): number {
-    const page = this.#pageWithRoom()
+    const page = this.#pageWithSpace()
     if ((this.#pages[page] ?? NO_PAGE) === NO_PAGE) this.#open(page)
     if (this.#used[page]!++ === 0) this.#emptyPages--
     this.#count++
@@ -179,7 +179,7 @@ export class Columns {
     return (id & PAGE_MASK) * this.#words
   }
 
-  /** Copies a record to the lowest page with room, frees it, and returns its new id. */
+  /** Copies a record to the lowest page with space, frees it, and returns its new id. */
   move(id: number): number {
     const newId = this.allocate()
     const from = this.page(id)
@@ -199,7 +199,7 @@ export class Columns {
     yield* this.dropEmptyPages()
     for (let page = this.#pages.length - 1; page > 0 && this.isSparse; page--) {
       for (let at = 0; at < this.#touched[page]!; at++) {
-        if (this.#scans > 0 || this.#pageWithRoom() >= page) return
+        if (this.#scans > 0 || this.#pageWithSpace() >= page) return
         const id = (page << PAGE_BITS) | at
         if (!this.isFree(id)) relocate(id)
         if (at % MOVES_PER_STEP === 0) yield
@@ -217,9 +217,9 @@ export class Columns {
     for (const page of this.#pages) giveBack(page)
   }
 
-  #pageWithRoom(): number {
-    while (this.#used[this.#lowestWithRoom] === PAGE_RECORDS) this.#lowestWithRoom++
-    return this.#lowestWithRoom
+  #pageWithSpace(): number {
+    while (this.#used[this.#lowestWithSpace] === PAGE_RECORDS) this.#lowestWithSpace++
+    return this.#lowestWithSpace
   }
 
   #open(page: number): void {
@@ -236,7 +236,7 @@ export class Columns {
     this.#firstFree[page] = id
     this.#count--
     if (--this.#used[page]! === 0) this.#emptyPages++
-    if (page < this.#lowestWithRoom) this.#lowestWithRoom = page
+    if (page < this.#lowestWithSpace) this.#lowestWithSpace = page
   }
 
   #dropIfEmpty(page: number): boolean {

@@ -10,7 +10,7 @@ import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { TxnBody } from '../../lib/wire/records/txn.ts'
 import type { DataTree } from './data-tree.ts'
 import { Database } from './database.ts'
-import { RandomTxns, TREE_OPTIONS, Twin } from './testing/twin.ts'
+import { Model, RandomTxns, TREE_OPTIONS } from './testing/twin.ts'
 import { WatchMode } from './watch-table.ts'
 
 const MIB = 1 << 20
@@ -88,7 +88,7 @@ test('a few survivors of many znodes pin no pages, and no record moves during a 
 test('a tree that is compacted between any changes equals one that is not', () => {
   fc.assert(
     fc.property(fc.integer(), seed => {
-      const txns = new RandomTxns(new Twin(), new TestRandom(seed))
+      const txns = new RandomTxns(new Model(), new TestRandom(seed))
       const [plain, compacted] = [new Database(TREE_OPTIONS), new Database(TREE_OPTIONS)]
       const { columns, slabs } = compacted.tree
       // Records and blocks that no znode uses push the real ones apart.

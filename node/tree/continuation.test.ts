@@ -11,10 +11,10 @@ import { Field } from './columns.ts'
 import { Comparison, type Continuation } from './continuation.ts'
 import { NOT_FOUND, ROOT } from './data-tree.ts'
 import { Database } from './database.ts'
-import { RandomTxns, TREE_OPTIONS, Twin } from './testing/twin.ts'
+import { Model, RandomTxns, TREE_OPTIONS } from './testing/twin.ts'
 
 function history(seed: number, count: number): readonly Txn[] {
-  const source = new RandomTxns(new Twin(), new TestRandom(seed))
+  const source = new RandomTxns(new Model(), new TestRandom(seed))
   return Array.from({ length: count }, () => source.next())
 }
 

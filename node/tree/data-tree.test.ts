@@ -18,7 +18,7 @@ import { DataTree, NOT_FOUND, ROOT } from './data-tree.ts'
 import { Database } from './database.ts'
 import { countDescendants, writeChildNames, writeNodeData, writeNodeStat } from './replies.ts'
 import { readSnapshotNode, writeSnapshotNode } from './snapshot-node.ts'
-import { RandomTxns, TREE_OPTIONS, Twin, type TwinNode } from './testing/twin.ts'
+import { Model, type ModelNode, RandomTxns, TREE_OPTIONS } from './testing/twin.ts'
 
 const SESSION = sessionId(0x100000f7d6f0000n)
 
@@ -31,15 +31,15 @@ function nodesOf(tree: DataTree): Map<string, number> {
 }
 
 /** quorum.md "Tree digest", computed with the platform's CRC. */
-function digestOf(twin: Twin): bigint {
+function digestOf(model: Model): bigint {
   let sum = 0n
-  for (const [path, node] of twin.nodes) {
+  for (const [path, node] of model.nodes) {
     if (!path.startsWith('/zookeeper/')) sum += BigInt(nodeCrc(path, node))
   }
   return sum
 }
 
-function nodeCrc(path: string, node: TwinNode): number {
+function nodeCrc(path: string, node: ModelNode): number {
   const stat = new Writer()
     .long(node.czxid)
     .long(node.mzxid)
@@ -54,33 +54,33 @@ function nodeCrc(path: string, node: TwinNode): number {
   return crc32(stat, crc32(node.data ?? new Uint8Array(0), crc32(utf8Bytes(path))))
 }
 
-function assertSame(tree: DataTree, twin: Twin): void {
+function assertSame(tree: DataTree, model: Model): void {
   const nodes = nodesOf(tree)
-  assert.deepEqual([...nodes.keys()].sort(), [...twin.nodes.keys()].sort())
+  assert.deepEqual([...nodes.keys()].sort(), [...model.nodes.keys()].sort())
   let bytes = 0
   let size = 1
-  for (const [path, node] of twin.nodes) {
+  for (const [path, node] of model.nodes) {
     const id = tree.find(path)
     assert.equal(id, nodes.get(path))
     assert.deepEqual(tree.data(id), node.data, path)
     assert.deepEqual(tree.acl(id), node.acl, path)
-    assert.deepEqual(tree.stat(id), twin.stat(path), path)
+    assert.deepEqual(tree.stat(id), model.stat(path), path)
     assert.equal(tree.owner(id), node.owner, path)
-    assert.deepEqual(tree.childNames(id).sort(), twin.children(path).sort(), path)
+    assert.deepEqual(tree.childNames(id).sort(), model.children(path).sort(), path)
     bytes += utf8Bytes(path).length + (node.data?.length ?? 0)
     size += path.length + (node.data?.length ?? 0)
   }
-  assert.equal(tree.nodeCount, twin.nodes.size)
+  assert.equal(tree.nodeCount, model.nodes.size)
   assert.equal(tree.approximateBytes, bytes)
   assert.equal(tree.approximateDataSize, size)
-  assert.equal(tree.digest, digestOf(twin))
-  assertOwners(tree, twin)
+  assert.equal(tree.digest, digestOf(model))
+  assertOwners(tree, model)
 }
 
-function assertOwners(tree: DataTree, twin: Twin): void {
+function assertOwners(tree: DataTree, model: Model): void {
   const bySession = new Map<bigint, string[]>()
-  for (const [path] of twin.nodes) {
-    const owner = twin.stat(path).ephemeralOwner
+  for (const [path] of model.nodes) {
+    const owner = model.stat(path).ephemeralOwner
     if (owner !== 0n) bySession.set(owner, [...(bySession.get(owner) ?? []), path])
   }
   assert.deepEqual(new Set(tree.ephemerals.owners()), new Set(bySession.keys()))
@@ -89,7 +89,7 @@ function assertOwners(tree: DataTree, twin: Twin): void {
     assert.deepEqual(found.sort(), paths.sort())
   }
   const marked = (mark: bigint): number =>
-    [...twin.nodes.values()].filter(({ owner }) => owner < 0n && owner >> 56n === mark).length
+    [...model.nodes.values()].filter(({ owner }) => owner < 0n && owner >> 56n === mark).length
   assert.equal(tree.containers.size, marked(-128n))
   assert.equal(tree.ttlNodes.size, marked(-1n))
   assert.equal(tree.ephemerals.count, [...bySession.values()].flat().length)
@@ -101,16 +101,16 @@ test('after random transactions, the tree equals that of the simple model', () =
     fc.property(fc.integer(), seed => {
       const random = new TestRandom(seed)
       const database = new Database(TREE_OPTIONS)
-      const twin = new Twin()
-      const source = new RandomTxns(twin, random)
+      const model = new Model()
+      const source = new RandomTxns(model, random)
       for (let i = 0; i < 250; i++) {
         const txn = source.next()
         database.apply(txn)
         assert.equal(database.lastZxid, txn.zxid)
-        assert.deepEqual([...database.sessions], [...twin.sessions])
+        assert.deepEqual([...database.sessions], [...model.sessions])
         if (i % 10 !== 9) continue
-        assertSame(database.tree, twin)
-        compared += twin.nodes.size
+        assertSame(database.tree, model)
+        compared += model.nodes.size
       }
     }),
     { numRuns: 25, endOnFailure: true },
@@ -123,11 +123,11 @@ test('a tree is the same after it was written to a snapshot and read again', () 
     fc.property(fc.integer(), seed => {
       const random = new TestRandom(seed)
       const database = new Database(TREE_OPTIONS)
-      const twin = new Twin()
-      const source = new RandomTxns(twin, random)
+      const model = new Model()
+      const source = new RandomTxns(model, random)
       for (let i = 0; i < 200; i++) database.apply(source.next())
       const again = reload(database.tree)
-      assertSame(again, twin)
+      assertSame(again, model)
       assert.equal(again.acls.size, database.tree.acls.size)
     }),
     // This seed found a fault: the configuration znode had released its list, but other znodes
@@ -153,8 +153,8 @@ function reload(tree: DataTree): DataTree {
 test('replies contain the values of the tree', () => {
   const random = new TestRandom(11)
   const database = new Database(TREE_OPTIONS)
-  const twin = new Twin()
-  const source = new RandomTxns(twin, random)
+  const model = new Model()
+  const source = new RandomTxns(model, random)
   for (let i = 0; i < 400; i++) database.apply(source.next())
   const { tree } = database
   let looked = 0
@@ -164,10 +164,10 @@ test('replies contain the values of the tree', () => {
     writeNodeData(tree, writer, id)
     writeChildNames(tree, writer, id)
     const reader = new Reader(writer.copy())
-    assert.deepEqual(readStatFields(reader), twin.stat(path))
-    assert.deepEqual(reader.buffer(), twin.nodes.get(path)!.data)
-    assert.deepEqual(reader.strings()!.sort(), twin.children(path).sort())
-    const below = [...twin.nodes.keys()].filter(other => other.startsWith(`${path}/`)).length
+    assert.deepEqual(readStatFields(reader), model.stat(path))
+    assert.deepEqual(reader.buffer(), model.nodes.get(path)!.data)
+    assert.deepEqual(reader.strings()!.sort(), model.children(path).sort())
+    const below = [...model.nodes.keys()].filter(other => other.startsWith(`${path}/`)).length
     assert.equal(countDescendants(tree, id), below)
     looked++
   }

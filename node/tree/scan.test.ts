@@ -6,12 +6,12 @@ import type { Txn } from '../../lib/wire/records/txn.ts'
 import { Columns, Field } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
 import { Database } from './database.ts'
-import { RandomTxns, TREE_OPTIONS, Twin } from './testing/twin.ts'
+import { Model, RandomTxns, TREE_OPTIONS } from './testing/twin.ts'
 
 /** A value that a znode keeps for life and that no other znode has. */
-function identities(tree: DataTree, twin: Twin): Map<number, string> {
+function identities(tree: DataTree, model: Model): Map<number, string> {
   const found = new Map<number, string>()
-  for (const [path, { czxid }] of twin.nodes) found.set(tree.find(path), `${path} ${czxid}`)
+  for (const [path, { czxid }] of model.nodes) found.set(tree.find(path), `${path} ${czxid}`)
   return found
 }
 
@@ -34,15 +34,15 @@ test('a scan visits each znode that exists throughout exactly once, while the tr
     fc.property(fc.integer(), seed => {
       const random = new TestRandom(seed)
       const database = new Database(TREE_OPTIONS)
-      const twin = new Twin()
-      const source = new RandomTxns(twin, random)
+      const model = new Model()
+      const source = new RandomTxns(model, random)
       for (let i = 0; i < 150; i++) database.apply(source.next())
       for (let round = 0; round < 4; round++) {
-        const before = new Set(identities(database.tree, twin).values())
+        const before = new Set(identities(database.tree, model).values())
         const visited = scanWhile(database, () =>
           Array.from({ length: random.int(4) }, () => source.next()),
         )
-        const after = new Set(identities(database.tree, twin).values())
+        const after = new Set(identities(database.tree, model).values())
         assert.equal(new Set(visited).size, visited.length, 'visited twice')
         for (const one of before) {
           if (!after.has(one)) died++
@@ -58,11 +58,11 @@ test('a scan visits each znode that exists throughout exactly once, while the tr
 
 test('two scans at a time do not disturb each other', () => {
   const database = new Database(TREE_OPTIONS)
-  const twin = new Twin()
-  const source = new RandomTxns(twin, new TestRandom(5))
+  const model = new Model()
+  const source = new RandomTxns(model, new TestRandom(5))
   for (let i = 0; i < 200; i++) database.apply(source.next())
   const { tree } = database
-  const started = new Set(identities(tree, twin).values())
+  const started = new Set(identities(tree, model).values())
   const outer: string[] = []
   for (let id = tree.beginScan(); id !== -1; id = tree.nextInScan(id)) {
     outer.push(`${tree.path(id)} ${tree.stat(id).czxid}`)
@@ -70,7 +70,7 @@ test('two scans at a time do not disturb each other', () => {
     database.apply(source.next())
   }
   tree.endScan()
-  const ended = new Set(identities(tree, twin).values())
+  const ended = new Set(identities(tree, model).values())
   const through = [...started].filter(one => ended.has(one))
   assert.ok(through.length > 5, 'the check found nothing to check')
   for (const one of through) assert.equal(outer.filter(other => other === one).length, 1)

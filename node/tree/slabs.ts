@@ -89,7 +89,7 @@ export class Slabs {
     const sizeClass = classOf(units)
     const slab = this.#slabWith[sizeClass]!
     if (slab !== 0) return this.#takeFree(slab - 1, sizeClass, units)
-    if (this.#nextUnit + units > this.#currentUnits) this.#makeRoom(units)
+    if (this.#nextUnit + units > this.#currentUnits) this.#grow(units)
     const ref = (this.#current << SLAB_UNIT_BITS) | this.#nextUnit
     this.#nextUnit += units
     this.#usedUnits[this.#current]! += units
@@ -266,7 +266,7 @@ export class Slabs {
   }
 
   /** Makes room for a block behind `#nextUnit`: in a longer first slab, or in the next one. */
-  #makeRoom(units: number): void {
+  #grow(units: number): void {
     if (this.#current < 0) this.#openSlab(FIRST_UNITS)
     let wanted = this.#currentUnits
     while (wanted < this.#nextUnit + units) wanted *= 2

@@ -132,9 +132,9 @@ test('another history of an Apache leader counts only once a quorum follows it',
   admission.onEpoch(1)
   assert.ok(admission.mayInstall('no'))
   admission.onStart('snap', LAST.zxid)
-  const why = 'the leader has another history'
+  const reason = 'the leader has another history'
   assert.deepEqual(steps(), [
-    { step: 'setAside', why },
+    { step: 'setAside', reason },
     { step: 'ensembleId', id: 0n },
   ])
 })
@@ -161,16 +161,16 @@ test('committed transactions that an Apache leader lacks are set aside before SN
   for (const kind of ['snap', 'trunc'] as const) {
     const { admission, steps } = learner()
     admission.onStart(kind, makeZxid(1, 5))
-    const why = 'the leader lacks what was committed up to 0x100000009'
-    assert.deepEqual(steps()[0], { step: 'setAside', why })
+    const reason = 'the leader lacks what was committed up to 0x100000009'
+    assert.deepEqual(steps()[0], { step: 'setAside', reason })
   }
 })
 
 test('without a record, every change that a leader replaces is set aside', () => {
   const { meet, steps } = learner({})
   meet(diskOf('1a:5'), makeZxid(1, 5))
-  const why = 'the leader lacks what may have been committed after 0x100000005'
-  assert.deepEqual(steps()[0], { step: 'setAside', why })
+  const reason = 'the leader lacks what may have been committed after 0x100000005'
+  assert.deepEqual(steps()[0], { step: 'setAside', reason })
 })
 
 test('a learner with a wrong tree no longer assumes that other members have its data', () => {

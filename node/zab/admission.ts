@@ -58,8 +58,8 @@ export class Admission {
     // The leader was elected for its data, against the order of votes. It would give way to a
     // learner that states a newer history.
     if (leader !== undefined && !decision.isEstablished && isAhead(own, elected)) {
-      const isOutdone = lacksAcknowledged(this.#own, leader) || replaces(leader, this.#own)
-      if (isOutdone) disk.requireSnapshot({ isOnTrial: true, setAside: undefined })
+      const isSuperseded = lacksAcknowledged(this.#own, leader) || replaces(leader, this.#own)
+      if (isSuperseded) disk.requireSnapshot({ isOnTrial: true, setAside: undefined })
     }
     this.#setAside = disk.resync?.setAside
     this.#isOnTrial = disk.resync?.isOnTrial === true
@@ -183,9 +183,9 @@ export class Admission {
       if (counterOf(this.#core.members.committed.version as Zxid) === 0) this.#setAside ??= UNPROVEN
     }
     const isOurs = isSameEnsemble(this.#leaderId ?? NO_ID, ensembleId)
-    const isForeigner = isForeign(this.#leaderId ?? NO_ID, ensembleId)
+    const hasForeignId = isForeign(this.#leaderId ?? NO_ID, ensembleId)
     const isRepair = this.#core.disk.resync?.isOnTrial === false
-    if (!isRepair && (continues === 'no' || (isForeigner && continues !== 'yes'))) {
+    if (!isRepair && (continues === 'no' || (hasForeignId && continues !== 'yes'))) {
       return this.#object(DIFFERS, true)
     }
     // The tree is foreign, or clients have deleted everything. Only the identity shows which.
@@ -227,7 +227,7 @@ export class Admission {
     const { history } = this.#core
     const { ensembleId, recovery } = this
     history.learnPast(this.#leader?.terms ?? [])
-    if (this.#setAside !== undefined) steps.unshift({ step: 'setAside', why: this.#setAside })
+    if (this.#setAside !== undefined) steps.unshift({ step: 'setAside', reason: this.#setAside })
     if (recovery?.epoch !== this.#own.recovery?.epoch) {
       steps.push({ step: 'lineage', lineage: { terms: history.terms, recovery } })
     }
@@ -242,10 +242,10 @@ export class Admission {
     // This member may be elected before it is repaired. A DIFF would then leave Apache learners
     // with another tree, and they continue to serve when their digest differs.
     this.#core.survey.doubtDisk(undefined)
-    const why = 'the tree differs from that of the leader'
-    if (!this.#core.disk.repairTree(epoch, why)) return
-    this.#core.warn('asks for a snapshot', { why, leader: Number(this.#decision.leader) })
-    this.#core.leave(why)
+    const reason = 'the tree differs from that of the leader'
+    if (!this.#core.disk.repairTree(epoch, reason)) return
+    this.#core.warn('asks for a snapshot', { why: reason, leader: Number(this.#decision.leader) })
+    this.#core.leave(reason)
   }
 
   /**
@@ -254,13 +254,13 @@ export class Admission {
    * a decision, because that leader cannot be told of one.
    */
   #object(what: string, isDifferent: boolean): boolean {
-    const isForeigner = isForeign(this.#leaderId ?? NO_ID, this.#own.ensembleId)
+    const hasForeignId = isForeign(this.#leaderId ?? NO_ID, this.#own.ensembleId)
     const isRecovered = this.#isRecovered
     const { isEstablished, peerEpoch } = this.#decision
     // The votes for a leader name its new epoch only once it is established.
     const isFollowed = isEstablished && peerEpoch === BigInt(this.#epoch) && !this.#isOfOtherVoters
     const isOverruled = this.#core.options.hasOracle || (this.#leader === undefined && isFollowed)
-    if (!isRecovered && (isForeigner || !isOverruled)) return this.#refuse(what, isDifferent)
+    if (!isRecovered && (hasForeignId || !isOverruled)) return this.#refuse(what, isDifferent)
     this.#setAside ??= isRecovered ? RECOVERED : what
     return true
   }

@@ -37,7 +37,7 @@ import { Voting } from './voting.ts'
 
 /** How a role ends. */
 export interface Departure {
-  readonly why: string
+  readonly reason: string
   /** The next leader if it is appointed (reconfig, hand-over) instead of elected. */
   readonly next: PeerId | undefined
   /** The tree in memory cannot be trusted. */
@@ -167,8 +167,8 @@ export class Core {
   }
 
   /** Ends the role after this input. The first reason given stands. */
-  leave(why: string, next?: PeerId, reload: boolean = false): void {
-    this.#departure ??= { why, next, reload }
+  leave(reason: string, next?: PeerId, reload: boolean = false): void {
+    this.#departure ??= { reason, next, reload }
   }
 
   takeDeparture(): Departure | undefined {
@@ -208,7 +208,8 @@ export class Core {
     this.survey.ask({ kind, text })
     if (former?.kind !== kind) this.warn(kind, { why: text })
     // Ends read-only service, which may have begun before any other member was heard.
-    if (former === undefined && kind !== 'data is lost') this.emit({ do: 'endReadOnly', why: kind })
+    if (former === undefined && kind !== 'data is lost')
+      this.emit({ do: 'endReadOnly', reason: kind })
   }
 
   /** Does not follow this leader again until something changes there. */

@@ -22,31 +22,31 @@ test('entries equal those of a plain list after any changes at both ends', () =>
   fc.assert(
     fc.property(fc.array(command, { maxLength: 300, size: 'max' }), commands => {
       const entries = new DeliveredEntries(1024)
-      let twin: Entry[] = []
+      let model: Entry[] = []
       let counter = 0
       for (const each of commands) {
         if (each.do === 'push') {
           const next = entry(++counter, each.sizeBytes)
           entries.push(next)
-          twin.push(next)
+          model.push(next)
         } else if (each.do === 'clear') {
           entries.clear()
-          twin = []
-        } else if (twin.length > 0) {
-          if (each.do === 'pop') assert.deepEqual(entries.pop(), twin.pop())
+          model = []
+        } else if (model.length > 0) {
+          if (each.do === 'pop') assert.deepEqual(entries.pop(), model.pop())
           else {
             entries.dropOldest()
-            twin.shift()
+            model.shift()
           }
         }
-        assert.equal(entries.count, twin.length)
-        largest = Math.max(largest, twin.length)
+        assert.equal(entries.count, model.length)
+        largest = Math.max(largest, model.length)
       }
-      for (const [i, expected] of twin.entries()) {
+      for (const [i, expected] of model.entries()) {
         assert.equal(entries.zxidAt(i), expected.zxid)
         assert.deepEqual(entries.at(i), expected)
       }
-      const sum = twin.reduce((total, { bytes }) => total + bytes.length + 20, 0)
+      const sum = model.reduce((total, { bytes }) => total + bytes.length + 20, 0)
       assert.equal(entries.sizeBytes, sum)
     }),
     { numRuns: 60 },

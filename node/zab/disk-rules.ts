@@ -151,7 +151,7 @@ export class DiskRules {
   }
 
   /** How long to wait for members that cannot be reached yet; 0: not at all. */
-  patienceMs(voted: readonly PeerId[]): number {
+  graceMs(voted: readonly PeerId[]): number {
     const { disk, isReporting, me, members, options, survey } = this.#core
     const hasAllVotes = members.voters.every(id => voted.includes(id))
     if (disk.mayHaveLostData && !hasAllVotes) return options.emptyWaitMs

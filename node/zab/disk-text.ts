@@ -30,14 +30,14 @@ export function lastWriteTime({ lastWriteMs }: DiskReport): string | undefined {
   return new Date(lastWriteMs).toISOString()
 }
 
-export function twinText(id: number): string {
+export function duplicateIdText(id: number): string {
   return (
     `another process is member ${id} of this ensemble, and keeps its role. ` +
     'Stop this one, or give it an id and a server line of its own'
   )
 }
 
-export function strangerText(id: number, theirs: bigint, own: bigint): string {
+export function foreignMemberText(id: number, theirs: bigint, own: bigint): string {
   return (
     `member ${id} is of ensemble ${hex(theirs)}, the data here is of ensemble ${hex(own)}. ` +
     'Correct the server line if the address of that member is wrong, or else see ' +

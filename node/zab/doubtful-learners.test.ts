@@ -31,7 +31,7 @@ class LeaderStub {
     this.#sync = new LearnerSync(this.core, new Map(), {
       epoch: () => 2,
       committedTo: () => this.core.history.delivered,
-      close: ({ link }) => this.core.emit({ do: 'close', link, why: 'it must return' }),
+      close: ({ link }) => this.core.emit({ do: 'close', link, reason: 'it must return' }),
       onSyncing: () => undefined,
     })
   }

@@ -1,5 +1,5 @@
 /**
- * What consensus asks of its caller, which executes the effects of one step in order. Duties that
+ * What consensus asks of its caller, which executes the effects of one step in order. Actions that
  * must happen in order are one effect: an ack is part of the write that it confirms, so it cannot
  * leave before the data is durable (ZOOKEEPER-3911, 4646).
  */
@@ -42,7 +42,7 @@ export type Step =
    * Copies log and snapshots to a folder beside them and names that folder in the member's log. The
    * next steps truncate or replace data that the ensemble does not have.
    */
-  | { readonly step: 'setAside'; readonly why: string }
+  | { readonly step: 'setAside'; readonly reason: string }
   /** The configuration last seen: `.dynamic.next`. */
   | { readonly step: 'nextConfig'; readonly membership: Membership }
 
@@ -111,7 +111,7 @@ export type Effect =
   | {
       readonly do: 'close'
       readonly link: LinkId
-      readonly why: string
+      readonly reason: string
       /** The member at the other end, if it has introduced itself; negative: it has no id. */
       readonly member?: PeerId | undefined
     }
@@ -162,7 +162,7 @@ export type Effect =
       readonly do: 'become'
       readonly role: Role
       readonly leader: PeerId | undefined
-      readonly why: string
+      readonly reason: string
     }
   /**
    * The role is established in `epoch`: the tree is synchronised, clients may be served.
@@ -176,7 +176,7 @@ export type Effect =
       readonly isHistoryWhole: boolean
     }
   /** The tree of this member may be the wrong one, so clients must not read it. */
-  | { readonly do: 'endReadOnly'; readonly why: string }
+  | { readonly do: 'endReadOnly'; readonly reason: string }
   /** The recovery that an input `recover` ordered is durable. */
   | { readonly do: 'recovered' }
   /** Leader: no further `propose` will be accepted; a hand-over is about to happen. */

@@ -9,7 +9,7 @@ import type { Core } from './core.ts'
 import { DiskRules } from './disk-rules.ts'
 import { isSameEnsemble, NO_ID } from './ensemble-id.ts'
 import { AlarmName } from './inputs.ts'
-import { questionOf, type Stance, stanceFacts } from './no-leader.ts'
+import { type ElectionStatus, questionOf, statusFacts } from './no-leader.ts'
 import { Oracle } from './oracle.ts'
 import { isQuorum, isQuorumOfAll, withoutOther } from './quorum.ts'
 import type { Decision, Vote } from './vote.ts'
@@ -103,7 +103,7 @@ export class Election {
       this.start()
       return
     }
-    this.#tellAll()
+    this.#notifyAll()
     this.#core.contacts.onVoteRepeated()
     if (++this.#turns >= QUESTION_TURN) this.#explain()
     this.#intervalMs = Math.min(this.#intervalMs * 2, this.#core.options.maxNotificationMs)
@@ -353,7 +353,7 @@ export class Election {
     return ballots.get(leader)?.state === SenderState.leading
   }
 
-  #propose(vote: Vote, why: string): void {
+  #propose(vote: Vote, reason: string): void {
     const { leader, zxid, peerEpoch } = vote
     this.#proposal = { leader, zxid, peerEpoch, round: this.#core.voting.round }
     const { me, members } = this.#core
@@ -361,12 +361,12 @@ export class Election {
     if (counts && !this.#core.disk.isBlank) this.#received.set(me, this.#ownBallot())
     else this.#received.delete(me)
     const named = leader === NO_VOTE ? 'none' : Number(leader)
-    this.#core.note('vote', { leader: named, zxid: hex(zxid), epoch: peerEpoch, why })
-    this.#tellAll()
+    this.#core.note('vote', { leader: named, zxid: hex(zxid), epoch: peerEpoch, why: reason })
+    this.#notifyAll()
   }
 
   /** At a start observers are told too: their answers show what their disks hold. */
-  #tellAll(): void {
+  #notifyAll(): void {
     const { me, members } = this.#core
     this.#tell([...members.voters, ...this.#disks.awaitedObservers()].filter(id => id !== me))
   }
@@ -379,14 +379,14 @@ export class Election {
 
   #explain(): void {
     const { me, members, survey } = this.#core
-    const stances = new Map(members.voters.map(id => [id, this.#stanceOf(id)]))
+    const statuses = new Map(members.voters.map(id => [id, this.#statusOf(id)]))
     const ballots = [...this.#established.values()]
     const isLed = ballots.some(ballot => Number(ballot.leader) === me && this.#isFollowed(ballot))
     const isOut = ballots.some(ballot => survey.staysOutOf(ballot))
     const isEarly = this.#turns < FIRST_REMINDER_TURN
     const question = isOut
       ? undefined
-      : questionOf(this.#core, this.#disks.verdict, stances, {
+      : questionOf(this.#core, this.#disks.verdict, statuses, {
           isLed,
           isEarly,
           confirming: this.#disks.confirming,
@@ -396,15 +396,15 @@ export class Election {
     else if (!survey.hasObjections) survey.ask(undefined)
     if (this.#turns % REMINDER_TURNS !== FIRST_REMINDER_TURN) return
     if (survey.question === undefined)
-      this.#core.note('no leader yet', stanceFacts(this.#core, stances))
+      this.#core.note('no leader yet', statusFacts(this.#core, statuses))
     else if (former?.kind === survey.question.kind)
       this.#core.warn(survey.question.kind, { why: survey.question.text })
   }
 
-  #stanceOf(id: PeerId): Stance {
+  #statusOf(id: PeerId): ElectionStatus {
     const { me, survey } = this.#core
     if (id !== me) {
-      if (survey.hasMetStranger(id)) return 'ofAnotherEnsemble'
+      if (survey.knowsForeignMember(id)) return 'ofAnotherEnsemble'
       if (this.#unreachable.has(id)) return 'unreachable'
       if (!this.#heard.has(id)) return 'notHeard'
       if (this.#heard.get(id) !== SenderState.looking) return 'withLeader'
@@ -426,17 +426,17 @@ export class Election {
       return
     }
     const { members, options } = this.#core
-    const patienceMs = this.#disks.patienceMs([...this.#received.keys()])
+    const graceMs = this.#disks.graceMs([...this.#received.keys()])
     const isSettled = (id: PeerId): boolean =>
-      (this.#unreachable.has(id) && patienceMs === 0) || this.#hasAgreed(this.#received.get(id))
+      (this.#unreachable.has(id) && graceMs === 0) || this.#hasAgreed(this.#received.get(id))
     const isComplete =
       members.rules.every(rule => rule.voters.every(isSettled)) &&
-      (patienceMs === 0 || this.#disks.awaitedObservers().every(id => this.#heard.has(id)))
+      (graceMs === 0 || this.#disks.awaitedObservers().every(id => this.#heard.has(id)))
     if (isComplete) {
       this.#elect()
     } else if (!this.#isWaiting) {
       this.#isWaiting = true
-      const afterMs = Math.max(patienceMs, options.finalizeWaitMs)
+      const afterMs = Math.max(graceMs, options.finalizeWaitMs)
       this.#core.emit({ do: 'setAlarm', name: AlarmName.finalize, afterMs })
     }
   }

@@ -80,7 +80,7 @@ export class HandOver {
       .filter(handle => handle !== undefined)
       .filter(handle => understands(handle) && (!this.#isOverdue || this.#isReady(handle)))
     // A member without disk space would refuse writes, or hand over again.
-    const withSpace = all.filter(handle => handle.hasRoom)
+    const withSpace = all.filter(handle => handle.hasSpace)
     return withSpace.length > 0 ? withSpace : all
   }
 

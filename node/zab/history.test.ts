@@ -14,29 +14,29 @@ function entry(zxid: Zxid): Entry {
 }
 
 /** A simple model: a list of all entries, and the delivered position. */
-interface Twin {
+interface Model {
   base: Zxid
   all: Zxid[]
   delivered: Zxid
 }
 
-function check(history: History, twin: Twin): void {
-  const last = twin.all.at(-1) ?? twin.base
+function check(history: History, model: Model): void {
+  const last = model.all.at(-1) ?? model.base
   assert.equal(history.last, last)
-  assert.equal(history.delivered, twin.delivered)
-  const undelivered = twin.all.filter(zxid => zxid > twin.delivered)
+  assert.equal(history.delivered, model.delivered)
+  const undelivered = model.all.filter(zxid => zxid > model.delivered)
   assert.equal(history.undelivered, undelivered.length)
   assert.equal(history.nextToDeliver?.zxid, undelivered[0])
-  const delivered = twin.all.filter(zxid => zxid <= twin.delivered)
+  const delivered = model.all.filter(zxid => zxid <= model.delivered)
   assert.ok(history.count - history.undelivered <= KEEP)
-  const kept = twin.all.slice(twin.all.length - history.count)
+  const kept = model.all.slice(model.all.length - history.count)
   assert.deepEqual(
     Array.from({ length: history.count }, (_, i) => history.at(i).zxid),
     kept,
   )
-  const before = twin.all[twin.all.length - history.count - 1] ?? twin.base
+  const before = model.all[model.all.length - history.count - 1] ?? model.base
   assert.equal(history.base, before)
-  for (const zxid of [...delivered, ...undelivered, twin.base]) {
+  for (const zxid of [...delivered, ...undelivered, model.base]) {
     const known = zxid === history.base || kept.includes(zxid)
     assert.equal(history.has(zxid), known)
     if (known) assert.equal(history.indexAfter(zxid), kept.filter(k => k <= zxid).length)
@@ -55,7 +55,7 @@ test('the history equals a plain list after any appends, deliveries and truncati
   fc.assert(
     fc.property(fc.array(command, { maxLength: 300 }), fc.nat(), (commands, chance) => {
       const history = new History({ count: KEEP, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 3))
-      const twin: Twin = { base: makeZxid(1, 3), all: [], delivered: makeZxid(1, 3) }
+      const model: Model = { base: makeZxid(1, 3), all: [], delivered: makeZxid(1, 3) }
       let number = chance
       for (const each of commands) {
         number = (number * 31 + 7) % 1009
@@ -64,10 +64,10 @@ test('the history equals a plain list after any appends, deliveries and truncati
           const next =
             each === 'append' ? ((last + 1n) as Zxid) : makeZxid(Number(last >> 32n) + 1, 1)
           history.append(entry(next))
-          twin.all.push(next)
+          model.all.push(next)
         } else if (each === 'deliver') {
           if (history.undelivered === 0) continue
-          twin.delivered = history.deliverNext().zxid
+          model.delivered = history.deliverNext().zxid
         } else {
           // Truncates only within the entries in memory. Elsewhere the history would start over.
           const first = history.count - history.undelivered
@@ -75,10 +75,10 @@ test('the history equals a plain list after any appends, deliveries and truncati
           const log = at === 0 ? history.base : history.at(at - 1).zxid
           if (each === 'truncate') history.truncate(log, log)
           else history.settle(log, history.delivered)
-          twin.all = twin.all.filter(zxid => zxid <= log)
+          model.all = model.all.filter(zxid => zxid <= log)
           cuts++
         }
-        check(history, twin)
+        check(history, model)
       }
     }),
     { numRuns: 200 },

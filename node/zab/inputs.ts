@@ -74,7 +74,7 @@ export interface TreeFacts {
   readonly znodes: number
 }
 
-/** A person has decided that the data of this member is right. `whyNoRecovery` has no objection. */
+/** A person has decided that the data of this member is right. `recoveryRefusal` has no objection. */
 export interface RecoveryOrder {
   /** Undefined: the voters stay as they are. */
   readonly voters: readonly PeerId[] | undefined
@@ -141,7 +141,7 @@ export type Input =
   /** Answer to `readLog`; undefined: a snapshot is cheaper, or the log has a gap on the way. */
   | { readonly on: 'logRead'; readonly token: number; readonly slice: LogSlice | undefined }
   /** A write or sync failed. Only what was reported durable before counts as durable. */
-  | { readonly on: 'diskFailed'; readonly why: string }
+  | { readonly on: 'diskFailed'; readonly reason: string }
   /** The tree of this member differs from the leader's at the same transaction. */
   | { readonly on: 'wrongTree' }
   /** Another history is about to replace everything on disk. */

@@ -57,7 +57,7 @@ export class LeaderContact extends Silence {
   /**
    * Called every half tick, with a link or while connecting. Returns the reason to give up, if any.
    */
-  trouble(isLinked: boolean): string | undefined {
+  problem(isLinked: boolean): string | undefined {
     if (this.tick()) return 'was silent too long'
     const { halfTicks } = this
     if (!isLinked || halfTicks % SILENT_HALF_TICKS !== 0) return undefined
@@ -71,7 +71,7 @@ export class LeaderContact extends Silence {
   isProof(attempt: number, link: LinkId): boolean {
     if (attempt !== this.#attempt) return false
     this.#attempt = -1
-    this.#core.emit({ do: 'close', link, why: 'a silent leader can be reached' })
+    this.#core.emit({ do: 'close', link, reason: 'a silent leader can be reached' })
     return true
   }
 

@@ -41,8 +41,8 @@ class Source {
     this.sync = new LearnerSync(this.core, this.handles, {
       epoch: () => EPOCH,
       committedTo: () => this.committedTo ?? this.core.history.delivered,
-      close: (handle, why) => {
-        this.closed.push(why)
+      close: (handle, reason) => {
+        this.closed.push(reason)
         this.handles.delete(handle.link)
       },
       onSyncing: () => undefined,

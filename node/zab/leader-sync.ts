@@ -30,7 +30,7 @@ export interface SyncSource {
   /** End of the history that is committed, or will be once the leader is established. */
   committedTo(): Zxid
   /** Closes the link of a learner that must connect again. */
-  close(handle: LearnerHandle, why: string): void
+  close(handle: LearnerHandle, reason: string): void
   /** A learner gets live traffic from now on. */
   onSyncing(): void
 }

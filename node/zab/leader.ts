@@ -9,7 +9,7 @@ import { JuteError } from '../../lib/wire/reader.ts'
 import {
   encodeLeaderInfo,
   Feature,
-  isShortOfRoom,
+  isLowOnSpace,
   PacketType,
   packetName,
   type QuorumPacket,
@@ -66,7 +66,7 @@ export class Leader {
     this.#learnerSync = new LearnerSync(core, this.#links, {
       epoch: () => this.#epoch,
       committedTo: () => (this.isEstablished ? core.history.delivered : core.history.last),
-      close: (handle, why) => this.#close(handle, why),
+      close: (handle, reason) => this.#close(handle, reason),
       onSyncing: () => this.#broadcast.refresh(),
     })
     this.#broadcast = new Broadcast(core, this.#handles, this.#syncs, acceptedEpoch)
@@ -116,7 +116,7 @@ export class Leader {
     this.#core.clearAlarms(AlarmName.tick, AlarmName.catchUp, AlarmName.deferred, AlarmName.quorum)
     if (this.#handOver !== undefined) this.#core.clearAlarms(AlarmName.handOver)
     for (const [link, { id }] of this.#links) {
-      this.#core.emit({ do: 'close', link, why: 'the role ended', member: id })
+      this.#core.emit({ do: 'close', link, reason: 'the role ended', member: id })
     }
     this.#links.clear()
     this.#handles.clear()
@@ -174,7 +174,7 @@ export class Leader {
         this.#onHandOver(input.to)
         return
       case 'connected':
-        this.#core.emit({ do: 'close', link: input.link, why: 'this member leads' })
+        this.#core.emit({ do: 'close', link: input.link, reason: 'this member leads' })
         return
       case 'connectFailed':
       case 'snapshot':
@@ -221,7 +221,7 @@ export class Leader {
         // The learner is still writing the history that it was sent.
         if (handle.phase === 'syncing') this.#onHistoryMoves()
         if (handle.phase !== 'upToDate') return
-        handle.pingAnswered(!isShortOfRoom(received))
+        handle.pingAnswered(!isLowOnSpace(received))
         if (received.data !== null && received.data.length > 0) {
           this.#core.emit({
             do: 'touch',
@@ -261,7 +261,7 @@ export class Leader {
       return
     }
     const former = this.#handles.get(handle.id)
-    if (former !== undefined && handle.isTwinOf(former)) {
+    if (former !== undefined && handle.isDuplicateOf(former)) {
       this.#core.send([handle.link], packet(PacketType.idInUse))
       this.#close(handle, 'another process with its id is connected')
       return
@@ -518,8 +518,8 @@ export class Leader {
     handOver.tryFinish()
   }
 
-  #close(handle: LearnerHandle, why: string): void {
-    this.#core.emit({ do: 'close', link: handle.link, why, member: handle.id })
+  #close(handle: LearnerHandle, reason: string): void {
+    this.#core.emit({ do: 'close', link: handle.link, reason, member: handle.id })
     this.#drop(handle.link)
   }
 

@@ -87,7 +87,7 @@ export class LearnerHandle {
   /** Once NEWLEADER is acknowledged, the learner has everything up to here. */
   #syncedTo: Zxid = NO_ZXID
   #acked: Zxid = NO_ZXID
-  #hasRoom = true
+  #hasSpace = true
   /**
    * An earlier end of the leader's log, and for how many half ticks the learner has not reached it.
    */
@@ -137,8 +137,8 @@ export class LearnerHandle {
   }
 
   /** Its disk has space for more writes, as far as is known: it may lead. */
-  get hasRoom(): boolean {
-    return this.#hasRoom
+  get hasSpace(): boolean {
+    return this.#hasSpace
   }
 
   /** Number of the latest round of pings that it answered. */
@@ -190,7 +190,7 @@ export class LearnerHandle {
    * Whether `former` is another process with the same id, and is alive. The link of a machine that
    * has crashed stays open, but is silent.
    */
-  isTwinOf(former: LearnerHandle): boolean {
+  isDuplicateOf(former: LearnerHandle): boolean {
     const { processId } = this.#introduction
     const isOther = processId !== 0n && processId !== former.#introduction.processId
     return isOther && former.silence.halfTicks <= ALIVE_HALF_TICKS
@@ -235,9 +235,9 @@ export class LearnerHandle {
     else this.#furtherPings++
   }
 
-  pingAnswered(hasRoom: boolean): void {
+  pingAnswered(hasSpace: boolean): void {
     invariant(this.#phase === 'upToDate', 'a learner answers the pings after UPTODATE')
-    this.#hasRoom = hasRoom
+    this.#hasSpace = hasSpace
     const round = this.#pings.shift()
     if (round !== undefined) this.#confirmedRound = round
     else if (this.#furtherPings > 0) this.#furtherPings--

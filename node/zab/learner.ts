@@ -23,7 +23,7 @@ import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Admission } from './admission.ts'
 import { ackPacket, type Core, epochZxid, packet } from './core.ts'
 import { Delivery, isHistoryWhole } from './delivery.ts'
-import { twinText } from './disk-text.ts'
+import { duplicateIdText } from './disk-text.ts'
 import type { Step } from './effects.ts'
 import { answerEpoch } from './epochs.ts'
 import { Follower } from './follower.ts'
@@ -132,7 +132,7 @@ export class Learner {
     if (this.#isAppointed) this.#core.clearAlarms(AlarmName.handOver)
     if (this.#link >= 0) {
       const member = this.#servedBy ?? this.leader
-      this.#core.emit({ do: 'close', link: this.#link, why: 'the role ended', member })
+      this.#core.emit({ do: 'close', link: this.#link, reason: 'the role ended', member })
     }
     this.#link = -1
     this.#master?.stop()
@@ -189,7 +189,7 @@ export class Learner {
         return
       case 'accepted':
         if (this.#master !== undefined) this.#master.onAccepted(input.link)
-        else this.#core.emit({ do: 'close', link: input.link, why: 'this member does not lead' })
+        else this.#core.emit({ do: 'close', link: input.link, reason: 'this member does not lead' })
         return
       case 'durable':
       case 'propose':
@@ -251,7 +251,7 @@ export class Learner {
 
   #onConnected(attempt: number, link: LinkId): void {
     if (attempt !== this.#attempt || this.#phase !== 'connecting') {
-      this.#core.emit({ do: 'close', link, why: 'too late' })
+      this.#core.emit({ do: 'close', link, reason: 'too late' })
       return
     }
     this.#link = link
@@ -281,7 +281,7 @@ export class Learner {
       else this.#master?.onCatchUp()
     }
     if (name !== AlarmName.tick) return
-    if (this.#giveUp(this.#contact.trouble(this.#link >= 0))) return
+    if (this.#giveUp(this.#contact.problem(this.#link >= 0))) return
     this.#master?.onTick()
     // A large snapshot may take longer than initLimit to write. A disk that hangs stays silent.
     if (this.#hasPersisted && this.#takesEarlyPings && this.#phase === 'logging') {
@@ -297,9 +297,9 @@ export class Learner {
     this.#core.emit({ do: 'setAlarm', name: AlarmName.tick, afterMs })
   }
 
-  #giveUp(trouble: string | undefined): boolean {
-    if (trouble === undefined) return false
-    this.#core.leave(`leader ${this.leader} ${trouble} (${this.#phase})`)
+  #giveUp(problem: string | undefined): boolean {
+    if (problem === undefined) return false
+    this.#core.leave(`leader ${this.leader} ${problem} (${this.#phase})`)
     return true
   }
 
@@ -348,7 +348,7 @@ export class Learner {
     if (this.#phase === 'registered' && type === PacketType.leaderInfo) {
       this.#onLeaderInfo(received)
     } else if (this.#phase === 'registered' && type === PacketType.idInUse) {
-      this.#core.ask('id is in use', twinText(this.#core.me))
+      this.#core.ask('id is in use', duplicateIdText(this.#core.me))
       this.#core.leave('another process has the id of this member')
     } else if (this.#phase === 'promised') {
       if (type === PacketType.ancestry) this.#admission.onAncestry(received)
@@ -440,8 +440,8 @@ export class Learner {
   }
 
   #onHistory(received: QuorumPacket): void {
-    const trouble = this.#buffer.take(received)
-    if (trouble !== undefined) this.#core.leave(trouble)
+    const problem = this.#buffer.take(received)
+    if (problem !== undefined) this.#core.leave(problem)
   }
 
   /**

@@ -1,14 +1,14 @@
 /** Why an election finds no leader, for the administrator. */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
-import { named, otherVotersText, questionText, twinText } from './disk-text.ts'
+import { duplicateIdText, named, otherVotersText, questionText } from './disk-text.ts'
 import type { Facts } from './effects.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import type { Question } from './survey.ts'
 import type { Verdict } from './verdict.ts'
 
 /** What a member does in an election. The names are facts of the log line `no leader yet`. */
-export type Stance =
+export type ElectionStatus =
   | 'agree'
   /** It votes for another member, or in another round. */
   | 'disagree'
@@ -24,21 +24,21 @@ export type Stance =
   | 'unreachable'
   | 'notHeard'
 
-export type Stances = ReadonlyMap<PeerId, Stance>
+export type ElectionStatuses = ReadonlyMap<PeerId, ElectionStatus>
 
 /** `agree`, `withoutVote` and `notHeard` are always there. */
-export function stanceFacts({ me, members }: Core, stances: Stances): Facts {
+export function statusFacts({ me, members }: Core, statuses: ElectionStatuses): Facts {
   const facts: Record<string, string> = { agree: 'none', withoutVote: 'none', notHeard: 'none' }
-  for (const [stance, members] of Map.groupBy(stances, ([, each]) => each)) {
-    facts[stance] = members.map(([id]) => id).join(' ')
+  for (const [status, members] of Map.groupBy(statuses, ([, each]) => each)) {
+    facts[status] = members.map(([id]) => id).join(' ')
   }
-  const there = members.voters.filter(id => isThere(stances, id))
+  const there = members.voters.filter(id => isThere(statuses, id))
   if (isQuorumOfAll(members.rules, id => there.includes(id)) || !there.includes(me)) return facts
   const command = `zk recover --member ${me} --voters ${there.join(',')}`
   return { ...facts, remedy: `start more voters; if they are lost for good: ${command}` }
 }
 
-interface Circumstances {
+interface ElectionContext {
   /** A quorum follows a leader with the id of this member. */
   readonly isLed: boolean
   /** Members that start together may still be on their way. */
@@ -51,15 +51,15 @@ interface Circumstances {
 export function questionOf(
   core: Core,
   { inConflict, unfit }: Verdict,
-  stances: Stances,
-  { isLed, isEarly, confirming }: Circumstances,
+  statuses: ElectionStatuses,
+  { isLed, isEarly, confirming }: ElectionContext,
 ): Question | undefined {
   const areQuorum = (has: (id: PeerId) => boolean): boolean =>
     isQuorumOfAll(core.members.rules, has)
   const ask = (kind: Question['kind'], what: string): Question => {
     return { kind, text: questionText(what, core.disks()) }
   }
-  if (isLed) return { kind: 'id is in use', text: twinText(core.me) }
+  if (isLed) return { kind: 'id is in use', text: duplicateIdText(core.me) }
   // A member that stays out holds up no election, and its disk may have been emptied since.
   const holdsUp = (id: PeerId): boolean => id === core.me || !core.survey.reports.get(id)?.staysOut
   if ([...inConflict].some(holdsUp)) {
@@ -68,10 +68,10 @@ export function questionOf(
     return ask('histories conflict', `no leader is elected: ${what}`)
   }
   const fit = [...core.disks().keys()].filter(id => !unfit.has(id))
-  const away = core.members.voters.filter(id => !isThere(stances, id))
+  const away = core.members.voters.filter(id => !isThere(statuses, id))
   // A member that has a leader is only cut off from this one.
   const stands = (id: PeerId): boolean =>
-    ['agree', 'disagree', 'withoutVote', 'withLeader'].includes(stances.get(id) ?? '')
+    ['agree', 'disagree', 'withoutVote', 'withLeader'].includes(statuses.get(id) ?? '')
   const isStillUnfit = (id: PeerId): boolean =>
     unfit.has(id) && (id === core.me || confirming.has(id))
   if (areQuorum(isStillUnfit) && ![core.me, ...fit].some(stands)) {
@@ -88,8 +88,8 @@ export function questionOf(
   if (ignored.length > 0) {
     return { kind: 'stays out', text: otherVotersText(ignored, core.members.voters) }
   }
-  const isHere = (id: PeerId): boolean => isThere(stances, id)
-  const lost = [...stances].filter(([, stance]) => stance === 'withoutVote').map(([id]) => id)
+  const isHere = (id: PeerId): boolean => isThere(statuses, id)
+  const lost = [...statuses].filter(([, status]) => status === 'withoutVote').map(([id]) => id)
   if (!areQuorum(isHere) || areQuorum(id => isHere(id) && !lost.includes(id))) return undefined
   const holder =
     away.length === 0 ? '' : `, and ${named(away)} may hold newer data but cannot be heard`
@@ -99,6 +99,6 @@ export function questionOf(
   return ask('data is lost', `no leader is elected: ${what}. ${marker}`)
 }
 
-function isThere(stances: Stances, id: PeerId): boolean {
-  return !['notHeard', 'unreachable', 'ofAnotherEnsemble'].includes(stances.get(id) ?? 'notHeard')
+function isThere(statuses: ElectionStatuses, id: PeerId): boolean {
+  return !['notHeard', 'unreachable', 'ofAnotherEnsemble'].includes(statuses.get(id) ?? 'notHeard')
 }

@@ -51,7 +51,7 @@ export class ObserverMaster {
     this.#learnerSync = new LearnerSync(core, this.#handles, {
       epoch: () => epoch,
       committedTo: () => core.history.delivered,
-      close: (handle, why) => this.#close(handle, why),
+      close: (handle, reason) => this.#close(handle, reason),
       onSyncing: () => undefined,
     })
   }
@@ -63,7 +63,7 @@ export class ObserverMaster {
 
   stop(): void {
     for (const [link, { id }] of this.#handles) {
-      this.#core.emit({ do: 'close', link, why: 'the role ended', member: id })
+      this.#core.emit({ do: 'close', link, reason: 'the role ended', member: id })
     }
     this.#handles.clear()
     this.#held.clear()
@@ -251,7 +251,7 @@ export class ObserverMaster {
       const former = [...this.#handles.values()].find(
         each => each !== handle && each.id === handle.id,
       )
-      if (former !== undefined && handle.isTwinOf(former)) {
+      if (former !== undefined && handle.isDuplicateOf(former)) {
         this.#core.send([handle.link], packet(PacketType.idInUse))
         this.#close(handle, 'another process with its id is connected')
         return
@@ -265,8 +265,8 @@ export class ObserverMaster {
     }
   }
 
-  #close(handle: LearnerHandle, why: string): void {
-    this.#core.emit({ do: 'close', link: handle.link, why, member: handle.id })
+  #close(handle: LearnerHandle, reason: string): void {
+    this.#core.emit({ do: 'close', link: handle.link, reason, member: handle.id })
     this.onLinkDown(handle.link)
   }
 }

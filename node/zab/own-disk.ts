@@ -288,10 +288,10 @@ export class OwnDisk {
   }
 
   /** Returns false if a snapshot has repaired the tree in this epoch already. */
-  repairTree(epoch: number, why: string): boolean {
+  repairTree(epoch: number, reason: string): boolean {
     if (this.#repairedEpoch === epoch) return false
     this.#repairedEpoch = epoch
-    this.requireSnapshot({ isOnTrial: false, setAside: why })
+    this.requireSnapshot({ isOnTrial: false, setAside: reason })
     return true
   }
 

@@ -120,7 +120,7 @@ test('voters do not pause before an election, nor do observers after a disk fail
   observer.observe()
   observer.step({ on: 'connectFailed', attempt: observer.attempt })
   observer.settle()
-  observer.step({ on: 'diskFailed', why: 'test' })
+  observer.step({ on: 'diskFailed', reason: 'test' })
   assert.ok(observer.effects.some(each => each.do === 'clearAlarm' && each.name === AlarmName.look))
   observer.settle()
   assert.ok(observer.notified)

@@ -142,7 +142,7 @@ class Shell {
       this.#step({ on: 'snapshot', link, zxid: makeZxid(1, 5), continues: 'yes' })
     } else if (what === 'fail') {
       this.jobs.splice(0, this.jobs.length, ...this.jobs.filter(job => job.do === 'settle'))
-      this.#step({ on: 'diskFailed', why: 'test' })
+      this.#step({ on: 'diskFailed', reason: 'test' })
     } else if (what === 'alarms') {
       const rung = Array.from(this.alarms)
       this.alarms.clear()

@@ -13,7 +13,7 @@ import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { Core, type Departure } from './core.ts'
-import { strangerText } from './disk-text.ts'
+import { foreignMemberText } from './disk-text.ts'
 import type { Effect, Role, Step } from './effects.ts'
 import { Election } from './election.ts'
 import { confirmedId } from './ensemble-id.ts'
@@ -34,11 +34,11 @@ import { parseConfig } from './members.ts'
 import type { ZabOptions } from './options.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import {
-  apacheObjection,
+  apacheRefusal,
   mustEndSessions,
   planRecovery,
+  recoveryRefusal,
   type Situation,
-  whyNoRecovery,
 } from './recovery.ts'
 import { SplitWatch } from './split-watch.ts'
 import type { Question } from './survey.ts'
@@ -85,7 +85,7 @@ export interface LearnerDescription {
   readonly isObserver: boolean
   readonly isSynced: boolean
   /** See `LearnerHandle`. */
-  readonly hasRoom: boolean
+  readonly hasSpace: boolean
   readonly acked: Zxid
 }
 
@@ -153,13 +153,13 @@ export class Peer {
   }
 
   /** Why this member takes no `recover` with these voters; undefined: it does. */
-  whyNoRecovery(voters: readonly PeerId[] | undefined): string | undefined {
+  recoveryRefusal(voters: readonly PeerId[] | undefined): string | undefined {
     const { contacts, history, me, members } = this.#core
     if (history.last < 0n) return `member ${me} has no database`
     const watch = this.#splitWatch
     const apache = watch?.areApache ? watch.rivals : contacts.apacheQuorum(members.rulesOfOthers)
-    if (apache !== undefined) return apacheObjection(me, apache)
-    return whyNoRecovery(me, voters, members.committed)
+    if (apache !== undefined) return apacheRefusal(me, apache)
+    return recoveryRefusal(me, voters, members.committed)
   }
 
   /** Returns all effects of `input`, in order. */
@@ -212,7 +212,7 @@ export class Peer {
               id: handle.id,
               isObserver: handle.isObserver,
               isSynced: handle.isAtLeast('synced'),
-              hasRoom: handle.hasRoom,
+              hasSpace: handle.hasSpace,
               acked: handle.acked,
             }))
           : [],
@@ -259,7 +259,7 @@ export class Peer {
         return
       case 'diskFailed':
         // While the disk fails, `settle` gets no answer, and this member takes no part.
-        if (!this.#isSettling) this.#core.leave(`disk: ${input.why}`, undefined, true)
+        if (!this.#isSettling) this.#core.leave(`disk: ${input.reason}`, undefined, true)
         return
       case 'replaced':
         if (!this.#isSettling) this.#core.leave('the history was replaced', undefined, true)
@@ -304,14 +304,14 @@ export class Peer {
       this.#watchForSplit()
     }
     if (input.on === 'alarm' && input.name === AlarmName.look) {
-      if (active === undefined && !this.#isSettling) this.#lookAgain()
+      if (active === undefined && !this.#isSettling) this.#resumeLooking()
       return
     }
     if (active instanceof Leader || active instanceof Learner) active.on(input)
     else if (input.on === 'alarm' && active !== undefined) active.onAlarm(input.name)
     else if (input.on === 'oracle') active?.onVerdict(input.token)
     else if (input.on === 'accepted' || input.on === 'connected') {
-      this.#core.emit({ do: 'close', link: input.link, why: 'this member is looking' })
+      this.#core.emit({ do: 'close', link: input.link, reason: 'this member is looking' })
     }
   }
 
@@ -324,8 +324,8 @@ export class Peer {
   /** quorum.md "Receiving notifications". */
   #onVote(from: PeerId, notification: Notification): void {
     if (!this.#isStarted || from === this.#core.me) return
-    if (this.#core.survey.isStranger(notification, this.#core.report())) {
-      this.#onStranger(from, notification)
+    if (this.#core.survey.isForeignMember(notification, this.#core.report())) {
+      this.#onForeignMember(from, notification)
       return
     }
     this.#core.survey.hear(from, notification.disk)
@@ -361,14 +361,14 @@ export class Peer {
   }
 
   /** An address in one of the two configurations is wrong. The two ignore each other's votes. */
-  #onStranger(from: PeerId, { ensembleId, state }: Notification): void {
+  #onForeignMember(from: PeerId, { ensembleId, state }: Notification): void {
     const { disk, survey } = this.#core
-    const why = strangerText(from, ensembleId, disk.ensembleId)
+    const reason = foreignMemberText(from, ensembleId, disk.ensembleId)
     const hasLeader = state === SenderState.leading || state === SenderState.following
-    if (hasLeader && this.#active instanceof Election) this.#core.ask('stays out', why)
-    else if (!survey.hasMetStranger(from))
-      this.#core.warn('member of another ensemble', { member: from, why })
-    survey.meetStranger(from)
+    if (hasLeader && this.#active instanceof Election) this.#core.ask('stays out', reason)
+    else if (!survey.knowsForeignMember(from))
+      this.#core.warn('member of another ensemble', { member: from, why: reason })
+    survey.addForeignMember(from)
     // The answer tells the sender why no member elects it.
     const isAsked = state === SenderState.looking && !this.#isSettling
     if (isAsked && !(this.#active instanceof Election)) this.#answer(from)
@@ -470,12 +470,12 @@ export class Peer {
     this.#isEpochNoted = true
   }
 
-  #look(why: string): void {
+  #look(reason: string): void {
     this.#role = 'looking'
     this.#core.disk.beginElection()
     const election = new Election(this.#core, this.#unreachable)
     this.#active = election
-    this.#core.emit({ do: 'become', role: 'looking', leader: undefined, why })
+    this.#core.emit({ do: 'become', role: 'looking', leader: undefined, reason })
     election.start()
     this.#core.voting.look(this.#core.ownVote())
   }
@@ -491,12 +491,12 @@ export class Peer {
     this.#splitWatch = new SplitWatch(this.#core, leader)
     if (active instanceof Leader) this.#role = 'leading'
     else this.#role = active.isObserving ? 'observing' : 'following'
-    const why = `round ${decision.round}`
-    this.#core.emit({ do: 'become', role: this.#role, leader, why })
+    const reason = `round ${decision.round}`
+    this.#core.emit({ do: 'become', role: this.#role, leader, reason })
     active.start()
   }
 
-  #depart({ next, reload, why }: Departure): void {
+  #depart({ next, reload, reason }: Departure): void {
     const active = this.#active
     if (this.#isServing) this.#core.survey.forgetFollowers(this.#core.report())
     if (active instanceof Leader || active instanceof Learner) active.stop()
@@ -509,7 +509,7 @@ export class Peer {
     this.#isSettling = true
     this.#generation++
     this.#appointed = next
-    this.#core.emit({ do: 'become', role: 'looking', leader: undefined, why })
+    this.#core.emit({ do: 'become', role: 'looking', leader: undefined, reason })
     this.#core.emit({ do: 'settle', generation: this.#generation, reload })
   }
 
@@ -537,13 +537,13 @@ export class Peer {
     }
     const { options, survey } = this.#core
     const mostMs = this.#wasObserving ? options.observerElectionDelayMs : 0
-    const isTwin = survey.question?.kind === 'id is in use'
-    const afterMs = isTwin ? options.tickTimeMs : this.#core.jitterMs(mostMs)
-    if (afterMs === 0) this.#lookAgain()
+    const isDuplicateId = survey.question?.kind === 'id is in use'
+    const afterMs = isDuplicateId ? options.tickTimeMs : this.#core.jitterMs(mostMs)
+    if (afterMs === 0) this.#resumeLooking()
     else this.#core.emit({ do: 'setAlarm', name: AlarmName.look, afterMs })
   }
 
-  #lookAgain(): void {
+  #resumeLooking(): void {
     this.#look('the role has ended')
     this.#takeWaiting()
   }

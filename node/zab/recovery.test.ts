@@ -7,7 +7,7 @@ import { SenderState } from '../../lib/wire/notification.ts'
 import { Members } from './members.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { Peer } from './peer.ts'
-import { mustEndSessions, planRecovery, type Situation, whyNoRecovery } from './recovery.ts'
+import { mustEndSessions, planRecovery, recoveryRefusal, type Situation } from './recovery.ts'
 import { membership } from './testing/configs.ts'
 import { diskOf, termsOf } from './testing/disks.ts'
 import { emptyState } from './testing/state.ts'
@@ -53,9 +53,9 @@ test('fewer voters are a new configuration with reconfig, and a record without i
 })
 
 test('the chosen member needs a vote, and every voter a server line', () => {
-  assert.equal(whyNoRecovery(1, undefined, CONFIG), undefined)
-  assert.match(whyNoRecovery(4, undefined, CONFIG) ?? '', /must be one of the voters/)
-  assert.match(whyNoRecovery(1, [1, 7], CONFIG) ?? '', /no server line for 7/)
+  assert.equal(recoveryRefusal(1, undefined, CONFIG), undefined)
+  assert.match(recoveryRefusal(4, undefined, CONFIG) ?? '', /must be one of the voters/)
+  assert.match(recoveryRefusal(1, [1, 7], CONFIG) ?? '', /no server line for 7/)
 })
 
 test('only the recovery of a listed member ends the role of a leader', () => {

@@ -67,7 +67,7 @@ export function stateToken(disks: Disks, isServing: boolean): string {
 }
 
 /** `ids`: Apache members that can serve without `me`. */
-export function apacheObjection(me: PeerId, ids: readonly PeerId[]): string {
+export function apacheRefusal(me: PeerId, ids: readonly PeerId[]): string {
   return (
     `Apache ZooKeeper takes no decision, and would go on with its own data on ${named(ids)}. ` +
     `To keep the data of member ${me}, stop ${named(ids)} first, and wait ten ticks. ` +
@@ -76,7 +76,7 @@ export function apacheObjection(me: PeerId, ids: readonly PeerId[]): string {
 }
 
 /** Why `me` cannot lead with these voters; undefined: it can. */
-export function whyNoRecovery(
+export function recoveryRefusal(
   me: PeerId,
   voters: readonly PeerId[] | undefined,
   membership: Membership,

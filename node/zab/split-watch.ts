@@ -75,7 +75,8 @@ export class SplitWatch {
     const [former, lastAt] = [this.#sightings.get(from), this.#halfTicks]
     const firstAt = former?.leader === leader ? former.firstAt : lastAt
     // A new connection repeats an old vote. Only the answer to a question is known to be recent.
-    const isConfirmed = firstAt < this.#askedAt && lastAt - firstAt >= this.#patience(from, vote)
+    const isConfirmed =
+      firstAt < this.#askedAt && lastAt - firstAt >= this.#graceHalfTicks(from, vote)
     const isRival = former?.isRival === true || isConfirmed
     const isNews = isRival && this.rivals.length === 0
     this.#sightings.set(from, { leader, firstAt, lastAt, isRival })
@@ -117,7 +118,7 @@ export class SplitWatch {
   }
 
   /** A member of this ensemble may name a former leader until its limits have passed. */
-  #patience(from: PeerId, { ensembleId, peerEpoch }: Notification): number {
+  #graceHalfTicks(from: PeerId, { ensembleId, peerEpoch }: Notification): number {
     const { disk, options, otherVoters } = this.#core
     const isOfOtherHistory =
       isForeign(ensembleId, disk.ensembleId) ||
@@ -133,7 +134,7 @@ export class SplitWatch {
   }
 
   #warn(): void {
-    const why = this.text
-    if (why !== undefined) this.#core.warn('two ensembles', { why })
+    const reason = this.text
+    if (reason !== undefined) this.#core.warn('two ensembles', { why: reason })
   }
 }

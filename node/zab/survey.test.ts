@@ -26,7 +26,7 @@ test('a refused candidate gets another try once a person has chosen its disk', (
   assert.equal(survey.hasRefused(vote, false), false)
 })
 
-test('voters that followed this member, and now have no candidate, prove no twin', () => {
+test('voters that followed this member, and now have no candidate, prove no duplicate id', () => {
   const questionAfter = (hasNews: boolean): string | undefined => {
     const peer = new Peer({ ...DEFAULT_ZAB_OPTIONS, me: 3 }, emptyState(0), THREE)
     peer.step({ on: 'start' })

@@ -42,7 +42,7 @@ export class Survey {
    * them. Their election connection has lasted since then, so they have not restarted.
    */
   readonly #sameDisks = new Set<PeerId>()
-  readonly #strangers = new Set<PeerId>()
+  readonly #foreignMembers = new Set<PeerId>()
   #question: Question | undefined = undefined
   #isStarting = true
 
@@ -60,7 +60,7 @@ export class Survey {
 
   /** This member has refused a leader, or has met a member of another ensemble. */
   get hasObjections(): boolean {
-    return this.#refusals.size > 0 || this.#strangers.size > 0
+    return this.#refusals.size > 0 || this.#foreignMembers.size > 0
   }
 
   /** This member's part of a report that does not come from its disk. */
@@ -80,7 +80,7 @@ export class Survey {
    * foreign disk in one of our own members is not: that is a conflict of histories. Version 0.1.0
    * sends no report, and ignores every member with another identity.
    */
-  isStranger({ config, disk, ensembleId }: Notification, own: DiskReport): boolean {
+  isForeignMember({ config, disk, ensembleId }: Notification, own: DiskReport): boolean {
     if (!isForeign(ensembleId, own.ensembleId)) return false
     if (disk === undefined) return true
     if (haveCommonTerm(disk.terms, own.terms)) return false
@@ -88,17 +88,17 @@ export class Survey {
     return theirs !== undefined && hasOtherAddresses(theirs, this.#members.known)
   }
 
-  meetStranger(id: PeerId): void {
-    if (this.#strangers.size < REPORTS_MAX) this.#strangers.add(id)
+  addForeignMember(id: PeerId): void {
+    if (this.#foreignMembers.size < REPORTS_MAX) this.#foreignMembers.add(id)
   }
 
-  hasMetStranger(id: PeerId): boolean {
-    return this.#strangers.has(id)
+  knowsForeignMember(id: PeerId): boolean {
+    return this.#foreignMembers.has(id)
   }
 
   /** Undefined: an Apache member has that id now. */
   hear(from: PeerId, report: DiskReport | undefined): void {
-    this.#strangers.delete(from)
+    this.#foreignMembers.delete(from)
     // A recovery leaves the end of the log as it is, by which a refused candidate is known.
     const known = this.#reports.get(from)?.recovery?.epoch ?? 0
     if ((report?.recovery?.epoch ?? 0) > known) this.#refusals.delete(from)

@@ -120,9 +120,9 @@ export class SyncBuffer {
   }
 
   #inform(zxid: Zxid, data: Uint8Array | null): string | undefined {
-    const trouble = this.#propose(zxid, data)
-    if (trouble === undefined) this.commit(zxid, this.#last)
-    return trouble
+    const problem = this.#propose(zxid, data)
+    if (problem === undefined) this.commit(zxid, this.#last)
+    return problem
   }
 }
 

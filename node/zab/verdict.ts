@@ -85,13 +85,14 @@ export function lacksAcknowledged(disk: DiskReport, other: DiskReport): boolean 
 /**
  * A history that contains this transaction of `disk` has all its acknowledged changes; 0: there are
  * none. Only a leader of the same ensemble can prove that the end of a log was never committed, so
- * towards a stranger all of it counts.
+ * towards another ensemble all of it counts.
  */
 export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
   const { committed, ensembleId, lastWrite, terms, znodes } = disk
   if (znodes === 0) return NO_ZXID
-  const isStranger = isForeign(ensembleId, towards.ensembleId) || areDifferent(terms, towards.terms)
-  if (isStranger || lastWrite < committed) return lastWrite
+  const isOtherEnsemble =
+    isForeign(ensembleId, towards.ensembleId) || areDifferent(terms, towards.terms)
+  if (isOtherEnsemble || lastWrite < committed) return lastWrite
   if (contains(terms, terms, committed) !== false) return committed
   // The record is of a history that a snapshot has replaced since.
   return terms.findLast(({ last }) => last < committed)?.last ?? NO_ZXID

@@ -46,7 +46,7 @@ async function withCredentials(
   ensemble: Partial<EnsembleApi> = {},
 ): Promise<ReturnType<typeof ports>> {
   const made = ports(ensemble)
-  await act(made, { step: 'createCredentials', isReplacement: false, why: '' }, CLUSTER)
+  await act(made, { step: 'createCredentials', isReplacement: false, message: '' }, CLUSTER)
   return made
 }
 
@@ -79,7 +79,7 @@ test('members get the digest of the password that the operator keeps', () => {
 test('a pod that was replaced in the meantime is not restarted', async () => {
   const made = ports()
   const found = pod(made)
-  const step = { step: 'restartPod', reason: 'Changed', why: 'w' } as const
+  const step = { step: 'restartPod', reason: 'Changed', message: 'w' } as const
   await rejects(
     act(made, { ...step, pod: { ...found, uid: 'of another' } }, CLUSTER),
     (error: unknown) => error instanceof KubeError && error.reason === 'Conflict',
@@ -92,7 +92,7 @@ test('a pod that was replaced in the meantime is not restarted', async () => {
 test('restarting a pod that no longer exists succeeds', async () => {
   const made = ports()
   const gone = { name: 'zk-0', uid: 'u', isReady: true }
-  await act(made, { step: 'restartPod', pod: gone, reason: 'Changed', why: 'w' }, CLUSTER)
+  await act(made, { step: 'restartPod', pod: gone, reason: 'Changed', message: 'w' }, CLUSTER)
 })
 
 test('a leader that refuses to hand over is restarted only if the step asks for it', async () => {
@@ -100,7 +100,7 @@ test('a leader that refuses to hand over is restarted only if the step asks for 
     handOver: () => Promise.resolve('no voter is synchronised'),
   })
   const from = pod(made)
-  const step = { step: 'passLead', from, to: 2, why: 'w' } as const
+  const step = { step: 'passLead', from, to: 2, message: 'w' } as const
   await rejects(act(made, { ...step, thenRestart: false }, CLUSTER), /no voter is synchronised/)
   equal(made.kube.find('Pod', 'zk-0')?.metadata.deletionTimestamp, undefined)
   await act(made, { ...step, thenRestart: true }, CLUSTER)
@@ -114,7 +114,7 @@ test('a refused reconfiguration and one without an outcome have different errors
     joining: [],
     leaving: [3],
     ifVersion: 5n,
-    why: 'w',
+    message: 'w',
   } as const
   const refusing = await withCredentials({
     reconfig: () => Promise.resolve({ ok: false, reason: 'newConfigNoQuorum' }),

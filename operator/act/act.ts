@@ -70,7 +70,7 @@ async function carryOut(ports: ActPorts, step: Change, cluster: ObjectMeta): Pro
       }
       if (step.set !== undefined) {
         const marks = { [Annotation.initialized]: cluster.uid }
-        await annotate(kube, { ...KINDS.set, namespace, ...step.set }, marks)
+        await annotate(kube, { ...KINDS.statefulSet, namespace, ...step.set }, marks)
       }
       return
     case 'markLeft':
@@ -108,7 +108,7 @@ async function carryOut(ports: ActPorts, step: Change, cluster: ObjectMeta): Pro
     case 'releasePods': {
       const { name, uid } = step.set
       await kube.apply(step.present)
-      return remove(kube, { ...KINDS.set, namespace, name }, uid, { orphan: true })
+      return remove(kube, { ...KINDS.statefulSet, namespace, name }, uid, { orphan: true })
     }
     case 'scalePool': {
       const key = { ...KINDS.pool, namespace, name: step.pool }
@@ -249,7 +249,7 @@ async function oldCredentials(
   cluster: ObjectMeta,
 ): Promise<OldCredentials> {
   const found = await readOldCredentials(kube, cluster, source)
-  if ('lack' in found) throw new StepError('CredentialsMissing', found.lack)
+  if ('secretProblem' in found) throw new StepError('CredentialsMissing', found.secretProblem)
   return found
 }
 
@@ -272,7 +272,7 @@ async function recordEvents(kube: KubeApi, step: Change, cluster: ObjectMeta): P
   const about = { ...KINDS.cluster, namespace, name, uid }
   if (step.step === 'apply') {
     const edited = step.edited ?? []
-    const event = { type: 'Warning', reason: 'EditUndone', message: step.why } as const
+    const event = { type: 'Warning', reason: 'EditUndone', message: step.message } as const
     if (edited.length > 0) await kube.record({ about, ...event })
     for (const { apiVersion, kind, ...object } of edited) {
       const key = { apiVersion, kind, namespace, name: object.name, uid: object.uid }
@@ -286,6 +286,6 @@ async function recordEvents(kube: KubeApi, step: Change, cluster: ObjectMeta): P
     about,
     type: 'Normal',
     reason: step.step === 'restartPod' ? `${reason}${step.reason}` : reason,
-    message: step.why,
+    message: step.message,
   })
 }

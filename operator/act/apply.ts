@@ -12,7 +12,7 @@ import { annotate, type KubeApi } from '../ports/kube-api.ts'
 /** A refused object does not hold up the others. The first refusal is thrown at the end. */
 export async function applyAll(
   kube: KubeApi,
-  { objects, edited = [], generations }: Omit<Extract<Step, { step: 'apply' }>, 'step' | 'why'>,
+  { objects, edited = [], generations }: Omit<Extract<Step, { step: 'apply' }>, 'step' | 'message'>,
 ): Promise<void> {
   let refusal: KubeError | undefined
   for (const object of objects) {

@@ -1,5 +1,5 @@
 /** The part of the spec that names the former owner of the volumes: spec.adoptFrom. */
-import type { Field, Rule } from './schema.ts'
+import type { Field, ValidationRule } from './schema.ts'
 
 export const ADOPT_FROM: Field = {
   kind: 'string',
@@ -10,7 +10,7 @@ export const ADOPT_FROM: Field = {
     'names of their claims and Services, so the field cannot be changed or removed.',
 }
 
-export const ADOPT_RULES: readonly Rule[] = [
+export const ADOPT_RULES: readonly ValidationRule[] = [
   {
     rule: ['self', 'oldSelf']
       .map(of => `(has(${of}.adoptFrom) ? ${of}.adoptFrom : '')`)

@@ -6,7 +6,7 @@ import {
   OBJECT_NAME,
   type ObjectSchema,
   type Resource,
-  type Rule,
+  type ValidationRule,
 } from './schema.ts'
 
 /** How a pod uses `spec.auth`: for clients only, or at a stage to passwords between members. */
@@ -107,12 +107,12 @@ export const AUTH: Field = {
   },
 }
 
-export const AUTH_RULE: Rule = {
+export const AUTH_RULE: ValidationRule = {
   rule: '!has(self.kerberos) || !has(self.auth) || !has(self.auth.members)',
   message: 'auth.members: not together with kerberos; use kerberos.members',
 }
 
-export const CONFINED_RULE: Rule = {
+export const CONFINED_RULE: ValidationRule = {
   rule:
     '!has(self.tenants) || (has(self.auth) && self.auth.required) || ' +
     'self.tenants.all(each, !has(each.confined) || !each.confined)',
@@ -179,7 +179,7 @@ export const TENANTS: Field = {
   },
 }
 
-const FIXED = (name: string): Rule => ({
+const FIXED = (name: string): ValidationRule => ({
   rule: 'self == oldSelf',
   message: `${name}: cannot be changed`,
 })
@@ -203,7 +203,7 @@ export const CLUSTER_FIELDS: Readonly<Record<string, Field>> = {
 }
 
 /** A rule for the parent of a field, so that it also sees the field appear and disappear. */
-export function unchanged(name: string): Rule {
+export function unchanged(name: string): ValidationRule {
   const [now, before] = [`self.${name}`, `oldSelf.${name}`]
   return {
     rule: `has(${now}) ? has(${before}) && ${now} == ${before} : !has(${before})`,

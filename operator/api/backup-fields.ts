@@ -1,6 +1,12 @@
 /** Continuous backups and restores: spec.backup, spec.restore, and their status. */
 import { RESOURCES } from './resource-fields.ts'
-import { type Field, integer, OBJECT_NAME, type ObjectSchema, type Rule } from './schema.ts'
+import {
+  type Field,
+  integer,
+  OBJECT_NAME,
+  type ObjectSchema,
+  type ValidationRule,
+} from './schema.ts'
 
 /** No part is `..`, and none begins like an option. */
 const RELATIVE_PATH = '^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$'
@@ -210,7 +216,7 @@ export const RESTORE: Field = {
 }
 
 /** For the whole spec. */
-export const RESTORE_RULES: readonly Rule[] = [
+export const RESTORE_RULES: readonly ValidationRule[] = [
   {
     rule: '!has(self.restore) || has(self.restore.source) || has(self.backup)',
     message: 'restore: expected a source, or backup.destination',

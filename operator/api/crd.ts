@@ -2,7 +2,7 @@
 import { defined } from '../../lib/base/defined.ts'
 import { GROUP, VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import { lateRulesOf } from './late-rules.ts'
-import type { Field, Resource, Rule, Schema } from './schema.ts'
+import type { Field, Resource, Schema, ValidationRule } from './schema.ts'
 
 export type Json =
   | string
@@ -17,7 +17,7 @@ export interface JsonObject {
 }
 
 /** A rule instead of a pattern, which the API server would show as its message. */
-const SIZE_RULE: Rule = {
+const SIZE_RULE: ValidationRule = {
   rule: "self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')",
   message: 'expected a size such as 8Gi or 500M; units have no B',
 }
@@ -102,7 +102,7 @@ function root(resource: Resource): JsonObject {
 }
 
 /** The API server drops an empty list, and Argo CD would then show a difference for ever. */
-function validations(rules: readonly Rule[]): JsonObject {
+function validations(rules: readonly ValidationRule[]): JsonObject {
   return rules.length === 0 ? {} : { 'x-kubernetes-validations': rules.map(rule => ({ ...rule })) }
 }
 

@@ -11,7 +11,7 @@ type KindName =
   | 'backup'
   | 'user'
   | 'znode'
-  | 'set'
+  | 'statefulSet'
   | 'deployment'
   | 'job'
   | 'revision'
@@ -35,7 +35,7 @@ export const KINDS: Readonly<Record<KindName, Kind>> = {
   backup: { apiVersion: API_VERSION, kind: 'ZkBackup' },
   user: { apiVersion: API_VERSION, kind: 'ZkUser' },
   znode: { apiVersion: API_VERSION, kind: 'ZkNode' },
-  set: { apiVersion: 'apps/v1', kind: 'StatefulSet' },
+  statefulSet: { apiVersion: 'apps/v1', kind: 'StatefulSet' },
   deployment: { apiVersion: 'apps/v1', kind: 'Deployment' },
   job: { apiVersion: 'batch/v1', kind: 'Job' },
   revision: { apiVersion: 'apps/v1', kind: 'ControllerRevision' },

@@ -1,11 +1,11 @@
 /** Rules that apply only to new values: see `LateRule` in schema.ts. */
-import type { LateRule, Rule, Schema } from './schema.ts'
+import type { LateRule, Schema, ValidationRule } from './schema.ts'
 
 /**
  * Two rules for each late rule, both for the root of a resource. Only there can a rule see the
  * status, which new objects lack. And the API server skips a rule with `oldSelf` on a new field.
  */
-export function lateRulesOf(spec: Schema): readonly Rule[] {
+export function lateRulesOf(spec: Schema): readonly ValidationRule[] {
   return [...withPaths(spec, ['spec'])].flatMap(([late, names]) => {
     const [now, before] = [holdsIn('self', names, late), holdsIn('oldSelf', names, late)]
     const about = { message: late.message, fieldPath: `.${names.join('.')}` }

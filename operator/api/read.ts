@@ -26,7 +26,7 @@ export function numberAt(from: unknown, ...path: readonly string[]): number | un
   return typeof found === 'number' ? found : undefined
 }
 
-export function truthAt(from: unknown, ...path: readonly string[]): boolean {
+export function booleanAt(from: unknown, ...path: readonly string[]): boolean {
   return valueAt(from, path) === true
 }
 

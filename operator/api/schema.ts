@@ -4,7 +4,7 @@
  */
 
 /** A CEL rule for the API server. With `oldSelf`, it applies to updates only. */
-export interface Rule {
+export interface ValidationRule {
   readonly rule: string
   readonly message: string
   /** Path of the invalid field, if it is further inside. */
@@ -27,7 +27,7 @@ export interface LateRule {
 interface Common {
   /** One paragraph for users. The first sentence must make sense alone. */
   readonly description: string
-  readonly rules?: readonly Rule[]
+  readonly rules?: readonly ValidationRule[]
   /** Only for fields whose parents are all objects. */
   readonly lateRules?: readonly LateRule[]
 }
@@ -177,7 +177,7 @@ export interface Resource {
   readonly spec: ObjectSchema
   readonly status: ObjectSchema
   /** Rules that use metadata.name. */
-  readonly rules: readonly Rule[]
+  readonly rules: readonly ValidationRule[]
   readonly columns: readonly PrinterColumn[]
   readonly scale?: Scale
 }

@@ -1,6 +1,6 @@
 /** The part of the spec that says where members keep their data: spec.storage. */
 import { STORAGE_CLASS } from './fields.ts'
-import { OBJECT_NAME, type ObjectSchema, type Rule } from './schema.ts'
+import { OBJECT_NAME, type ObjectSchema, type ValidationRule } from './schema.ts'
 
 /** For volumes of a new cluster whose spec gives no size. */
 export const DEFAULT_SIZE = '8Gi'
@@ -40,7 +40,7 @@ function volume(name: string, description: string): ObjectSchema {
  * Volumes never shrink. Their size is in the status; until then, the old spec counts. These rules
  * are at the root of the resource, because a rule sees only the field that it belongs to.
  */
-export const SIZE_RULES: readonly Rule[] = (['data', 'log'] as const).map(volume => {
+export const SIZE_RULES: readonly ValidationRule[] = (['data', 'log'] as const).map(volume => {
   const size = (self: string): string => `${self}.spec.storage.${volume}.size`
   const has = (self: string): string =>
     `(has(${self}.spec.storage.${volume}) && has(${size(self)}))`

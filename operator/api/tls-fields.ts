@@ -1,10 +1,10 @@
 /** The TLS part of the ZkCluster spec. */
-import { type Field, OBJECT_NAME, type Rule } from './schema.ts'
+import { type Field, OBJECT_NAME, type ValidationRule } from './schema.ts'
 
 /** Whether clients must present a certificate. */
 export const CLIENT_AUTHS = ['need', 'want', 'none'] as const
 
-function secretName(description: string, rules: readonly Rule[] = []): Field {
+function secretName(description: string, rules: readonly ValidationRule[] = []): Field {
   return {
     ...OBJECT_NAME,
     required: true,

@@ -25,14 +25,14 @@ import {
   type LateRule,
   type ObjectSchema,
   type Resource,
-  type Rule,
+  type ValidationRule,
 } from './schema.ts'
 import { EXTRA_SERVICES, HEADLESS_SERVICE, MEMBER_SERVICES, SERVICE } from './service-fields.ts'
 import { SIZE_RULES, STORAGE } from './storage-fields.ts'
 import { TLS } from './tls-fields.ts'
 
 /** Pools have the same rules. */
-export const NAME_RULES: readonly Rule[] = [
+export const NAME_RULES: readonly ValidationRule[] = [
   {
     rule: `self.metadata.name.size() <= ${NAME_MAX}`,
     message: `metadata.name: at most ${NAME_MAX} characters`,
@@ -52,7 +52,7 @@ const TIMES = `[${Object.keys(DEFAULT_TIMES)
   .join(', ')}]`
 const NUMBER = "matches('^[1-9][0-9]{0,8}$')"
 
-const NUMBER_RULE: Rule = {
+const NUMBER_RULE: ValidationRule = {
   rule: `${TIMES}.all(key, !(key in self) || self[key].${NUMBER})`,
   message: 'config: tickTime, initLimit and syncLimit must be whole numbers above 0',
 }
@@ -61,7 +61,7 @@ const NUMBER_RULE: Rule = {
  * Limits a single change of a time, since members with old and new values must work together
  * during a rolling restart.
  */
-const TIMING_RULE: Rule = {
+const TIMING_RULE: ValidationRule = {
   rule: Object.entries(DEFAULT_TIMES)
     .map(([key, byDefault]) => {
       const value = (of: string): string =>
@@ -76,7 +76,7 @@ const TIMING_RULE: Rule = {
 }
 
 /** The operator's sessions authenticate with this scheme only. */
-const SCHEMES_RULE: Rule = {
+const SCHEMES_RULE: ValidationRule = {
   rule:
     "!('enforce.auth.schemes' in self) || " +
     "self['enforce.auth.schemes'].matches('(^|,) *digest *(,|$)')",
@@ -94,7 +94,7 @@ const PASSWORD_RULE: LateRule = {
 }
 
 /** The CEL rule for refused keys, generated from the same list as the documentation. */
-function refusedKeysRule(): Rule {
+function refusedKeysRule(): ValidationRule {
   const whole = REFUSED_CONFIG_KEYS.filter(key => !key.endsWith('.'))
   const families = REFUSED_CONFIG_KEYS.filter(key => key.endsWith('.'))
   const list = whole.map(key => `'${key}'`).join(', ')

@@ -39,22 +39,22 @@ export function mayWrite(secret: Manifest | undefined, { meta }: ZkCluster): boo
  * Writes the Secret and closes or opens the root. The Secret's annotations tell the plan how far
  * that has come. Returns false if work is left that needs no user.
  */
-export async function keepAuth(
+export async function reconcileAuth(
   ports: PasswordPorts,
   state: AuthState,
   users: readonly Login[],
-  whyNoUsers: string | undefined,
+  usersProblem: string | undefined,
 ): Promise<boolean> {
   const { cluster, members, secret, nowMs } = state
   const { auth } = cluster.spec
-  const [member, whyNoPassword] = await memberLogin(ports, state)
+  const [member, passwordProblem] = await memberLogin(ports, state)
   const logins = changed(state.logins, { member, users }, nowMs)
   const mark = (key: string): string => (secret && annotationOf(secret, key)) ?? ''
   let written = secret
-  const write = async (applied: string, trouble: string, isClosed: boolean): Promise<void> => {
+  const write = async (applied: string, problem: string, isClosed: boolean): Promise<void> => {
     const wanted = loginsSecret(cluster.meta, logins, {
       [Annotation.authApplied]: applied,
-      [Annotation.authTrouble]: trouble,
+      [Annotation.authProblem]: problem,
       [Annotation.rootClosed]: String(isClosed),
     })
     await applyChanged(ports.kube, wanted, written)
@@ -66,7 +66,7 @@ export async function keepAuth(
   const closes = auth?.closeRoot === true && !isMoving && (wasClosed || !auth.keepExistingAcls)
   // Recorded before the root is closed, so that it is opened again also after a crash.
   const mayBeClosed = closes || wasClosed
-  await write(mark(Annotation.authApplied), mark(Annotation.authTrouble), mayBeClosed)
+  await write(mark(Annotation.authApplied), mark(Annotation.authProblem), mayBeClosed)
   // Older pods belong to an earlier ZkCluster of this name.
   const own = members.filter(({ createdMs }) => createdMs >= cluster.meta.createdMs)
   if (secret === undefined && own.some(each => each.auth !== undefined)) {
@@ -77,9 +77,9 @@ export async function keepAuth(
   await refreshMounts(ports.kube, members, logins.revision, nowMs)
   const root = mayBeClosed ? await setRoot(state, closes) : true
   const isDone = root === true && behind(members, logins.revision).length === 0
-  const trouble = whyNoUsers ?? whyNoPassword ?? (typeof root === 'string' ? root : '')
+  const problem = usersProblem ?? passwordProblem ?? (typeof root === 'string' ? root : '')
   const applied = isDone ? contentHash(auth) : mark(Annotation.authApplied)
-  await write(applied, trouble, root === true ? closes : mayBeClosed)
+  await write(applied, problem, root === true ? closes : mayBeClosed)
   return isDone || typeof root === 'string'
 }
 

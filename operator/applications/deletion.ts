@@ -19,7 +19,7 @@ async function setFinalizer(kube: KubeApi, node: ZkNode, isWanted: boolean): Pro
 }
 
 /** Returns the object as it is afterwards; undefined if it was replaced or deleted meanwhile. */
-export async function keepFinalizer(
+export async function reconcileFinalizer(
   kube: KubeApi,
   node: ZkNode,
   holdsPath: boolean,
@@ -54,16 +54,20 @@ export async function deleteData(
   nowMs: number,
 ): Promise<boolean> {
   if (!node.finalizers.includes(FINALIZER)) return true
-  const why = node.spec.whenDeleted === 'Delete' ? await whyLeft(tree, node.spec.path) : undefined
-  if (why === undefined || nowMs - (node.deletedMs ?? 0) >= DELETION_MS) {
-    await release(kube, node, why)
+  const message =
+    node.spec.whenDeleted === 'Delete' ? await deletionProblem(tree, node.spec.path) : undefined
+  if (message === undefined || nowMs - (node.deletedMs ?? 0) >= DELETION_MS) {
+    await release(kube, node, message)
     return true
   }
-  await writeReadyStatus(kube, node, no('Deleting', why), node.status, nowMs)
+  await writeReadyStatus(kube, node, no('Deleting', message), node.status, nowMs)
   return false
 }
 
-async function whyLeft(tree: TreeSession | string, path: string): Promise<string | undefined> {
+async function deletionProblem(
+  tree: TreeSession | string,
+  path: string,
+): Promise<string | undefined> {
   if (typeof tree === 'string') return tree
   try {
     return (await tree.remove(path)) ? undefined : 'the subtree is large, or clients add to it'

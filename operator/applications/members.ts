@@ -48,7 +48,7 @@ export function behind(members: readonly MemberPod[], revision: number): readonl
 }
 
 /** After this time kubelets have updated the Secret by themselves. */
-const HURRY_MS = 120_000
+const KUBELET_SYNC_MS = 120_000
 
 /**
  * A change of a pod makes its kubelet update the mounted Secret at once. Without the permission,
@@ -60,7 +60,7 @@ export async function refreshMounts(
   revision: number,
   nowMs: number,
 ): Promise<void> {
-  if (nowMs - revision > HURRY_MS) return
+  if (nowMs - revision > KUBELET_SYNC_MS) return
   for (const { pod } of behind(members, revision)) {
     await annotate(kube, pod, { [Annotation.nudged]: String(nowMs) }).catch((error: unknown) => {
       if (!(error instanceof KubeError)) throw error

@@ -43,7 +43,7 @@ function limitedBy(top: string): Finding {
 }
 
 /** For a ZkNode that holds its path. */
-export async function keepNode(
+export async function reconcileNode(
   state: NodeState,
   node: ZkNode,
 ): Promise<readonly [Finding, ZkNodeStatus]> {
@@ -51,8 +51,8 @@ export async function keepNode(
   const { path, quota } = node.spec
   const before = { ...node.status, path }
   // An election changes nothing about the znode.
-  const unheard = (why: string) =>
-    [wasReady(node) ? MATCHES : no('ClusterNotReady', why), before] as const
+  const unheard = (message: string) =>
+    [wasReady(node) ? MATCHES : no('ClusterNotReady', message), before] as const
   const hosts = textAt(discovery, 'ZOOKEEPER_HOSTS')
   if (tree === undefined || hosts === undefined) {
     return unheard('waiting for the members of the ZkCluster')
@@ -69,8 +69,8 @@ export async function keepNode(
     const data = { ...discovery, ZOOKEEPER: connectString, ZOOKEEPER_CHROOT: path }
     const found = await getOwned(kube, KINDS.configMap, node)
     await applyChanged(kube, { ...KINDS.configMap, metadata: ownedBy(node), data }, found)
-    const lack = `no ZkUser of this cluster is accepted as ${listed(unknown)}: the ACL lacks it`
-    const problem = unknown.length > 0 ? no('UserNotFound', lack) : usage && whyNotEnforced(state)
+    const notFound = `no ZkUser of this cluster is accepted as ${listed(unknown)}: the ACL lacks it`
+    const problem = unknown.length > 0 ? no('UserNotFound', notFound) : usage && quotaProblem(state)
     return [
       problem ?? (top === undefined ? MATCHES : limitedBy(top)),
       { path, connectString, ...usage },
@@ -109,7 +109,7 @@ export function isStarting({ cluster, members }: Pick<NodeState, 'cluster' | 'me
   return cluster.spec.auth !== undefined && members.some(({ auth }) => auth === undefined)
 }
 
-function whyNotEnforced(state: NodeState): Finding | undefined {
+function quotaProblem(state: NodeState): Finding | undefined {
   const { auth, config } = state.cluster.spec
   const given = config['enforceQuota']
   if (given === undefined ? auth === undefined : given.trim().toLowerCase() !== 'true') {

@@ -35,8 +35,8 @@ export async function getOwned(
   if (found === undefined) return undefined
   const what = `${kind.kind} ${name}`
   if (found.metadata.labels?.[Label.application] !== owner.kind.kind) {
-    const why = `${what} exists and does not belong to this ${owner.kind.kind}: choose another name`
-    throw new NotReadyError(no('NameTaken', why))
+    const message = `${what} exists and does not belong to this ${owner.kind.kind}: choose another name`
+    throw new NotReadyError(no('NameTaken', message))
   }
   if (found.metadata.ownerReferences?.some(each => each.controller && each.uid !== uid) === true) {
     throw new NotReadyError(no('ObjectDeleting', `${what} is being deleted with its earlier owner`))

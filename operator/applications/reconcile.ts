@@ -20,11 +20,11 @@ import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type { TreeApi, TreeSession } from '../ports/tree-api.ts'
 import { refusedNodes } from './admission.ts'
-import { keepAuth, mayWrite } from './cluster-auth.ts'
-import { deleteData, keepFinalizer, release } from './deletion.ts'
+import { mayWrite, reconcileAuth } from './cluster-auth.ts'
+import { deleteData, reconcileFinalizer, release } from './deletion.ts'
 import { readLogins } from './logins.ts'
 import { type MemberPod, observeMembers } from './members.ts'
-import { keepNode, type NodeState } from './nodes.ts'
+import { type NodeState, reconcileNode } from './nodes.ts'
 import { findingOf } from './not-ready.ts'
 import {
   type Application,
@@ -79,10 +79,10 @@ export async function reconcileApplications(
   const found = isManaged ? await kube.get({ ...KINDS.cluster, namespace, name }) : undefined
   const cluster = found && readCluster(found)
   if (cluster === undefined || cluster.meta.isDeleting) {
-    const why = isManaged
+    const message = isManaged
       ? `there is no ZkCluster ${name} in ${namespace}`
       : `the operator of this namespace does not manage ${namespace}`
-    const isDone = await abandon(ports, objects, no('ClusterNotFound', why))
+    const isDone = await abandon(ports, objects, no('ClusterNotFound', message))
     return { againMs: isDone ? undefined : AGAIN_MS.wait, failed: false }
   }
   const secret = await kube.get({ ...KINDS.secret, namespace, name: names.logins(name) })
@@ -129,26 +129,26 @@ async function report<Status extends Application['status']>(
 async function abandon(
   ports: ApplicationPorts,
   { users, nodes }: Applications,
-  why: Finding,
+  message: Finding,
 ): Promise<boolean> {
-  const areUsersDone = await each(users, user => report(ports, user, why, {}))
+  const areUsersDone = await each(users, user => report(ports, user, message, {}))
   const areNodesDone = await each(nodes, async node => {
-    if (!node.meta.isDeleting) return await report(ports, node, why, node.status)
-    await release(ports.kube, node, why.message)
+    if (!node.meta.isDeleting) return await report(ports, node, message, node.status)
+    await release(ports.kube, node, message.message)
     return true
   })
   return areUsersDone && areNodesDone
 }
 
 function pause(ports: ApplicationPorts, { users, nodes }: Applications): Promise<boolean> {
-  const why = no('Paused', 'spec.paused of the ZkCluster is true')
+  const message = no('Paused', 'spec.paused of the ZkCluster is true')
   const waits = (object: Application): Promise<boolean> =>
-    wasReady(object) ? Promise.resolve(true) : report(ports, object, why, object.status)
+    wasReady(object) ? Promise.resolve(true) : report(ports, object, message, object.status)
   const work = [
     ...users.map(user => () => waits(user)),
     ...nodes.map(node => () => {
       if (!node.meta.isDeleting) return waits(node)
-      return deleteData(ports.kube, why.message, node, ports.clock.wallMs())
+      return deleteData(ports.kube, message.message, node, ports.clock.wallMs())
     }),
   ]
   return each(work, run => run())
@@ -178,11 +178,11 @@ async function serve(
       const isLeaving = cluster.spec.auth === undefined && members.some(({ auth }) => auth)
       const wanted =
         isRefused || isLeaving ? logins.users : users.flatMap(({ login }) => login ?? [])
-      const whyNot = isRefused
+      const usersProblem = isRefused
         ? `ZkUsers and ZkNodes cannot be read: ${listing.message}`
         : undefined
       const state = { cluster, members, tree, secret, logins, nowMs }
-      done.push(await keepAuth(ports, state, wanted, whyNot))
+      done.push(await reconcileAuth(ports, state, wanted, usersProblem))
     } else done.push(cluster.spec.auth === undefined)
     const heard = isWritable ? members : []
     done.push(await each(users, one => report(ports, one.user, ...userStatus(one, heard))))
@@ -241,11 +241,11 @@ async function serveNode(
   }
   let node: ZkNode | undefined
   try {
-    node = await keepFinalizer(kube, seen, refusal === undefined)
+    node = await reconcileFinalizer(kube, seen, refusal === undefined)
   } catch (error) {
     return await report(ports, seen, findingOf(error), seen.status)
   }
   if (node === undefined) return false
   if (refusal !== undefined) return await report(ports, node, refusal, {})
-  return await report(ports, node, ...(await keepNode(state, node)))
+  return await report(ports, node, ...(await reconcileNode(state, node)))
 }

@@ -96,10 +96,13 @@ function delivery(
   const answering = members.filter(({ answer }) => answer !== undefined)
   const old = answering.filter(({ auth }) => auth === undefined)
   if (old.length > 0) return no('RestartNeeded', `members run without spec.auth: ${names(old)}`)
-  const deaf = answering.filter(({ answer }) => answer?.loginRevision === undefined)
-  if (deaf.length > 0) {
+  const withoutLogins = answering.filter(({ answer }) => answer?.loginRevision === undefined)
+  if (withoutLogins.length > 0) {
     const expected = 'expected the image of this operator, and no other JAAS file in pod.env'
-    return no('UsersNotRead', `members do not report their users: ${names(deaf)}; ${expected}`)
+    return no(
+      'UsersNotRead',
+      `members do not report their users: ${names(withoutLogins)}; ${expected}`,
+    )
   }
   const lax = answering.filter(({ answer }) => answer?.confinesUsers !== true)
   if (login?.subtrees !== undefined && lax.length > 0) {

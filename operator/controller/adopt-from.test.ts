@@ -96,7 +96,7 @@ test('owners of files, variables and quotas are checked before the stop', async 
     world.kube.create({ ...kind, metadata: { name, namespace }, ...body })
   const env = [{ name: 'ZOO_CFG_audit_enable' }, { name: 'ZOO_CFG_admin_serverPort' }]
   const containers = [{ env, envFrom: [{ configMapRef: { name: 'more' } }] }]
-  create(KINDS.set, 'zk', { spec: { template: { spec: { containers } } } })
+  create(KINDS.statefulSet, 'zk', { spec: { template: { spec: { containers } } } })
   create(KINDS.configMap, 'more', { data: { ZOO_CFG_maxCnxns: '9' } })
   create(KINDS.volume, 'data-zk-1', { spec: { hostPath: { path: '/zk' } } }, '')
   match(await verdict(world), /^ClaimInTheWay: .* data-zk-1 ignores fsGroup.* 1001, not 1000/)
@@ -186,7 +186,7 @@ test("Pinot's claims are adopted with their logs and with its limit for znodes",
   const env = [{ name: 'JVMFLAGS', value: '-Xmx1g -Djute.maxbuffer=4000000' }]
   const template = { spec: { containers: [{ env }] } }
   world.kube.create({
-    ...KINDS.set,
+    ...KINDS.statefulSet,
     metadata: { name: 'zk', namespace: 'apps' },
     spec: { template },
   })

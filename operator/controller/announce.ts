@@ -3,7 +3,7 @@ import type { Condition, ZkClusterStatus } from '../api/types.ts'
 import { hasEnded } from '../plan/rebalance.ts'
 import type { EventRecord } from '../ports/kube-api.ts'
 
-/** Conditions that are reported as events, and the status that means trouble. */
+/** Conditions that are reported as events, and the status that means a problem. */
 const REPORTED: Readonly<Record<string, Condition['status']>> = {
   Degraded: 'True',
   QuorumAvailable: 'False',

@@ -9,7 +9,7 @@ import { textAt } from '../api/read.ts'
 import type { ZkBackupStatus } from '../api/types.ts'
 import { TOKEN_KEY } from '../desired/backup.ts'
 import { names } from '../desired/names.ts'
-import { lookAtRequests } from '../observe/backups.ts'
+import { observeBackupRequests } from '../observe/backups.ts'
 import { backupHealth } from '../plan/backups.ts'
 import { type Finding, no, yes } from '../plan/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
@@ -73,7 +73,7 @@ export async function refuseRequests(
   nowMs: number,
 ): Promise<void> {
   const finding = no('ClusterNotFound', `there is no ZkCluster ${cluster} in ${namespace}`)
-  for (const request of (await lookAtRequests(kube, namespace, cluster)).filter(isOpen)) {
+  for (const request of (await observeBackupRequests(kube, namespace, cluster)).filter(isOpen)) {
     await writeBackupStatus(kube, request, finding, {}, nowMs)
   }
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
-import { whyForbidden, withoutClaims } from '../desired/pod-guard.ts'
+import { podViolation, withoutClaims } from '../desired/pod-guard.ts'
 import type { Mutable } from './testing/kube.ts'
 import { assertHealthy, settled, steps } from './testing/story.ts'
 import { TestWorld } from './testing/world.ts'
@@ -81,7 +81,7 @@ test('backups are switched on and off without a restart, and only the archiver m
   const [spec, claims] = withoutClaims(
     objectAt(world.kube.find('Deployment', 'zk-archiver'), 'spec', 'template', 'spec'),
   )
-  deepEqual([whyForbidden(spec), claims], [undefined, []])
+  deepEqual([podViolation(spec), claims], [undefined, []])
   world.ensemble.archiver = { ...ARCHIVING, restorableFrom: '2026-11-25T14:05:00.000Z' }
   await run(world, 1)
   equal(state(world, 'BackupHealthy'), 'True Archiving')

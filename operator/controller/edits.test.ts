@@ -5,7 +5,7 @@ import { parseMembership, printDynamicFile } from '../../lib/wire/config-string.
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { Annotation } from '../desired/labels.ts'
-import { configMapsOfRevision } from '../observe/sets.ts'
+import { configMapsOfRevision } from '../observe/stateful-sets.ts'
 import { assertHealthy, settled, steps, voters } from './testing/story.ts'
 import type { TestWorld } from './testing/world.ts'
 

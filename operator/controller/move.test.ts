@@ -105,12 +105,12 @@ test('no voter moves to a missing class, with OnDelete, or if it is the only one
     [{ update: { strategy: 'OnDelete' } }, 'fast', /expected update.strategy: Rolling/],
     [{ voters: 1 }, 'fast', /expected 3 voters or more/],
   ]
-  for (const [spec, name, why] of cases) {
+  for (const [spec, name, message] of cases) {
     const world = await onSlow({ ...of('slow'), ...spec })
     const before = uids(world)
     world.edit(of(name))
     await world.settle(15)
-    match(String(textAt(world.condition('Degraded'), 'message')), why)
+    match(String(textAt(world.condition('Degraded'), 'message')), message)
     deepEqual(uids(world), before)
     world.edit({ ...of('fast'), voters: 3, update: { strategy: 'Rolling' } })
     ok(await world.settle(), world.log.join('\n'))

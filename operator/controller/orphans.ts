@@ -19,7 +19,7 @@ export async function stopOrphans(
   cluster: string,
   nowMs: number,
 ): Promise<boolean> {
-  const voters = await kube.get({ ...KINDS.set, namespace, name: names.voters(cluster) })
+  const voters = await kube.get({ ...KINDS.statefulSet, namespace, name: names.voters(cluster) })
   if (voters === undefined) await removePods(kube, namespace, cluster)
   const objects = await kube.list(KINDS.pool, namespace, '')
   const pools = objects
@@ -28,7 +28,7 @@ export async function stopOrphans(
   if (pools.length === 0) return true
   const hasEnsemble = voters !== undefined
   for (const pool of pools) {
-    const key = { ...KINDS.set, namespace, name: names.pool(pool.meta.name) }
+    const key = { ...KINDS.statefulSet, namespace, name: names.pool(pool.meta.name) }
     const set = hasEnsemble ? undefined : await kube.get(key)
     const isOurs = set !== undefined && controllerUid(set) === pool.meta.uid
     if (isOurs && numberAt(set, 'spec', 'replicas') !== 0) {

@@ -9,9 +9,9 @@ import { keyOf } from '../api/manifest.ts'
 import type { Condition, ZkClusterStatus } from '../api/types.ts'
 import { type Desired, desire } from '../desired/desired.ts'
 import type { OperatorSettings } from '../desired/settings.ts'
-import { readNamesakes } from '../observe/namesakes.ts'
 import { observe } from '../observe/observe.ts'
-import type { Trouble } from '../plan/conditions.ts'
+import { observeSameNamed } from '../observe/same-named.ts'
+import type { StepFailure } from '../plan/conditions.ts'
 import { desiredInput } from '../plan/facts.ts'
 import { allObjects, neededKeys } from '../plan/name-taken.ts'
 import { type Plan, plan } from '../plan/plan.ts'
@@ -42,7 +42,7 @@ export interface Controller extends StatusWriter {
     cluster: string,
     plan: Plan,
     conditions: readonly Condition[],
-    trouble: Trouble | undefined,
+    failure: StepFailure | undefined,
   ) => void
 }
 
@@ -82,15 +82,15 @@ export async function reconcile(
   }
   const desired = desire(desiredInput(seen, settings))
   const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(keyOf)]
-  const observed = await readNamesakes(ports.kube, seen, keys)
-  let { decided, trouble, failed } = await decideAndAct(controller, observed, desired, beganMs)
+  const observed = await observeSameNamed(ports.kube, seen, keys)
+  let { decided, failure, failed } = await decideAndAct(controller, observed, desired, beganMs)
   // After a refusal, applying everything would only be refused again.
-  const isIdle = !isChange(decided.step) && trouble === undefined
+  const isIdle = !isChange(decided.step) && failure === undefined
   const isCurrent = await unlessConflict(async () => {
-    if (isIdle) trouble = await refresh(controller, observed, decided)
+    if (isIdle) failure = await refresh(controller, observed, decided)
   })
-  const status = clusterStatus(observed, decided, trouble)
-  controller.onPlan?.(`${namespace}/${name}`, decided, status.conditions ?? [], trouble)
+  const status = clusterStatus(observed, decided, failure)
+  controller.onPlan?.(`${namespace}/${name}`, decided, status.conditions ?? [], failure)
   controller.onStatus?.(namespace, name, status)
   const moves = rebalancings(observed, decided) ?? []
   let isRefused = false
@@ -104,7 +104,7 @@ export async function reconcile(
   })
   await markEvictable(ports.kube, observed)
   const isDone = isCurrent && isStatusWritten
-  const pauseMs = isDone ? againMs(decided, trouble) : AGAIN_MS.change
+  const pauseMs = isDone ? againMs(decided, failure) : AGAIN_MS.change
   const isCopying = await serveRequests(ports, observed)
   const isBusy = isCopying || moves.some(each => each.isActive)
   const afterMs = Math.min(
@@ -137,7 +137,7 @@ async function writeAllStatuses(
 
 interface Outcome {
   readonly decided: Plan
-  readonly trouble: Trouble | undefined
+  readonly failure: StepFailure | undefined
   /** Whether the last step failed. A refused step that was skipped causes no back-off. */
   readonly failed: boolean
 }
@@ -153,22 +153,22 @@ async function decideAndAct(
   beganMs: number,
 ): Promise<Outcome> {
   const refused = new Set<string>()
-  let refusal: Trouble | undefined
+  let refusal: StepFailure | undefined
   for (;;) {
     const decided = plan(observed, desired, refused)
-    const trouble = await tryToAct(controller, decided, observed, beganMs)
-    const canBeSkipped = isRefusal(trouble) && decided.isSkippable
+    const failure = await tryToAct(controller, decided, observed, beganMs)
+    const canBeSkipped = isRefusal(failure) && decided.isSkippable
     if (!canBeSkipped) {
-      const failed = trouble !== undefined && trouble.isPassing !== true
-      return { decided, trouble: trouble ?? refusal, failed }
+      const failed = failure !== undefined && failure.isTransient !== true
+      return { decided, failure: failure ?? refusal, failed }
     }
-    refusal ??= { ...trouble, isSkipped: true }
+    refusal ??= { ...failure, isSkipped: true }
     refused.add(decided.rule)
   }
 }
 
-function isRefusal(trouble: Trouble | undefined): trouble is Trouble {
-  return REFUSALS.some(reason => trouble?.reason === `Kubernetes${reason}`)
+function isRefusal(failure: StepFailure | undefined): failure is StepFailure {
+  return REFUSALS.some(reason => failure?.reason === `Kubernetes${reason}`)
 }
 
 /**
@@ -185,9 +185,9 @@ async function unlessConflict(work: () => Promise<void>): Promise<boolean> {
   }
 }
 
-function againMs(decided: Plan, trouble: Trouble | undefined): number {
+function againMs(decided: Plan, failure: StepFailure | undefined): number {
   if (isAtRest(decided)) return AGAIN_MS.rest
-  return isChange(decided.step) && trouble?.isPassing !== true ? AGAIN_MS.change : AGAIN_MS.wait
+  return isChange(decided.step) && failure?.isTransient !== true ? AGAIN_MS.change : AGAIN_MS.wait
 }
 
 function isAtRest({ step }: Plan): boolean {
@@ -199,8 +199,8 @@ function isAtRest({ step }: Plan): boolean {
  * voter since, and the pod's uid does not show that. Timeouts of unreachable members take
  * four seconds of it.
  */
-const LOOK_SECONDS_MAX = 10
-const NEED_FRESH_LOOK: readonly Step['step'][] = ['restartPod', 'passLead', 'recover']
+const OBSERVATION_SECONDS_MAX = 10
+const NEED_FRESH_OBSERVATION: readonly Step['step'][] = ['restartPod', 'passLead', 'recover']
 
 /** A failed step becomes a condition. Unexpected errors are thrown. */
 async function tryToAct(
@@ -208,13 +208,13 @@ async function tryToAct(
   { step, rule }: Plan,
   observed: Observed,
   beganMs: number,
-): Promise<Trouble | undefined> {
+): Promise<StepFailure | undefined> {
   const { meta } = observed.cluster
   const facts = { namespace: meta.namespace, cluster: meta.name, rule, step: step.step }
   try {
-    if (isChange(step)) log.info('step', { ...facts, why: step.why })
+    if (isChange(step)) log.info('step', { ...facts, why: step.message })
     const seconds = Math.round((clock.monotonicMs() - beganMs) / 1000)
-    if (seconds > LOOK_SECONDS_MAX && NEED_FRESH_LOOK.includes(step.step)) {
+    if (seconds > OBSERVATION_SECONDS_MAX && NEED_FRESH_OBSERVATION.includes(step.step)) {
       throw new StepError(
         'LookTooOld',
         `it took ${seconds} s to observe the cluster, and other members may be down by now`,
@@ -228,12 +228,12 @@ async function tryToAct(
     // A conflict is no error: the next reconciliation sees the new state.
     if (error instanceof KubeError && error.reason === 'Conflict') return undefined
     if (error instanceof BudgetError) {
-      const message = `${step.why}: the eviction is not allowed now: ${error.message}`
-      return { reason: 'DisruptionBudget', message, isPassing: true }
+      const message = `${step.message}: the eviction is not allowed now: ${error.message}`
+      return { reason: 'DisruptionBudget', message, isTransient: true }
     }
     return {
       reason: error instanceof KubeError ? `Kubernetes${error.reason}` : error.reason,
-      message: `${step.why}: ${error.message}`,
+      message: `${step.message}: ${error.message}`,
     }
   }
 }
@@ -249,7 +249,7 @@ async function refresh(
   controller: Controller,
   observed: Observed,
   { desired }: Plan,
-): Promise<Trouble | undefined> {
+): Promise<StepFailure | undefined> {
   const { meta, spec } = observed.cluster
   const key = `${meta.namespace}/${meta.name}`
   const nowMs = controller.clock.monotonicMs()

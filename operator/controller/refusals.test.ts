@@ -303,9 +303,9 @@ test('an operator that reaches no member reports that, whatever the next step is
     const describe = world.ensemble.describe.bind(world.ensemble)
     world.ensemble.describe = () => Promise.resolve(undefined)
     ok(!(await world.settle(30)))
-    const why =
+    const message =
       /members are ready, but none answers the operator: a NetworkPolicy or a service mesh/
-    match(said(world, 'Ready', 'message'), why)
+    match(said(world, 'Ready', 'message'), message)
     equal(said(world, 'QuorumAvailable', 'reason'), 'MembersUnheard')
     deepEqual(warnings(world), [])
     world.tick(600_000)
@@ -319,8 +319,8 @@ test('an operator that reaches no member reports that, whatever the next step is
 
 test('an object that was accepted earlier and is refused now is reported', async () => {
   const world = await settled()
-  const why = 'this operator extras pods'
-  world.kube.refuseObject = what => (what === 'StatefulSet/zk' ? why : undefined)
+  const message = 'this operator extras pods'
+  world.kube.refuseObject = what => (what === 'StatefulSet/zk' ? message : undefined)
   const service = world.kube.find('Service', 'zk')
   ok(service?.spec !== undefined)
   service.spec['type'] = 'NodePort'
@@ -429,10 +429,10 @@ test('objects that a cluster left without an owner continue with the next one', 
 test('missing permissions of the operator are reported in the status', async () => {
   const world = await settled()
   const list = world.kube.list.bind(world.kube)
-  const why = 'poddisruptionbudgets.policy is forbidden: the operator cannot list them'
+  const message = 'poddisruptionbudgets.policy is forbidden: the operator cannot list them'
   world.kube.list = (kind, ...where) =>
     kind.kind === 'PodDisruptionBudget'
-      ? Promise.reject(new KubeError('Forbidden', why))
+      ? Promise.reject(new KubeError('Forbidden', message))
       : list(kind, ...where)
   for (let i = 0; i < 3; i++) await rejects(world.reconcile(), KubeError)
   match(degraded(world), /^True KubernetesForbidden .*poddisruptionbudgets/)
@@ -451,10 +451,10 @@ test('missing permissions of the operator are reported in the status', async () 
 test('with older CustomResourceDefinitions a cluster is still managed, and its status says so', async () => {
   const world = await settled()
   const applyStatus = world.kube.applyStatus.bind(world.kube)
-  const why = '500: failed to create typed patch object: .status.version: field not declared'
+  const message = '500: failed to create typed patch object: .status.version: field not declared'
   world.kube.applyStatus = manifest =>
     textAt(manifest['status'], 'version') === '4.0.0'
-      ? Promise.reject(new KubeError('Invalid', why))
+      ? Promise.reject(new KubeError('Invalid', message))
       : applyStatus(manifest)
   const describe = world.ensemble.describe.bind(world.ensemble)
   world.ensemble.describe = async host => {

@@ -3,7 +3,7 @@
  */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { listAt, numberAt, objectAt, textAt, truthAt } from '../api/read.ts'
+import { booleanAt, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { assertHealthy, SEED, settled, steps, voters } from './testing/story.ts'
 import { TestWorld } from './testing/world.ts'
 
@@ -434,7 +434,7 @@ test('a ZkCluster that is replaced while the operator observes it starts a new e
     world.begin({})
   }
   await world.reconcile()
-  equal(truthAt(world.cluster, 'status', 'initialized'), false)
+  equal(booleanAt(world.cluster, 'status', 'initialized'), false)
   ok(await world.settle(), world.log.join('\n'))
   equal(voters(world).length, 3)
 })

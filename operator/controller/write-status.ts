@@ -49,7 +49,7 @@ export async function writeStatuses(
   const key = `${cluster.meta.namespace}/${cluster.meta.name}`
   const nowMs = clock.monotonicMs()
   const isDue = nowMs - (figures.get(key) ?? Number.NEGATIVE_INFINITY) >= FIGURES_MS
-  const isNews = isDue ? isDifferent : isDifferentBesideFigures
+  const hasChanged = isDue ? isDifferent : isDifferentBesideFigures
   for (const resource of observed.pools) {
     if (decided.desired.pools.some(({ pool }) => pool.resource === resource)) continue
     if (resource.meta.isDeleting) continue
@@ -61,17 +61,17 @@ export async function writeStatuses(
     )
   }
   for (const { pool } of decided.desired.pools) {
-    await writePoolStatus(kube, pool.resource, poolStatus(observed, decided, pool), isNews)
+    await writePoolStatus(kube, pool.resource, poolStatus(observed, decided, pool), hasChanged)
   }
   // Last, so that it does not report success when another status is refused.
-  if (isNews(status, cluster.status)) {
+  if (hasChanged(status, cluster.status)) {
     await kube.applyStatus(clusterStatusOf(cluster.meta, status))
-    const news = [
+    const events = [
       ...announcements(status.conditions ?? [], cluster.status.conditions ?? []),
       ...restoreAnnouncements(status, cluster.status),
       ...rebalanceAnnouncements(status, cluster.status),
     ]
-    await announce(kube, KINDS.cluster, cluster.meta, news)
+    await announce(kube, KINDS.cluster, cluster.meta, events)
   }
   if (isDue) figures.set(key, nowMs)
 }
@@ -109,13 +109,13 @@ export async function writePoolStatus(
   kube: KubeApi,
   { meta, status: before }: ZkObservers,
   status: ZkObserversStatus,
-  isNews: (now: object, before: object) => boolean = isDifferentBesideFigures,
+  hasChanged: (now: object, before: object) => boolean = isDifferentBesideFigures,
 ): Promise<void> {
-  if (!isNews(status, before)) return
+  if (!hasChanged(status, before)) return
   const { name, namespace } = meta
   await kube.applyStatus({ ...KINDS.pool, metadata: { name, namespace }, status })
-  const news = poolAnnouncements(status.conditions ?? [], before.conditions ?? [])
-  await announce(kube, KINDS.pool, meta, news)
+  const events = poolAnnouncements(status.conditions ?? [], before.conditions ?? [])
+  await announce(kube, KINDS.pool, meta, events)
 }
 
 interface WithConditions {
@@ -167,9 +167,10 @@ async function announce(
   kube: KubeApi,
   kind: Kind,
   { name, namespace, uid }: ObjectMeta,
-  news: readonly Announcement[],
+  events: readonly Announcement[],
 ): Promise<void> {
-  for (const each of news) await kube.record({ about: { ...kind, namespace, name, uid }, ...each })
+  for (const each of events)
+    await kube.record({ about: { ...kind, namespace, name, uid }, ...each })
 }
 
 /**

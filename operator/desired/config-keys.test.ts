@@ -3,15 +3,15 @@ import { test } from 'node:test'
 import { isFamily } from '../../node/config/key.ts'
 import { KEYS } from '../../node/config/keys.ts'
 import { REFUSED_CONFIG_KEYS } from '../api/limits.ts'
-import { isSameConfig, isSameFrame, unreadKeys, whyNoStart } from './config-keys.ts'
+import { isSameConfig, isSameFrame, startupProblem, unreadKeys } from './config-keys.ts'
 import { testCluster, testInput } from './testing/input.ts'
 import { zooCfg } from './zoo-cfg.ts'
 
 type Config = Readonly<Record<string, string>>
 
-function whyOf(config: Config, more: object = {}): string | undefined {
+function problemWith(config: Config, more: object = {}): string | undefined {
   const input = testInput(testCluster({ config, ...more }))
-  return whyNoStart(zooCfg(input.cluster.spec, undefined), input)
+  return startupProblem(zooCfg(input.cluster.spec, undefined), input)
 }
 
 function isRefused(name: string): boolean {
@@ -26,16 +26,16 @@ test('each default value of a key is valid', () => {
   const free = keys.filter(({ name }) => !['initLimit', 'syncLimit'].includes(name))
   ok(free.length > 100, 'the check found nothing to check')
   for (const { name, default: value } of free) {
-    equal(whyOf({ [name]: value }), undefined, name)
+    equal(problemWith({ [name]: value }), undefined, name)
     deepEqual(unreadKeys({ [name]: value }), [], name)
   }
 })
 
 test("an invalid value gets the error of the members' own parser", () => {
   const bad = { maxSessionTimeout: '10' }
-  match(whyOf(bad) ?? '', /^minSessionTimeout=4000 with maxSessionTimeout=10: expected/)
-  equal(whyOf(bad, { image: 'another:1' }), undefined)
-  equal(whyOf(bad, { pod: { env: [{ name: 'JVMFLAGS', value: '-Da=b' }] } }), undefined)
+  match(problemWith(bad) ?? '', /^minSessionTimeout=4000 with maxSessionTimeout=10: expected/)
+  equal(problemWith(bad, { image: 'another:1' }), undefined)
+  equal(problemWith(bad, { pod: { env: [{ name: 'JVMFLAGS', value: '-Da=b' }] } }), undefined)
 })
 
 test('no spelling of a name sets a key that the API refuses', () => {

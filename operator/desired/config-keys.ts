@@ -63,7 +63,7 @@ function isForJava(variable: unknown): boolean {
  * is unknown: another image may accept more keys, and JVM flags in the environment are part of
  * the configuration.
  */
-export function whyNoStart(
+export function startupProblem(
   zooCfg: string,
   { cluster: { spec }, settings, facts }: DesiredInput,
 ): string | undefined {

@@ -4,7 +4,7 @@ import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import { contentHash, type Manifest } from '../api/manifest.ts'
 import { migrationData, ownMembers } from '../migration/desired.ts'
-import { isSameConfig, isSameFrame, whyNoStart } from './config-keys.ts'
+import { isSameConfig, isSameFrame, startupProblem } from './config-keys.ts'
 import { manifest } from './manifest.ts'
 import { clientHost, memberDomain, names, voterName } from './names.ts'
 import type { DesiredInput } from './settings.ts'
@@ -22,7 +22,7 @@ export function configMap(input: DesiredInput): Manifest {
   const running = facts.zooCfg ?? ''
   const isKept =
     isSameConfig(running, text) ||
-    (isSameFrame(running, text) && whyNoStart(text, input) !== undefined)
+    (isSameFrame(running, text) && startupProblem(text, input) !== undefined)
   const data = { 'zoo.cfg': isKept ? running : text }
   return manifest(input, KINDS.configMap, names.config(cluster.meta.name, contentHash(data)), {
     immutable: true,

@@ -69,7 +69,7 @@ export const Annotation = {
   /** On the Secret of `spec.auth`: hash of the value whose passwords and ACLs were last in force. */
   authApplied: 'zkcluster.dev/auth-applied',
   /** On the same Secret: why the present value cannot be applied. */
-  authTrouble: 'zkcluster.dev/auth-trouble',
+  authProblem: 'zkcluster.dev/auth-trouble',
   /** `true` on the same Secret: the operator may have closed the root. */
   rootClosed: 'zkcluster.dev/root-closed',
   /** On the Secret of a ZkUser: the `rotatedAt` for which its password was generated. */

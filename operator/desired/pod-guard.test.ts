@@ -2,7 +2,7 @@ import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { desire } from './desired.ts'
-import { secretsOf, whyForbidden } from './pod-guard.ts'
+import { podViolation, secretsOf } from './pod-guard.ts'
 import { testCluster, testInput } from './testing/input.ts'
 
 function podOf(spec: JsonObject): JsonObject {
@@ -15,7 +15,7 @@ test("the operator's own pods pass the guard", () => {
   for (const storage of [{}, { log: { size: '1Gi' } }, { ephemeral: true }]) {
     const tls = { clients: { secretName: 'server', clientAuth: 'none', plaintext: true } }
     const pod = podOf({ storage, tls })
-    equal(whyForbidden(pod), undefined)
+    equal(podViolation(pod), undefined)
     deepEqual([...secretsOf(pod)].sort(), ['server', 'zk-operator'])
   }
 })
@@ -28,7 +28,7 @@ function copyOf(claim: string): JsonObject {
   return { volumeClaimTemplate: { spec: { accessModes: ['ReadWriteOnce'], dataSource } } }
 }
 
-const FORBIDDEN: readonly (readonly [pod: JsonObject, why: RegExp])[] = [
+const FORBIDDEN: readonly (readonly [pod: JsonObject, message: RegExp])[] = [
   [{ volumes: [{ name: 'v', hostPath: { path: '/' } }] }, /^volume v is a hostPath; expected/],
   [{ volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'x' } }] }, /persistentVolumeCl/],
   [{ volumes: [{ name: 'v', ephemeral: copyOf('x') }] }, /^volume v has a dataSource; expected/],
@@ -43,8 +43,8 @@ const FORBIDDEN: readonly (readonly [pod: JsonObject, why: RegExp])[] = [
 ]
 
 test('access outside the pod is refused, with field, value and what is valid', () => {
-  for (const [pod, why] of FORBIDDEN) match(whyForbidden(podOf({ pod })) ?? 'allowed', why)
-  equal(whyForbidden(podOf({ pod: sidecar({ image: 'a', env: [] }) })), undefined)
+  for (const [pod, message] of FORBIDDEN) match(podViolation(podOf({ pod })) ?? 'allowed', message)
+  equal(podViolation(podOf({ pod: sidecar({ image: 'a', env: [] }) })), undefined)
 })
 
 test('Secrets are found wherever a pod may name them', () => {

@@ -18,19 +18,19 @@ const VOLUMES: readonly string[] = [
 ]
 
 /** Undefined if these pods are allowed. Access to their Secrets is checked separately. */
-export function whyForbidden(pod: JsonObject): string | undefined {
+export function podViolation(pod: JsonObject): string | undefined {
   const containers = [...objectsAt(pod, 'initContainers'), ...objectsAt(pod, 'containers')]
   return [
-    whyRoot('the pod', objectAt(pod, 'securityContext')),
-    ...objectsAt(pod, 'volumes').map(whyForeignVolume),
-    ...containers.map(whyPowerful),
-  ].find(why => why !== undefined)
+    rootUserViolation('the pod', objectAt(pod, 'securityContext')),
+    ...objectsAt(pod, 'volumes').map(volumeViolation),
+    ...containers.map(privilegeViolation),
+  ].find(message => message !== undefined)
 }
 
 /** Fields of a claim template that give access to an existing disk. */
 const SOURCES: readonly string[] = ['dataSource', 'dataSourceRef', 'volumeName']
 
-function whyForeignVolume({ name, ...source }: JsonObject): string | undefined {
+function volumeViolation({ name, ...source }: JsonObject): string | undefined {
   const kind = Object.keys(source).find(key => !VOLUMES.includes(key))
   if (kind !== undefined) {
     return `volume ${text(name)} is a ${kind}; expected ${VOLUMES.join(', ')}`
@@ -40,7 +40,7 @@ function whyForeignVolume({ name, ...source }: JsonObject): string | undefined {
   return field && `volume ${text(name)} has a ${field}; expected new, empty volumes`
 }
 
-function whyPowerful(container: JsonObject): string | undefined {
+function privilegeViolation(container: JsonObject): string | undefined {
   const what = `container ${text(container['name'])}`
   const port = objectsAt(container, 'ports').find(each => (each['hostPort'] ?? 0) !== 0)
   if (port !== undefined) return `${what} has hostPort ${text(port['hostPort'])}; expected none`
@@ -51,10 +51,10 @@ function whyPowerful(container: JsonObject): string | undefined {
   const add = listAt(context, 'capabilities', 'add') as readonly string[]
   if (add.length > 0) return `${what} has capabilities ${add.join(', ')}; expected none`
   // Settings that the container omits come from the pod.
-  return whyRoot(what, { runAsNonRoot: true, ...context })
+  return rootUserViolation(what, { runAsNonRoot: true, ...context })
 }
 
-function whyRoot(what: string, context: JsonObject): string | undefined {
+function rootUserViolation(what: string, context: JsonObject): string | undefined {
   if (context['runAsUser'] === 0) return `${what} has runAsUser: 0; expected users above 0`
   return context['runAsNonRoot'] === true
     ? undefined

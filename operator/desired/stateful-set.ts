@@ -99,5 +99,5 @@ function statefulSet(
     ...storage,
   }
   const more = { ...extra, labels: pod.selector }
-  return manifest(pod.input, KINDS.set, pod.set, { spec: body }, more)
+  return manifest(pod.input, KINDS.statefulSet, pod.set, { spec: body }, more)
 }

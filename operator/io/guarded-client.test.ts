@@ -42,9 +42,11 @@ test('pods with access to the node or to foreign Secrets are not applied', async
     server: new URL(`http://127.0.0.1:${port}`),
     credentials: () => Promise.resolve({}),
   })
-  const refused = (volume: JsonObject, why: RegExp): Promise<void> =>
+  const refused = (volume: JsonObject, message: RegExp): Promise<void> =>
     rejects(client.apply(setWith(volume)), (error: unknown) => {
-      return error instanceof KubeError && error.reason === 'Forbidden' && why.test(error.message)
+      return (
+        error instanceof KubeError && error.reason === 'Forbidden' && message.test(error.message)
+      )
     })
   await refused({ hostPath: { path: '/' } }, /volume v is a hostPath/)
   await refused({ secret: { secretName: 'other' } }, /Secret other does not say/)

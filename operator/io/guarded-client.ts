@@ -6,7 +6,7 @@ import { KINDS } from '../api/kinds.ts'
 import type { JsonObject, Manifest } from '../api/manifest.ts'
 import { textAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
-import { secretsOf, whyForbidden, withoutClaims } from '../desired/pod-guard.ts'
+import { podViolation, secretsOf, withoutClaims } from '../desired/pod-guard.ts'
 import { KubeClient } from './kube-client.ts'
 
 const WITH_PODS: readonly string[] = ['StatefulSet', 'Deployment', 'Job']
@@ -15,26 +15,26 @@ export class GuardedClient extends KubeClient {
   readonly guardsPods = true
 
   override async apply(manifest: Manifest): Promise<void> {
-    if (WITH_PODS.includes(manifest.kind)) await this.#judge(manifest)
+    if (WITH_PODS.includes(manifest.kind)) await this.#admit(manifest)
     await super.apply(manifest)
   }
 
   override async replaceTemplate(set: Manifest, resourceVersion: string): Promise<void> {
-    await this.#judge(set)
+    await this.#admit(set)
     await super.replaceTemplate(set, resourceVersion)
   }
 
-  async #judge({ kind, metadata, spec }: Manifest): Promise<void> {
+  async #admit({ kind, metadata, spec }: Manifest): Promise<void> {
     const { template } = spec as { readonly template: { readonly spec: JsonObject } }
     // The archiver and a restore mount claims. Members get theirs from the StatefulSet.
     const [pod, claims] =
       kind === 'StatefulSet' ? [template.spec, []] : withoutClaims(template.spec)
-    const why = whyForbidden(pod) ?? (await this.#whyForeign(metadata, pod, claims))
-    if (why === undefined) return
-    throw new KubeError('Forbidden', `this operator guards pods (guardPods): ${why}`)
+    const message = podViolation(pod) ?? (await this.#ownershipViolation(metadata, pod, claims))
+    if (message === undefined) return
+    throw new KubeError('Forbidden', `this operator guards pods (guardPods): ${message}`)
   }
 
-  async #whyForeign(
+  async #ownershipViolation(
     { namespace, labels }: Manifest['metadata'],
     pod: JsonObject,
     claims: readonly string[],

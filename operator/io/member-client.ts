@@ -19,7 +19,7 @@ import type { Mode } from '../../lib/wire/srvr.ts'
 import type {
   Credentials,
   DiskAnswer,
-  DiskRoom,
+  DiskSpace,
   EnsembleApi,
   LeaderAnswer,
   MemberAnswer,
@@ -162,11 +162,11 @@ export function answerOf(
     settings: typeof pod['settings'] === 'string' ? pod['settings'] : undefined,
     ...(pod['confinesUsers'] === true && { confinesUsers: true }),
     loginRevision: asNumber(pod['loginRevision']),
-    room: roomOf(pod),
+    space: spaceOf(pod),
     // The rest is a command for members on machines.
     refusal: zab.refusal?.split(' To decide:')[0],
     split: zab.split?.split('. To ')[0],
-    memoryTrouble: zab.memoryProblem,
+    memoryProblem: zab.memoryProblem,
     setAside: zab.setAside,
     ...(pod['calledBy'] === undefined ? {} : { shadow: shadowOf(pod, monitor) }),
   }
@@ -190,13 +190,13 @@ function ownDisk(answer: Answer): DiskAnswer | undefined {
   return { id, znodes, zxid, lastWrite, ensembleId, epochRecovered, voters, isConflict, token }
 }
 
-function roomOf(pod: Answer): DiskRoom | undefined {
+function spaceOf(pod: Answer): DiskSpace | undefined {
   const freeBytes = asNumber(pod['freeBytes'])
   const snapshotBytes = asNumber(pod['snapshotBytes'])
   if (freeBytes === undefined || snapshotBytes === undefined) return undefined
   const logFreeBytes = asNumber(pod['logFreeBytes'])
-  const room = { freeBytes, snapshotBytes }
-  return logFreeBytes === undefined ? room : { ...room, logFreeBytes }
+  const space = { freeBytes, snapshotBytes }
+  return logFreeBytes === undefined ? space : { ...space, logFreeBytes }
 }
 
 function roleOf(state: Mode | undefined): MemberRole {

@@ -101,13 +101,17 @@ async function setQuota(
     if (await hasAcl(zk, `${folder}/${LIMITS_NAME}`, READ_ONLY)) await zk.deleteQuota(path)
     return undefined
   }
-  await keepQuota(zk, folder, limits)
+  await reconcileQuota(zk, folder, limits)
   const usage = (await zk.getQuota(path))?.usage
   return usage && { znodes: usage.count, bytes: usage.bytes }
 }
 
 /** No client may change limits or usage, or add a quota below, which would hide this one. */
-async function keepQuota(zk: ZkClient, folder: string, { znodes, bytes }: Limits): Promise<void> {
+async function reconcileQuota(
+  zk: ZkClient,
+  folder: string,
+  { znodes, bytes }: Limits,
+): Promise<void> {
   await ensure(zk, folder, READ_ONLY)
   const text = printQuota({ count: -1, bytes: -1, countHardLimit: znodes, byteHardLimit: bytes })
   const limits = `${folder}/${LIMITS_NAME}`

@@ -41,9 +41,9 @@ const SOURCES: readonly Source[] = [
     selector: Label.backupOf,
     clusterOf: object => object.metadata.labels?.[Label.backupOf],
   },
-  ...(['set', 'pod', 'claim', 'service', 'configMap', 'budget', 'networkPolicy'] as const).map(
-    name => ({ ...KINDS[name], selector: Label.cluster, clusterOf: byLabel }),
-  ),
+  ...(
+    ['statefulSet', 'pod', 'claim', 'service', 'configMap', 'budget', 'networkPolicy'] as const
+  ).map(name => ({ ...KINDS[name], selector: Label.cluster, clusterOf: byLabel })),
 ]
 
 const PAUSE_MS = 1000

@@ -14,25 +14,25 @@ const NEEDED_KEYS = {
   tls: ['ca.crt'],
 } as const
 
-/** `lack` describes the first unusable Secret. */
+/** `secretProblem` describes the first unusable Secret. */
 export async function readOldCredentials(
   kube: KubeApi,
   cluster: ObjectMeta,
   source: MigrationSource,
-): Promise<OldCredentials | { readonly lack: string }> {
-  const logins: { -readonly [K in keyof OldCredentials]: OldCredentials[K] } = {}
+): Promise<OldCredentials | { readonly secretProblem: string }> {
+  const credentials: { -readonly [K in keyof OldCredentials]: OldCredentials[K] } = {}
   for (const kind of ['superUser', 'sasl', 'tls'] as const) {
     const name = source[`${kind}Secret`]
     if (name === undefined) continue
     const secret = await kube.get({ ...KINDS.secret, namespace: cluster.namespace, name })
-    if (secret === undefined) return { lack: `Secret ${name} does not exist` }
+    if (secret === undefined) return { secretProblem: `Secret ${name} does not exist` }
     // The operator sends the content to servers that the author of the ZkCluster names.
     const labels = kube.guardsPods === true && missingGuardLabels(secret.metadata, cluster)
-    if (labels) return { lack: `Secret ${name} lacks ${labels}, which guardPods needs` }
+    if (labels) return { secretProblem: `Secret ${name} lacks ${labels}, which guardPods needs` }
     const missing = NEEDED_KEYS[kind].find(key => !textAt(secret, 'data', key))
-    if (missing !== undefined) return { lack: `Secret ${name} has no ${missing}` }
+    if (missing !== undefined) return { secretProblem: `Secret ${name} has no ${missing}` }
     const keys = [...NEEDED_KEYS[kind], 'tls.crt', 'tls.key']
-    logins[kind] = Object.fromEntries(keys.map(key => [key, textAt(secret, 'data', key)]))
+    credentials[kind] = Object.fromEntries(keys.map(key => [key, textAt(secret, 'data', key)]))
   }
-  return logins
+  return credentials
 }

@@ -2,7 +2,7 @@
 
 import { ACCEPTABLE } from '../../client/migration/obstacles.ts'
 import { foreignList } from '../api/pod-fields.ts'
-import { type Field, integer, OBJECT_NAME, type Rule } from '../api/schema.ts'
+import { type Field, integer, OBJECT_NAME, type ValidationRule } from '../api/schema.ts'
 
 /** In their order. */
 export const STAGES = ['Check', 'Shadow', 'Switch', 'Finish'] as const
@@ -83,7 +83,7 @@ export const MIGRATE_FROM: Field = {
   },
 }
 
-export const MIGRATE_RULES: readonly Rule[] = [
+export const MIGRATE_RULES: readonly ValidationRule[] = [
   {
     rule:
       '!has(self.migrateFrom) || (!has(self.restore) && !self.storage.ephemeral && ' +

@@ -34,7 +34,10 @@ function ask(world: TestWorld, stage: string, more: JsonObject = {}): void {
 }
 
 async function settle(world: TestWorld): Promise<void> {
-  ok(await world.settle(), [...[...new Set(world.log)].slice(-20), world.plan.step.why].join('\n'))
+  ok(
+    await world.settle(),
+    [...[...new Set(world.log)].slice(-20), world.plan.step.message].join('\n'),
+  )
   assertHealthy(world)
 }
 
@@ -129,9 +132,9 @@ test('the leader stays until Apache knows the addresses of its successors', asyn
   ] as const) {
     const leader = world.ensemble.leader?.id
     ask(world, stage)
-    const isHeld = (): boolean => world.plan.step.why.startsWith('the leader stays')
+    const isHeld = (): boolean => world.plan.step.message.startsWith('the leader stays')
     for (let pass = 0; pass < 40 && !isHeld(); pass++) await world.settle(1)
-    match(world.plan.step.why, new RegExp(`until ${successor} has served for a minute`))
+    match(world.plan.step.message, new RegExp(`until ${successor} has served for a minute`))
     deepEqual([voters(world).length, world.ensemble.leader?.id], [4, leader])
     await reach(world, stage)
   }

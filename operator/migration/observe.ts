@@ -177,14 +177,20 @@ async function observeOld(
   source: MigrationSource,
   survey: Survey,
 ): Promise<OldEnsemble> {
-  const logins = await readOldCredentials(kube, cluster.meta, source)
-  if (!('lack' in logins)) return await surveyOld(old.questions(logins), survey)
+  const credentials = await readOldCredentials(kube, cluster.meta, source)
+  if (!('secretProblem' in credentials)) return await surveyOld(old.questions(credentials), survey)
   const { known, isOld = () => true } = survey
   const servers = (known?.members ?? []).filter(isOld).map(member => {
     const place = placeOf(member, survey)
-    return { place, member, state: undefined, session: undefined, failure: logins.lack }
+    return {
+      place,
+      member,
+      state: undefined,
+      session: undefined,
+      failure: credentials.secretProblem,
+    }
   })
-  return { membership: known, servers, lack: logins.lack }
+  return { membership: known, servers, secretProblem: credentials.secretProblem }
 }
 
 /** The pods were asked before the old leader, and writes may have arrived in between. */
@@ -208,7 +214,7 @@ function oldMembers(servers: readonly OldServer[], source: MigrationSource): rea
       id: member.id,
       isReady: failure === undefined,
       address: place.host,
-      trouble: failure,
+      problem: failure,
       answer: answerOf(member, server),
       old: { place, source },
     }
@@ -233,7 +239,7 @@ function answerOf({ id }: Member, { state, session }: OldServer): MemberAnswer |
     connections,
     readLatencyMs: undefined,
     settings: undefined,
-    room: undefined,
+    space: undefined,
     refusal: undefined,
     setAside: [],
   }

@@ -16,11 +16,11 @@ export interface OldCredentials {
 }
 
 export interface OldEnsembleApi {
-  questions(logins: OldCredentials): OldQuestions
+  questions(credentials: OldCredentials): OldQuestions
   /** Rejects if no session could be opened. */
   reconfig(
     leader: HostPort,
-    logins: OldCredentials,
+    credentials: OldCredentials,
     change: Reconfiguration,
   ): Promise<ReconfigOutcome>
 }

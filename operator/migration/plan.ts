@@ -7,7 +7,7 @@ import { ANY_HOST, type MemberRole, printMember } from '../../lib/wire/config-st
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { MigrateFrom } from '../api/types.ts'
 import { voterName } from '../desired/names.ts'
-import { gate, type OpenGate, troubleText } from '../plan/gate.ts'
+import { gate, type OpenGate, problemSuffix } from '../plan/gate.ts'
 import { join } from '../plan/grow.ts'
 import type { Step } from '../plan/steps.ts'
 import {
@@ -68,10 +68,10 @@ export const beginMigration: Rule = ({ observed, gate: open }) => {
   const step = blocked(observed, migration, stage === 'Shadow' ? 'Shadow' : 'Switch')
   if (step !== undefined) return step
   if (observed.committed === undefined) {
-    return wait('NotSettled', `the old ensemble: ${open.isSettled ? '' : open.why}`)
+    return wait('NotSettled', `the old ensemble: ${open.isSettled ? '' : open.message}`)
   }
   if (stage === 'Shadow') return undefined
-  return { step: 'settled', why: 'Check: nothing is in the way; the next stage is Shadow' }
+  return { step: 'settled', message: 'Check: nothing is in the way; the next stage is Shadow' }
 }
 
 /** Runs before the rules that wait for all members, because the way back needs no broken pod. */
@@ -82,11 +82,11 @@ export const migrate: Rule = world => {
   if (migration === undefined || set === undefined) return undefined
   if (set.replicas < cluster.spec.voters) {
     const objects = [desired.voterSet(cluster.spec.voters, set.claimSizes)]
-    return { step: 'apply', objects, why: 'starting members that follow without a vote' }
+    return { step: 'apply', objects, message: 'starting members that follow without a vote' }
   }
   // Without the field, a new voter that has lost its disk still gets its vote back.
   const stage = cluster.spec.migrateFrom?.stage ?? (hasOldVoters(observed) ? undefined : 'Switch')
-  if (migration.old.lack !== undefined && hasOldVoters(observed)) {
+  if (migration.old.secretProblem !== undefined && hasOldVoters(observed)) {
     return blocked(observed, migration, 'Shadow')
   }
   if (stage === undefined || !isComplete(observed, migration)) return undefined
@@ -120,7 +120,7 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
   // An old member closes its connections when its role changes. Clients need the others meanwhile.
   const away = members.find(old => !old.isReady && !gone.has(old.id))
   if (away !== undefined)
-    return wait('MemberSyncing', `${away.name} does not serve${troubleText(away)}`)
+    return wait('MemberSyncing', `${away.name} does not serve${problemSuffix(away)}`)
   if (blocked(observed, migration, 'Switch') !== undefined) return undefined
   // An observer gets a vote only if the voters that serve are a quorum of the next ones.
   const dead = voting.find(({ id }) => gone.has(id))
@@ -128,8 +128,8 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
     const [silent] = isAccepted(observed, 'PodsUnreachable') ? [] : silentTowards(joiner, migration)
     if (silent === undefined) return join({ ...world, gate: open })
     // An unready pod is a matter of later rules.
-    const why = `${silent.name} has not shown yet that it reaches ${joiner.name}`
-    return joiner.isReady ? wait('MemberSyncing', why) : undefined
+    const message = `${silent.name} has not shown yet that it reaches ${joiner.name}`
+    return joiner.isReady ? wait('MemberSyncing', message) : undefined
   }
   if (voterPods(observed).length < observed.cluster.spec.voters) return undefined
   const next = dead ?? voting.find(({ id }) => id !== open.leader.id) ?? open.leader
@@ -160,7 +160,7 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
   const next = wanted.find(({ id }) => !isCommittedVoter(observed, id))
   if (next !== undefined) {
     if (next.answer === undefined || isBehind(next.answer, open.leader.answer)) {
-      return wait('MemberSyncing', `${next.name} is not synced yet${troubleText(next)}`)
+      return wait('MemberSyncing', `${next.name} is not synced yet${problemSuffix(next)}`)
     }
     // An observer acknowledges nothing, so the present voters must be a quorum of the next ones.
     const present = open.voters.filter(id => !broken.includes(id) && !gone.has(id)).length
@@ -170,8 +170,8 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
   }
   const id = broken[0] ?? own.find(each => each.id !== open.leader.id)?.id ?? open.leader.id
   const early = id === open.leader.id ? awaitAddresses(observed, wanted) : undefined
-  const why = `the way back: ${voterName(cluster, id)} gives up its vote`
-  return early ?? reconfig(open, { leaving: [id] }, why)
+  const message = `the way back: ${voterName(cluster, id)} gives up its vote`
+  return early ?? reconfig(open, { leaving: [id] }, message)
 }
 
 /**
@@ -187,15 +187,22 @@ function awaitAddresses(
     return observed.nowMs - sinceMs < OLD_ADDRESS_MS
   })
   if (young === undefined) return undefined
-  const why = 'so that the old members know its address'
-  return wait('NotSettled', `the leader stays until ${young.name} has served for a minute, ${why}`)
+  const message = 'so that the old members know its address'
+  return wait(
+    'NotSettled',
+    `the leader stays until ${young.name} has served for a minute, ${message}`,
+  )
 }
 
 /** After the way back, a new ZkCluster over these claims must not take them for an ensemble. */
 function unmark(observed: Observed): Step | undefined {
   const claims = observed.claims.filter(claim => claim.initialized !== undefined)
   if (claims.length === 0) return undefined
-  return { step: 'markLeft', claims, why: 'the way back: the new members follow without a vote' }
+  return {
+    step: 'markLeft',
+    claims,
+    message: 'the way back: the new members follow without a vote',
+  }
 }
 
 /** A reconfiguration needs a client address, which the old line may lack. */
@@ -204,13 +211,13 @@ function withRole(
   open: OpenGate,
   { id, old }: ObservedMember,
   role: MemberRole,
-  why: string,
+  message: string,
 ): Step | undefined {
   const member = committedMember(observed, id)
   if (member === undefined || old === undefined) return undefined
   const clientAddress = member.clientAddress ?? { host: ANY_HOST, port: old.place.port }
   const joining = [`server.${id}=${printMember({ ...member, role, clientAddress })}`]
-  return reconfig(open, { joining }, why)
+  return reconfig(open, { joining }, message)
 }
 
 /** Runs last, and says why no further step follows. */
@@ -230,13 +237,13 @@ export const reportMigration: Rule = ({ observed }) => {
   const state = reached === 'Shadow' ? 'the new members follow' : 'only the new members vote'
   const way =
     names.length === 0 ? `the next stage is ${next}` : `${next} waits for ${listed(names)}`
-  return { step: 'settled', why: `${reached}: ${state}; ${way}` }
+  return { step: 'settled', message: `${reached}: ${state}; ${way}` }
 }
 
 /** An ensemble that exists has its own history, and cannot join another one. */
 export const reportLateMigration: Rule = ({ observed: { migration, cluster } }) => {
   const stage = cluster.spec.migrateFrom?.stage
   if (migration !== undefined || stage === undefined || stage === 'Finish') return undefined
-  const why = `migrateFrom.stage is ${stage}, but this ensemble exists and has no old members`
-  return refused('MigrationBlocked', `${why}: remove migrateFrom, which has no effect`)
+  const message = `migrateFrom.stage is ${stage}, but this ensemble exists and has no old members`
+  return refused('MigrationBlocked', `${message}: remove migrateFrom, which has no effect`)
 }

@@ -125,10 +125,10 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
       'Look for "tree digest differs" in the logs, and for digest_mismatches_count in mntr of the old members.',
     )
   }
-  const short = pods.find(({ answer }) => answer?.memoryTrouble !== undefined)
+  const short = pods.find(({ answer }) => answer?.memoryProblem !== undefined)
   if (short !== undefined) {
     const remedy = 'Raise resources.limits.memory to status.migration.memoryNeeded, or more.'
-    yield obstacle('Memory', 'Switch', `${short.name}: ${short.answer?.memoryTrouble}.`, remedy)
+    yield obstacle('Memory', 'Switch', `${short.name}: ${short.answer?.memoryProblem}.`, remedy)
   }
   const used = migration.members.filter(({ answer }) => (answer?.connections ?? 0) > 0)
   if (used.length > 0 && reachedStage(observed, migration) === 'Switch') {

@@ -38,7 +38,7 @@ async function readWorkload(
   namespace: string,
   name: string,
 ): Promise<OldWorkload | undefined> {
-  const set = await kube.get({ ...KINDS.set, namespace, name })
+  const set = await kube.get({ ...KINDS.statefulSet, namespace, name })
   if (set === undefined) return undefined
   const selector = objectAt(set, 'spec', 'selector', 'matchLabels')
   const template = objectAt(set, 'spec', 'template')

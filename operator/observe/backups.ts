@@ -13,7 +13,7 @@ import { names } from '../desired/names.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedArchiver, ObservedBackups, ObservedRestore } from '../ports/observed.ts'
-import { lastEndOf, troubleOf } from './pods.ts'
+import { lastEndOf, podProblem } from './pods.ts'
 import { newestWarning } from './refusals.ts'
 import { readBackup } from './resources.ts'
 
@@ -23,7 +23,7 @@ interface Ports {
 }
 
 /** None if the kind is not installed, or with the permissions of an older version. */
-export async function lookAtRequests(
+export async function observeBackupRequests(
   kube: KubeApi,
   namespace: string,
   cluster: string,
@@ -39,7 +39,7 @@ export async function lookAtRequests(
  * `known`: the cluster's other objects. Its ServiceAccount for backups is never deleted, so a
  * cluster without that needs no further request.
  */
-export async function lookAtBackups(
+export async function observeBackups(
   ports: Ports,
   { meta: { namespace, name } }: ZkCluster,
   known: readonly LiveObject[],
@@ -48,7 +48,7 @@ export async function lookAtBackups(
   const isUsed = known.some(
     ({ kind, metadata }) => kind === KINDS.account.kind && metadata.name === names.backup(name),
   )
-  const requests = await lookAtRequests(kube, namespace, name)
+  const requests = await observeBackupRequests(kube, namespace, name)
   if (!isUsed) return { backups: { requests }, objects: [] }
   const [deployments, jobs, pods] = await Promise.all([
     kube.list(KINDS.deployment, namespace, `${Label.cluster}=${name}`),
@@ -62,8 +62,8 @@ export async function lookAtBackups(
   const named = (objects: readonly LiveObject[], wanted: string): LiveObject | undefined =>
     objects.find(({ metadata }) => metadata.name === wanted)
   const [archiver, restore] = await Promise.all([
-    lookAtArchiver(ports, named(deployments, names.archiver(name)), podsOf(Role.archiver)),
-    lookAtRestore(kube, named(jobs, names.restore(name)), podsOf(Role.restore)),
+    observeArchiver(ports, named(deployments, names.archiver(name)), podsOf(Role.archiver)),
+    observeRestore(kube, named(jobs, names.restore(name)), podsOf(Role.restore)),
   ])
   return { backups: { requests, archiver, restore }, objects: [...deployments, ...jobs] }
 }
@@ -73,14 +73,14 @@ function createdMs({ metadata }: LiveObject): number {
 }
 
 /** A pod that lacks a Secret says so only in an event. */
-async function whyNotRunning(kube: KubeApi, pod: LiveObject): Promise<string | undefined> {
+async function notRunningReason(kube: KubeApi, pod: LiveObject): Promise<string | undefined> {
   const isPending = textAt(pod, 'status', 'phase') === 'Pending'
   return (
-    troubleOf(pod) ?? (isPending ? await newestWarning(kube, [pod], 'FailedMount', 0) : undefined)
+    podProblem(pod) ?? (isPending ? await newestWarning(kube, [pod], 'FailedMount', 0) : undefined)
   )
 }
 
-async function lookAtArchiver(
+async function observeArchiver(
   { kube, ensemble }: Ports,
   deployment: LiveObject | undefined,
   pods: readonly LiveObject[],
@@ -90,10 +90,14 @@ async function lookAtArchiver(
   const address = isRunning ? textAt(pod, 'status', 'podIP') : undefined
   const answer = address === undefined ? undefined : await ensemble.describeArchiver(address)
   const refusal = textAt(conditionOf(deployment, 'ReplicaFailure'), 'message')
-  return { address, answer, trouble: pod === undefined ? refusal : await whyNotRunning(kube, pod) }
+  return {
+    address,
+    answer,
+    problem: pod === undefined ? refusal : await notRunningReason(kube, pod),
+  }
 }
 
-async function lookAtRestore(
+async function observeRestore(
   kube: KubeApi,
   job: LiveObject | undefined,
   pods: readonly LiveObject[],
@@ -109,8 +113,8 @@ async function lookAtRestore(
     hasPod: pods.length > 0,
     result: isComplete ? resultIn(textAt(container, 'state', 'terminated', 'message')) : undefined,
     // Between two failures the container runs, and its pod is Ready.
-    trouble:
-      pod === undefined ? refusal : ((await whyNotRunning(kube, pod)) ?? lastEndOf(container)),
+    problem:
+      pod === undefined ? refusal : ((await notRunningReason(kube, pod)) ?? lastEndOf(container)),
     hasFailed: refusal !== undefined || (numberAt(container, 'restartCount') ?? 0) > 0,
   }
 }

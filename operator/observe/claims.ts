@@ -11,13 +11,13 @@ import { claimedVolumes } from '../desired/pod.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedClaim } from '../ports/observed.ts'
 import { newestWarning } from './refusals.ts'
-import { readClaim } from './sets.ts'
+import { readClaim } from './stateful-sets.ts'
 
 /**
  * Sorted by ordinal. An ephemeral cluster ignores the claims of an earlier cluster: it does not
  * use their data, and does not decide what happens to them.
  */
-export async function lookAtClaims(
+export async function observeClaims(
   kube: KubeApi,
   cluster: ZkCluster,
   objects: readonly LiveObject[],
@@ -28,7 +28,7 @@ export async function lookAtClaims(
     (spec.storage.ephemeral ? [] : objects).map(async object => {
       const claim = readClaim(object, names.voters(meta.name), cluster)
       if (claim === undefined || claim.growthError !== undefined) return claim
-      return { ...claim, growthError: await lookAtGrowth(kube, object, pods) }
+      return { ...claim, growthError: await observeExpansion(kube, object, pods) }
     }),
   )
   return found
@@ -40,7 +40,7 @@ export async function lookAtClaims(
  * A StorageClass of the spec that some claims lack, and that does not exist. Undefined also if the
  * operator may not read classes.
  */
-export async function lookAtClasses(
+export async function observeStorageClasses(
   kube: KubeApi,
   { spec }: ZkCluster,
   claims: readonly ObservedClaim[],
@@ -62,7 +62,7 @@ const GROWS = ['FileSystemResizePending', 'Resizing'] as const
  * After some errors, such as a full storage pool, a driver may keep trying. Kubernetes reports
  * those only as events: the resizer about the claim, the kubelet about the pod.
  */
-async function lookAtGrowth(
+async function observeExpansion(
   kube: KubeApi,
   claim: LiveObject,
   pods: readonly LiveObject[],

@@ -1,5 +1,5 @@
 /** Nodes that accept no new pods and will soon be drained. */
-import { listAt, textAt, truthAt } from '../api/read.ts'
+import { booleanAt, listAt, textAt } from '../api/read.ts'
 
 /**
  * Taints of programs that are about to drain a node. Autoscalers do not cordon. The taint of a
@@ -16,7 +16,7 @@ const TAINTS: readonly string[] = [
 const TAINT_FAMILY = 'aws-node-termination-handler/'
 
 export function isClosing(node: unknown): boolean {
-  if (truthAt(node, 'spec', 'unschedulable')) return true
+  if (booleanAt(node, 'spec', 'unschedulable')) return true
   return listAt(node, 'spec', 'taints').some(taint => {
     const key = textAt(taint, 'key') ?? ''
     return TAINTS.includes(key) || key.startsWith(TAINT_FAMILY)

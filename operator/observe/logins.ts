@@ -15,7 +15,7 @@ export function readAuth(pod: unknown): AuthStage | undefined {
 }
 
 /** Undefined without `spec.auth`, and until the Secret is written for this ZkCluster. */
-export async function lookAtLogins(
+export async function observeLogins(
   kube: KubeApi,
   { meta: { namespace, name, uid }, spec }: ZkCluster,
 ): Promise<ObservedLogins | undefined> {
@@ -27,6 +27,6 @@ export async function lookAtLogins(
   return {
     isForeign,
     applied: annotationOf(secret, Annotation.authApplied),
-    trouble: annotationOf(secret, Annotation.authTrouble) || undefined,
+    problem: annotationOf(secret, Annotation.authProblem) || undefined,
   }
 }

@@ -6,7 +6,7 @@ import { UserEdits } from '../ports/user-edits.ts'
 import { isClosing } from './closing.ts'
 import { crashedMs } from './crashes.ts'
 import { readPod } from './pods.ts'
-import { readClaim, readSet } from './sets.ts'
+import { readClaim, readStatefulSet } from './stateful-sets.ts'
 
 function live(kind: string, name: string, rest: object): LiveObject {
   return {
@@ -22,37 +22,37 @@ const FIRST = new Map([
   ['zk-observers', 20],
 ])
 
-function trouble(status: object): string | undefined {
-  return readPod(live('Pod', 'zk-0', { status }), FIRST)?.trouble
+function problem(status: object): string | undefined {
+  return readPod(live('Pod', 'zk-0', { status }), FIRST)?.problem
 }
 
-test('the trouble of a pod quotes the scheduler, the kubelet or the container', () => {
+test('the problem of a pod quotes the scheduler, the kubelet or the container', () => {
   const unschedulable = {
     conditions: [
       { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message: '0/3 nodes' },
     ],
   }
-  equal(trouble(unschedulable), 'Unschedulable: 0/3 nodes')
+  equal(problem(unschedulable), 'Unschedulable: 0/3 nodes')
   const container = (state: object, lastState: object = {}): object => ({
     containerStatuses: [{ name: 'zookeeper', state, lastState }],
   })
   const waiting = { reason: 'CrashLoopBackOff', message: 'back-off 10s' }
   const terminated = { reason: 'Error', exitCode: 2, message: 'snapCount=x: expected a number\n' }
   equal(
-    trouble(container({ waiting }, { terminated })),
+    problem(container({ waiting }, { terminated })),
     'CrashLoopBackOff, exit code 2: snapCount=x: expected a number',
   )
   const killed = { reason: 'OOMKilled', exitCode: 137, message: 'loading a snapshot' }
   equal(
-    trouble(container({ waiting }, { terminated: killed })),
+    problem(container({ waiting }, { terminated: killed })),
     'CrashLoopBackOff, OOMKilled, exit code 137: loading a snapshot',
   )
   equal(
-    trouble(container({ waiting: { reason: 'ErrImagePull', message: 'not found' } })),
+    problem(container({ waiting: { reason: 'ErrImagePull', message: 'not found' } })),
     'ErrImagePull: not found',
   )
-  equal(trouble(container({ waiting: { reason: 'ContainerCreating' } })), undefined)
-  equal(trouble(container({ running: {} })), undefined)
+  equal(problem(container({ waiting: { reason: 'ContainerCreating' } })), undefined)
+  equal(problem(container({ running: {} })), undefined)
 })
 
 test("errors of sidecars are named, and do not hide the member's message", () => {
@@ -62,9 +62,9 @@ test("errors of sidecars are named, and do not hide the member's message", () =>
     initContainerStatuses: [done],
     containerStatuses: [{ name, state: { waiting } }],
   })
-  equal(trouble({ initContainerStatuses: [done] }), undefined)
-  equal(trouble(pulling('zookeeper')), 'ErrImagePull: not found')
-  equal(trouble(pulling('istio-proxy')), 'container istio-proxy: ErrImagePull: not found')
+  equal(problem({ initContainerStatuses: [done] }), undefined)
+  equal(problem(pulling('zookeeper')), 'ErrImagePull: not found')
+  equal(problem(pulling('istio-proxy')), 'container istio-proxy: ErrImagePull: not found')
 })
 
 test('pods without an owner belong to sets by name', () => {
@@ -84,9 +84,9 @@ test('a StatefulSet whose last change is not processed has no revision yet', () 
       },
       status: { observedGeneration, updateRevision: 'zk-1' },
     })
-  equal(readSet(set(2)).revision, 'zk-1')
-  equal(readSet(set(1)).revision, undefined)
-  deepEqual([...readSet(set(2)).claimSizes], [['data', '8Gi']])
+  equal(readStatefulSet(set(2)).revision, 'zk-1')
+  equal(readStatefulSet(set(1)).revision, undefined)
+  deepEqual([...readStatefulSet(set(2)).claimSizes], [['data', '8Gi']])
 })
 
 test('claims of voters are distinguished from other claims', () => {
@@ -117,9 +117,9 @@ test('answers of a member are parsed, with both metrics providers', () => {
     'readlatency{quantile="0.99"}': 'NaN',
     p99_readlatency: '12.5',
   }
-  const room = { freeBytes: 5000, snapshotBytes: 7, logFreeBytes: 9 }
+  const space = { freeBytes: 5000, snapshotBytes: 7, logFreeBytes: 9 }
   const answer = answerOf(
-    { id: 1, lastSeenConfig: '0x100000001', settings: 'abc', ...room },
+    { id: 1, lastSeenConfig: '0x100000001', settings: 'abc', ...space },
     zab,
     monitor,
     conf,
@@ -135,7 +135,7 @@ test('answers of a member are parsed, with both metrics providers', () => {
   equal(answer?.leader?.leadingForMs, 5000)
   equal(answer?.readLatencyMs, 12.5)
   equal(answer?.settings, 'abc')
-  deepEqual(answer?.room, room)
+  deepEqual(answer?.space, space)
 })
 
 test('a member that looks for a leader differs from an unreachable member', () => {
@@ -144,7 +144,7 @@ test('a member that looks for a leader differs from an unreachable member', () =
   const looking = answerOf(pod, { error }, { error }, '')
   deepEqual([looking?.id, looking?.role, looking?.isServing], [2, 'looking', false])
   equal(looking?.zxid, 0x500000003n)
-  equal(looking?.room, undefined)
+  equal(looking?.space, undefined)
   equal(answerOf({}, { error }, { error }, ''), undefined)
 })
 
@@ -194,5 +194,5 @@ test('a container in a crash loop is distinguished from one that restarted once'
   equal(crashedMs(ended(1, 0, 1, waiting)), Date.parse(at(1)))
   equal(crashedMs(ended(2, 0, 1, running)), Date.parse(at(1)))
   equal(crashedMs(ended(9, 0, 30, running)), undefined, 'it ran for half an hour')
-  equal(readPod(ended(2, 0, 1, running), FIRST)?.trouble, 'ended 2 times, exit code 2: no')
+  equal(readPod(ended(2, 0, 1, running), FIRST)?.problem, 'ended 2 times, exit code 2: no')
 })

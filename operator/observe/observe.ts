@@ -15,20 +15,25 @@ import type { OldEnsembleApi } from '../migration/old-ensemble.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { isBehind } from '../ports/lag.ts'
-import type { Observed, ObservedObject, ObservedPod, ObservedSet } from '../ports/observed.ts'
-import { lookAtBackups } from './backups.ts'
-import { lookAtClaims, lookAtClasses } from './claims.ts'
+import type {
+  Observed,
+  ObservedObject,
+  ObservedPod,
+  ObservedStatefulSet,
+} from '../ports/observed.ts'
+import { observeBackups } from './backups.ts'
+import { observeClaims, observeStorageClasses } from './claims.ts'
 import { isClosing } from './closing.ts'
 import { judgeLeaders } from './leaders.ts'
-import { lookAtLogins } from './logins.ts'
+import { observeLogins } from './logins.ts'
 import { askMember } from './members.ts'
 import { readPod } from './pods.ts'
 import { observePredecessor } from './predecessor.ts'
-import { lookAtPending, lookAtRefusals, withWarnings } from './refusals.ts'
+import { observePending, observeRefusals, withWarnings } from './refusals.ts'
 import { isPoolEdited, readCluster, readPool } from './resources.ts'
-import { configMapsOfRevision, readObject, readService, readSet } from './sets.ts'
 import { withSizes } from './sizes.ts'
-import { lookAtSecrets, withSecrets } from './tls.ts'
+import { configMapsOfRevision, readObject, readService, readStatefulSet } from './stateful-sets.ts'
+import { observeSecrets, withSecrets } from './tls.ts'
 
 interface ObservePorts {
   readonly kube: KubeApi
@@ -52,7 +57,7 @@ export async function observe(
   const selector = `${Label.cluster}=${name}`
   const [pools, sets, pods, claims, secret, ...applied] = await Promise.all([
     kube.list(KINDS.pool, namespace, ''),
-    kube.list(KINDS.set, namespace, selector),
+    kube.list(KINDS.statefulSet, namespace, selector),
     kube.list(KINDS.pod, namespace, selector),
     kube.list(KINDS.claim, namespace, selector),
     kube.get({ ...KINDS.secret, namespace, name: names.secret(name) }),
@@ -64,18 +69,18 @@ export async function observe(
   const ownPools = pools
     .filter(pool => textAt(pool, 'spec', 'cluster') === name)
     .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1))
-  const ownSets = new Map(sets.map(object => [object.metadata.name, readSet(object)]))
+  const ownSets = new Map(sets.map(object => [object.metadata.name, readStatefulSet(object)]))
   const [seen, refusals, pending, secrets, revisions, ownClaims, forBackups] = await Promise.all([
-    lookAtPods(ports, cluster, pods, ownSets),
-    lookAtRefusals(
+    observePods(ports, cluster, pods, ownSets),
+    observeRefusals(
       kube,
       sets.filter(set => lacksPods(set, pods)),
     ),
-    lookAtPending(kube, claims, pods),
-    lookAtSecrets(kube, cluster, sets, pods),
-    lookAtRevisions(kube, namespace, selector),
-    lookAtClaims(kube, cluster, claims, pods),
-    lookAtBackups(ports, cluster, others),
+    observePending(kube, claims, pods),
+    observeSecrets(kube, cluster, sets, pods),
+    observeRevisions(kube, namespace, selector),
+    observeClaims(kube, cluster, claims, pods),
+    observeBackups(ports, cluster, others),
   ])
   const observed: Observed = {
     nowMs: ports.clock.wallMs(),
@@ -83,14 +88,14 @@ export async function observe(
     predecessor: sets.length === 0 ? await observePredecessor(kube, cluster, claims) : undefined,
     pools: ownPools.map(readPool),
     backups: forBackups.backups,
-    logins: await lookAtLogins(kube, cluster),
+    logins: await observeLogins(kube, cluster),
     objects: new Map(
       [...sets, ...others, ...forBackups.objects, ...(secret === undefined ? [] : [secret])]
         .map(readObject)
         .concat(ownPools.map(pool => readOwnPool(pool, cluster)))
         .map(object => [shortKey(object), object]),
     ),
-    namesakes: new Map(),
+    sameNamed: new Map(),
     sets: ownSets,
     services: new Map(
       others
@@ -100,7 +105,7 @@ export async function observe(
     pods: seen.map(pod => withSecrets(withWarnings(pod, pending), secrets)),
     refusedPods: refusals,
     claims: ownClaims,
-    missingClass: await lookAtClasses(kube, cluster, ownClaims),
+    missingClass: await observeStorageClasses(kube, cluster, ownClaims),
     secrets,
     keptConfigMaps: revisions,
     credentialsUid:
@@ -135,7 +140,7 @@ async function withDisks({ ensemble }: ObservePorts, observed: Observed): Promis
  * Undefined if the operator may not read them, for example with the permissions of
  * an older version.
  */
-async function lookAtRevisions(
+async function observeRevisions(
   kube: KubeApi,
   namespace: string,
   selector: string,
@@ -169,7 +174,7 @@ function mapOf(objects: readonly LiveObject[], named: readonly string[]): LiveOb
  */
 function zooCfgOf(
   objects: readonly LiveObject[],
-  set: ObservedSet | undefined,
+  set: ObservedStatefulSet | undefined,
   pods: readonly ObservedPod[],
 ): string | undefined {
   const running = pods.flatMap(pod => (pod.isVoter ? pod.configMaps : []))
@@ -190,11 +195,11 @@ function numberOf(text: string | undefined): number | undefined {
   return Number.isFinite(value) ? value : undefined
 }
 
-async function lookAtPods(
+async function observePods(
   ports: ObservePorts,
   cluster: ZkCluster,
   objects: readonly LiveObject[],
-  sets: ReadonlyMap<string, ObservedSet>,
+  sets: ReadonlyMap<string, ObservedStatefulSet>,
 ): Promise<readonly ObservedPod[]> {
   const { name } = cluster.meta
   const firstIds = new Map<string, number>([[names.voters(name), voterId(cluster, 0)]])
@@ -205,7 +210,7 @@ async function lookAtPods(
     .flatMap(({ object, pod }) => (pod === undefined ? [] : [{ object, pod }]))
   const nodes = new Set(found.flatMap(({ pod }) => (pod.node === undefined ? [] : [pod.node])))
   const [known, first] = await Promise.all([
-    lookAtNodes(ports.kube, nodes),
+    observeNodes(ports.kube, nodes),
     Promise.all(found.map(({ object, pod }) => askMember(ports, object, pod.id))),
   ])
   const leader = first.find(answer => answer?.role === 'leader')
@@ -226,7 +231,7 @@ async function lookAtPods(
         zone: node?.zone,
         nodeAddress: node?.address,
         // An unreachable node does not report the state of its containers.
-        trouble: pod.trouble ?? node?.trouble,
+        problem: pod.problem ?? node?.problem,
         answer: answers[i],
       }
     })
@@ -236,28 +241,28 @@ async function lookAtPods(
 interface Node {
   readonly isClosed: boolean
   /** Why pods on this node may not run. */
-  readonly trouble: string | undefined
+  readonly problem: string | undefined
   readonly address: string | undefined
   readonly zone: string | undefined
 }
 
 /** An operator that is limited to one namespace may not read nodes. Then their state is unknown. */
-async function lookAtNodes(
+async function observeNodes(
   kube: KubeApi,
   names: ReadonlySet<string>,
 ): Promise<ReadonlyMap<string, Node>> {
   const nodes = new Map<string, Node>()
-  const lookAt = async (name: string): Promise<void> => {
+  const observeNode = async (name: string): Promise<void> => {
     const node = await kube.get({ ...KINDS.node, namespace: '', name })
-    const [trouble, address] = [troubleOf(name, node), addressOf(node)]
+    const [problem, address] = [nodeProblem(name, node), addressOf(node)]
     const zone = node?.metadata.labels?.[ZONE_LABEL]
-    nodes.set(name, { isClosed: isClosing(node), trouble, address, zone })
+    nodes.set(name, { isClosed: isClosing(node), problem, address, zone })
   }
-  await Promise.all([...names].map(name => unless('Forbidden', lookAt(name))))
+  await Promise.all([...names].map(name => unless('Forbidden', observeNode(name))))
   return nodes
 }
 
-function troubleOf(name: string, node: LiveObject | undefined): string | undefined {
+function nodeProblem(name: string, node: LiveObject | undefined): string | undefined {
   const status = conditionOf(node, 'Ready')?.['status']
   return status === undefined || status === 'True' ? undefined : `its node ${name} is not ready`
 }

@@ -40,7 +40,7 @@ export function readPod(
     address: textAt(object, 'status', 'podIP'),
     node: textAt(object, 'spec', 'nodeName'),
     credentialsUid: metadata.annotations?.[Annotation.credentials],
-    trouble: troubleOf(object),
+    problem: podProblem(object),
     crashedMs: crashedMs(object),
     isBeingRestored: isBeingRestored(object),
     namesDisposableVolumes: metadata.annotations?.[Annotation.disposableVolumes] !== undefined,
@@ -82,17 +82,17 @@ export function readSetup(pod: unknown): PodSetup {
 }
 
 /** Why a pod does not run: the scheduler's message, a container's reason, or its last message. */
-export function troubleOf(object: LiveObject): string | undefined {
+export function podProblem(object: LiveObject): string | undefined {
   const isReady = conditionOf(object, 'Ready')?.['status'] === 'True'
   const scheduled = conditionOf(object, 'PodScheduled')
   if (scheduled?.['status'] === 'False') {
     return `${textAt(scheduled, 'reason') ?? 'Pending'}: ${textAt(scheduled, 'message') ?? ''}`
   }
   for (const status of containerStatuses(object)) {
-    const trouble = containerTrouble(status) ?? (isReady ? undefined : crashText(status))
-    if (trouble === undefined) continue
+    const problem = containerProblem(status) ?? (isReady ? undefined : crashText(status))
+    if (problem === undefined) continue
     const name = textAt(status, 'name')
-    return name === CONTAINER ? trouble : `container ${name}: ${trouble}`
+    return name === CONTAINER ? problem : `container ${name}: ${problem}`
   }
   return undefined
 }
@@ -100,7 +100,7 @@ export function troubleOf(object: LiveObject): string | undefined {
 /** Maximum length of a quoted member message. */
 const MESSAGE_MAX = 1000
 
-function containerTrouble(status: Json): string | undefined {
+function containerProblem(status: Json): string | undefined {
   const waiting = objectAt(status, 'state', 'waiting')
   const ended = objectAt(status, 'state', 'terminated')
   // An init container that has finished, for example that of a service mesh.

@@ -18,7 +18,7 @@ export async function observePredecessor(
   claims: readonly LiveObject[],
 ): Promise<ObservedPredecessor | undefined> {
   if (adoptFrom === undefined) return undefined
-  const set = await kube.get({ ...KINDS.set, namespace, name: names.voters(name) })
+  const set = await kube.get({ ...KINDS.statefulSet, namespace, name: names.voters(name) })
   if (set === undefined) return undefined
   const template = objectAt(set, 'spec', 'template')
   const variables = adoptFrom === 'Bitnami' ? await variableNames(kube, namespace, template) : []

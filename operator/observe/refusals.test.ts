@@ -2,7 +2,7 @@ import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { readPod } from './pods.ts'
-import { lookAtPending, refusedPods, withWarnings } from './refusals.ts'
+import { observePending, refusedPods, withWarnings } from './refusals.ts'
 
 function event(second: number, message: string): LiveObject {
   const lastTimestamp = `2026-11-25T16:00:${String(second).padStart(2, '0')}Z`
@@ -10,8 +10,8 @@ function event(second: number, message: string): LiveObject {
   return { apiVersion: 'v1', kind: 'Event', metadata, lastTimestamp, message }
 }
 
-const refused = (second: number, why: string): LiveObject =>
-  event(second, `Create Pod zk-0 in StatefulSet zk failed error: ${why}`)
+const refused = (second: number, message: string): LiveObject =>
+  event(second, `Create Pod zk-0 in StatefulSet zk failed error: ${message}`)
 const made = (second: number): LiveObject =>
   event(second, 'create Pod zk-0 in StatefulSet zk successful')
 
@@ -46,7 +46,7 @@ test('of a claim without a volume the newest warning counts', async () => {
     return { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, status: { phase } }
   }
   const claims = [claim('data-zk-0', 'Pending'), claim('data-zk-1', 'Bound')]
-  const found = await lookAtPending(kube, claims, [])
+  const found = await observePending(kube, claims, [])
   deepEqual([...found], [['data-zk-0', 'storageclass "nosuch" not found']])
 })
 
@@ -63,9 +63,9 @@ test('a kubelet warning explains a scheduled pod that does not start', async () 
     return { apiVersion: 'v1', kind: 'Pod', metadata, spec, status: { phase } }
   }
   const pods = [pod('zk-0', 'Pending', 'a'), pod('zk-1', 'Running', 'b'), pod('zk-2', 'Pending')]
-  const found = await lookAtPending(kube, [], pods)
+  const found = await observePending(kube, [], pods)
   deepEqual([...found], [['zk-0', attached]])
   const seen = readPod(pods[0]!, new Map([['zk', 1]]))!
   const more = { answer: undefined, isNodeClosed: undefined, nodeAddress: undefined }
-  equal(withWarnings({ ...seen, ...more }, found).trouble, attached)
+  equal(withWarnings({ ...seen, ...more }, found).problem, attached)
 })

@@ -65,7 +65,7 @@ async function eventsAbout(
 }
 
 /** Refusals of pods, for StatefulSets that lack pods. */
-export async function lookAtRefusals(
+export async function observeRefusals(
   kube: KubeApi,
   sets: readonly LiveObject[],
 ): Promise<ReadonlyMap<string, string>> {
@@ -77,7 +77,7 @@ export async function lookAtRefusals(
  * Why claims have no volume and scheduled pods do not start: the newest warning
  * about each, by name.
  */
-export async function lookAtPending(
+export async function observePending(
   kube: KubeApi,
   claims: readonly LiveObject[],
   pods: readonly LiveObject[],
@@ -121,12 +121,12 @@ function newestMessage(events: readonly LiveObject[]): string | undefined {
 
 /** Puts the claim's problem first. The scheduler's message about a missing volume says less. */
 export function withWarnings(pod: ObservedPod, pending: ReadonlyMap<string, string>): ObservedPod {
-  const troubles = (['data', 'log', 'data-log', 'datalog'] as const).flatMap(volume => {
+  const problems = (['data', 'log', 'data-log', 'datalog'] as const).flatMap(volume => {
     const claim = names.claim(volume, pod.name)
-    const why = pending.get(claim)
-    return why === undefined ? [] : [`claim ${claim}: ${why}`]
+    const message = pending.get(claim)
+    return message === undefined ? [] : [`claim ${claim}: ${message}`]
   })
-  const own = pod.trouble ?? pending.get(pod.name)
-  const all = [troubles, own ?? []].flat()
-  return all.length === 0 ? pod : { ...pod, trouble: all.join('; ') }
+  const own = pod.problem ?? pending.get(pod.name)
+  const all = [problems, own ?? []].flat()
+  return all.length === 0 ? pod : { ...pod, problem: all.join('; ') }
 }

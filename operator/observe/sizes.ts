@@ -2,7 +2,7 @@
 
 import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
-import type { ObservedClaim, ObservedSet } from '../ports/observed.ts'
+import type { ObservedClaim, ObservedStatefulSet } from '../ports/observed.ts'
 
 /**
  * Existing volumes keep their size. A volume never shrinks, so a default must not make it grow.
@@ -10,7 +10,7 @@ import type { ObservedClaim, ObservedSet } from '../ports/observed.ts'
  */
 export function withSizes(
   cluster: ZkCluster,
-  set: ObservedSet | undefined,
+  set: ObservedStatefulSet | undefined,
   claims: readonly ObservedClaim[],
 ): ZkCluster {
   const sizeOf = (volume: ObservedClaim['volume']): { readonly size?: string } => {

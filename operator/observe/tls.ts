@@ -52,7 +52,7 @@ function secretOf(pod: unknown, volume: string): string | undefined {
  * The keys of each Secret that the spec names or members use, by name. Missing
  * Secrets are left out.
  */
-export async function lookAtSecrets(
+export async function observeSecrets(
   kube: KubeApi,
   { meta: { namespace }, spec: { tls, kerberos } }: ZkCluster,
   sets: readonly LiveObject[],
@@ -84,7 +84,7 @@ export function withSecrets(pod: ObservedPod, secrets: ReadonlyMap<string, unkno
   if (missing === undefined || pod.isReady || pod.answer !== undefined) return pod
   return {
     ...pod,
-    trouble: [`Secret ${missing} does not exist`, pod.trouble ?? []].flat().join('; '),
+    problem: [`Secret ${missing} does not exist`, pod.problem ?? []].flat().join('; '),
   }
 }
 

@@ -54,21 +54,24 @@ export function adoptionKeys(observed: Observed): readonly ObjectKey[] {
 export const checkAdoptedClaims: Rule = world => {
   const { observed } = world
   if (!isAboutToAdopt(observed)) return undefined
-  const surplus = whyTooMany(observed)
+  const surplus = surplusClaimsProblem(observed)
   if (surplus !== undefined) return refused('ClaimInTheWay', surplus)
   if (observed.cluster.spec.adoptFrom === undefined) return undefined
-  const why =
-    whyUnlabelled(observed) ??
-    whyTooFew(observed) ??
-    whyEndangered(observed) ??
-    whyUnwritable(world)
-  if (why !== undefined) return refused('ClaimInTheWay', why)
-  const settings = whySettingsDiffer(observed)
+  const message =
+    claimLabelProblem(observed) ??
+    missingClaimsProblem(observed) ??
+    claimDeletionRisk(observed) ??
+    permissionProblem(world)
+  if (message !== undefined) return refused('ClaimInTheWay', message)
+  const settings = settingsMismatch(observed)
   return settings === undefined ? refuseMovedLog(world) : refused('SettingsDiffer', settings)
 }
 
 /** Any init container counts as the remedy. Members check the files again before they write. */
-function whyUnwritable({ observed: { cluster, predecessor }, desired }: World): string | undefined {
+function permissionProblem({
+  observed: { cluster, predecessor },
+  desired,
+}: World): string | undefined {
   const claim = predecessor?.claimWithFixedOwner
   if (predecessor === undefined || claim === undefined) return undefined
   const own = securityContext(desired.input)['runAsUser']
@@ -78,7 +81,7 @@ function whyUnwritable({ observed: { cluster, predecessor }, desired }: World): 
   return `${what}, not ${own}: see docs/operations/adopt.md#files-of-another-user`
 }
 
-function whySettingsDiffer({ cluster: { spec }, predecessor }: Observed): string | undefined {
+function settingsMismatch({ cluster: { spec }, predecessor }: Observed): string | undefined {
   if (predecessor === undefined) return undefined
   const isSettable = (key: string): boolean =>
     !REFUSED_CONFIG_KEYS.some(own => (own.endsWith('.') ? key.startsWith(own) : key === own))
@@ -97,8 +100,8 @@ function whySettingsDiffer({ cluster: { spec }, predecessor }: Observed): string
   return 'with auth, members enforce hard quotas, which Apache by default does not: set config.enforceQuota to "false" or "true"'
 }
 
-function whyUnlabelled({ cluster: { meta }, namesakes }: Observed): string | undefined {
-  const found = [...namesakes.values()].filter(each => each.kind === KINDS.claim.kind)
+function claimLabelProblem({ cluster: { meta }, sameNamed }: Observed): string | undefined {
+  const found = [...sameNamed.values()].filter(each => each.kind === KINDS.claim.kind)
   if (found.length === 0) return undefined
   const claims = found.map(each => each.name).join(' ')
   const way = `kubectl -n ${meta.namespace} label pvc ${claims} ${Label.cluster}=${meta.name}`
@@ -108,9 +111,9 @@ function whyUnlabelled({ cluster: { meta }, namesakes }: Observed): string | und
 const OLD_SIZE = 'set voters to the number of servers that the old ensemble has'
 
 /** The stale disk of a former server, or too few disks, could form a quorum without some writes. */
-function whyTooMany({ cluster, claims, namesakes }: Observed): string | undefined {
+function surplusClaimsProblem({ cluster, claims, sameNamed }: Observed): string | undefined {
   const { voters } = cluster.spec
-  const unlabelled = [...namesakes.values()].filter(each => each.kind === KINDS.claim.kind)
+  const unlabelled = [...sameNamed.values()].filter(each => each.kind === KINDS.claim.kind)
   const claim = [...unlabelled, ...claims]
     .map(({ name }) => name)
     .find(name => Number(name.split('-').at(-1)) >= voters)
@@ -119,7 +122,7 @@ function whyTooMany({ cluster, claims, namesakes }: Observed): string | undefine
   return `claim ${claim} exists, but voters is ${voters}: ${way}`
 }
 
-function whyTooFew({ cluster: { meta, spec }, claims }: Observed): string | undefined {
+function missingClaimsProblem({ cluster: { meta, spec }, claims }: Observed): string | undefined {
   const { length } = claims.filter(each => each.volume === 'data' && isAdopted(each))
   if (length >= quorumOf(spec.voters)) return undefined
   if (length > 0) {
@@ -132,7 +135,7 @@ function whyTooFew({ cluster: { meta, spec }, claims }: Observed): string | unde
 }
 
 /** The next steps of the user delete objects. None of them may take the claims along. */
-function whyEndangered({ cluster, claims }: Observed): string | undefined {
+function claimDeletionRisk({ cluster, claims }: Observed): string | undefined {
   const owned = claims.find(each => each.ownerUid !== undefined)
   if (owned !== undefined) {
     const way = 'set its persistentVolumeClaimRetentionPolicy.whenDeleted to Retain'
@@ -155,6 +158,6 @@ export function awaitOldEnsemble(
   if (observed.cluster.spec.adoptFrom === undefined || !isAboutToAdopt(observed)) return undefined
   const left = needed.filter(key => holderOf(observed, key) === 'other').map(shortKey)
   if (left.length === 0) return undefined
-  const why = `the claims can be adopted; members start when these are gone: ${listed(left)}`
-  return wait('OldEnsembleExists', why)
+  const message = `the claims can be adopted; members start when these are gone: ${listed(left)}`
+  return wait('OldEnsembleExists', message)
 }

@@ -46,8 +46,8 @@ const secretLacking: Rule = ({ observed: { cluster, logins } }) => {
   if (cluster.spec.auth === undefined) return undefined
   const secret = `Secret/${names.logins(cluster.meta.name)}`
   if (logins === undefined) return wait('AuthPending', `${secret} is not written yet`)
-  const why = `${secret} exists and does not belong to this cluster: spec.auth is not applied`
-  return logins.isForeign ? refused('NameTaken', why) : undefined
+  const message = `${secret} exists and does not belong to this cluster: spec.auth is not applied`
+  return logins.isForeign ? refused('NameTaken', message) : undefined
 }
 
 /** A new ensemble never runs without the log-ins that its spec asks for. */
@@ -65,8 +65,8 @@ export const reportAuth: Rule = world => {
       memberStage(each.auth),
     )
   if (step !== undefined || auth === undefined) return step
-  const { applied, trouble } = observed.logins ?? {}
-  if (trouble !== undefined) return refused('AuthFailed', trouble)
+  const { applied, problem } = observed.logins ?? {}
+  if (problem !== undefined) return refused('AuthFailed', problem)
   if (applied === contentHash(auth)) return undefined
   return wait('AuthPending', 'the passwords and ACLs of spec.auth are on their way to the members')
 }

@@ -44,7 +44,7 @@ function verdict({ replicas, connections, latencyMs, lowForSeconds, limits }: Lo
             connections: count,
             readLatencyMs: latencyMs,
             settings: undefined,
-            room: undefined,
+            space: undefined,
             refusal: undefined,
             setAside: [],
           }
@@ -66,7 +66,7 @@ function verdict({ replicas, connections, latencyMs, lowForSeconds, limits }: Lo
       image: undefined,
       restartedAt: undefined,
       restartAsked: undefined,
-      trouble: undefined,
+      problem: undefined,
       configMaps: [],
       memberTls: undefined,
       clientTls: undefined,
@@ -91,7 +91,7 @@ function verdict({ replicas, connections, latencyMs, lowForSeconds, limits }: Lo
     credentialsUid: undefined,
     startList: undefined,
     firstStartUntil: undefined,
-    namesakes: new Map(),
+    sameNamed: new Map(),
     committed: undefined,
   }
   const found = judge(observed, pool)

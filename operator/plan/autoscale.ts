@@ -13,11 +13,11 @@ export interface Verdict {
   readonly lowSinceMs: number | undefined
   readonly connections: number
   readonly readLatencyMs: number | undefined
-  readonly why: string
+  readonly message: string
 }
 
 /** Below this fraction of the limit, latency no longer prevents a scale-down. */
-const CALM = 0.5
+const LOW_LATENCY_SHARE = 0.5
 
 /** Undefined if the pool has no autoscaling. `status.autoscaling` is the only state. */
 export function judge(observed: Observed, pool: ZkObservers): Verdict | undefined {
@@ -38,24 +38,25 @@ export function judge(observed: Observed, pool: ZkObservers): Verdict | undefine
   const byConnections = Math.ceil(connections / limits.connectionsPerObserver)
   const latencyLimit = limits.readLatencyMs ?? Number.POSITIVE_INFINITY
   const isSlow = readLatencyMs !== undefined && readLatencyMs > latencyLimit
-  const isCalm = readLatencyMs === undefined || readLatencyMs <= latencyLimit * CALM
+  const isLatencyLow =
+    readLatencyMs === undefined || readLatencyMs <= latencyLimit * LOW_LATENCY_SHARE
   // Add no further observer for latency until the last one serves and its effect shows.
-  const byLatency = isSlow && isComplete ? now + 1 : isCalm ? 0 : now
+  const byLatency = isSlow && isComplete ? now + 1 : isLatencyLow ? 0 : now
   const wanted = clamp(Math.max(byConnections, byLatency))
   const facts = { wanted, connections, readLatencyMs }
   if (wanted > now) {
-    const why =
+    const message =
       byLatency > byConnections
         ? `reads take ${readLatencyMs} ms`
         : `${connections} connections, ${limits.connectionsPerObserver} for each`
-    return { ...facts, replicas: wanted, lowSinceMs: undefined, why }
+    return { ...facts, replicas: wanted, lowSinceMs: undefined, message }
   }
   if (now > limits.maxReplicas) {
-    return { ...facts, replicas: limits.maxReplicas, lowSinceMs: undefined, why: 'maxReplicas' }
+    return { ...facts, replicas: limits.maxReplicas, lowSinceMs: undefined, message: 'maxReplicas' }
   }
   // A pool with silent members gives no load to judge by.
   if (wanted === now || !isKnown) {
-    return { ...facts, replicas: now, lowSinceMs: undefined, why: 'enough' }
+    return { ...facts, replicas: now, lowSinceMs: undefined, message: 'enough' }
   }
   const since = parseTime(pool.status.autoscaling?.lowSince) ?? observed.nowMs
   const isLongEnough = observed.nowMs - since >= limits.scaleDownAfterSeconds * 1000
@@ -63,6 +64,6 @@ export function judge(observed: Observed, pool: ZkObservers): Verdict | undefine
     ...facts,
     replicas: isLongEnough ? now - 1 : now,
     lowSinceMs: isLongEnough ? observed.nowMs : since,
-    why: `${wanted} have sufficed for ${limits.scaleDownAfterSeconds} s`,
+    message: `${wanted} have sufficed for ${limits.scaleDownAfterSeconds} s`,
   }
 }

@@ -67,7 +67,11 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
     job !== undefined &&
     (isOtherState || objects === undefined || outdated(observed, [objects.job]).length > 0)
   ) {
-    return { step: 'remove', object: job, why: 'the restore begins again with the present spec' }
+    return {
+      step: 'remove',
+      object: job,
+      message: 'the restore begins again with the present spec',
+    }
   }
   if (job === undefined && backups.restore?.hasPod === true) {
     return wait('Restoring', 'the pod of an earlier restore stops')
@@ -75,16 +79,16 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
   if (claim?.isDeleting === true)
     return wait('ClaimDeleting', `claim ${claim.name} is being deleted`)
   if (claim !== undefined && isOtherState) {
-    return { step: 'deleteClaim', claim, why: `claim ${claim.name} was for another restore` }
+    return { step: 'deleteClaim', claim, message: `claim ${claim.name} was for another restore` }
   }
   if (wanted === undefined || objects === undefined) return undefined
   if (claim === undefined) {
     if (job !== undefined)
-      return { step: 'remove', object: job, why: 'the restore has lost its claim' }
+      return { step: 'remove', object: job, message: 'the restore has lost its claim' }
     return {
       step: 'apply',
       objects: [wanted.manifest],
-      why: 'the first voter starts from a backup',
+      message: 'the first voter starts from a backup',
     }
   }
   return applyOutdated(observed, [objects.account, objects.job]) ?? awaitJob(observed)
@@ -92,22 +96,22 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
 
 function awaitJob({ backups: { restore }, cluster }: Observed): Step | undefined {
   if (restore?.result !== undefined) return undefined
-  const trouble = restore?.trouble === undefined ? '' : `: ${restore.trouble}`
+  const problem = restore?.problem === undefined ? '' : `: ${restore.problem}`
   return restore?.hasFailed === true
-    ? refused('RestoreFailed', `the restore fails${trouble}`)
-    : wait('Restoring', `Job ${names.restore(cluster.meta.name)} restores the backup${trouble}`)
+    ? refused('RestoreFailed', `the restore fails${problem}`)
+    : wait('Restoring', `Job ${names.restore(cluster.meta.name)} restores the backup${problem}`)
 }
 
 /** It starts when the ensemble exists, so it never archives a creation that starts over. */
 export const archiver: Rule = ({ observed, desired }) => {
   const { name } = observed.cluster.meta
   const job = own(observed, KINDS.job, names.restore(name))
-  if (job !== undefined) return { step: 'remove', object: job, why: 'the restore is complete' }
+  if (job !== undefined) return { step: 'remove', object: job, message: 'the restore is complete' }
   if (desired.archiver.length > 0) return applyOutdated(observed, desired.archiver)
   const object = [KINDS.deployment, KINDS.configMap]
     .map(kind => own(observed, kind, names.archiver(name)))
     .find(found => found !== undefined)
-  return object && { step: 'remove', object, why: 'the spec no longer asks for backups' }
+  return object && { step: 'remove', object, message: 'the spec no longer asks for backups' }
 }
 
 /** The condition BackupHealthy. Only an archiver that says so makes it True. */
@@ -119,13 +123,13 @@ export function backupHealth(
   if (isStopping(observed)) {
     return { status: 'Unknown', reason: 'Stopped', message: 'spec.stopped is true' }
   }
-  const { answer, trouble, address } = backups.archiver ?? {}
+  const { answer, problem, address } = backups.archiver ?? {}
   if (answer !== undefined) {
     const { reason, message } = answer
     const status = reason === 'Archiving' ? 'True' : reason === 'Starting' ? 'Unknown' : 'False'
     return { status, reason, message }
   }
-  if (trouble !== undefined) return { status: 'False', reason: 'ArchiverDown', message: trouble }
+  if (problem !== undefined) return { status: 'False', reason: 'ArchiverDown', message: problem }
   const what = address === undefined ? 'does not run yet' : 'does not answer'
   return { status: 'Unknown', reason: 'ArchiverUnheard', message: `the archiver ${what}` }
 }

@@ -20,8 +20,8 @@ export const annotateClaims: Rule = ({ observed }) => {
   for (const claim of observed.claims) {
     const before = claim.annotations?.[Annotation.givenKeys]?.split(',') ?? []
     const gone = Object.fromEntries([...before, Annotation.givenKeys].map(key => [key, null]))
-    const why = `claim ${claim.name} gets the annotations of the spec`
-    const step = annotating(claim, { ...gone, ...wanted }, why)
+    const message = `claim ${claim.name} gets the annotations of the spec`
+    const step = annotating(claim, { ...gone, ...wanted }, message)
     if (step !== undefined) return step
   }
   return undefined
@@ -38,8 +38,8 @@ export const markMoves: Rule = ({ observed }) => {
     if (!isDue || isMoving(observed, claim)) continue
     // Earlier marks stay: during a move, the spec may change and return to the templates' class.
     const marks = [claim.annotations?.[Annotation.movesTo] ?? [], wantedClasses(observed)].flat()
-    const why = `claim ${claim.name} will be replaced: the StorageClass has changed`
-    const step = annotating(claim, { [Annotation.movesTo]: marks.join(' ') }, why)
+    const message = `claim ${claim.name} will be replaced: the StorageClass has changed`
+    const step = annotating(claim, { [Annotation.movesTo]: marks.join(' ') }, message)
     if (step !== undefined) return step
   }
   return undefined
@@ -54,12 +54,14 @@ function hasOtherClass({ cluster }: Observed, claim: ObservedClaim): boolean {
 function annotating(
   claim: ObservedClaim,
   annotations: Readonly<Record<string, string | null>>,
-  why: string,
+  message: string,
 ): Step | undefined {
   const isDone = Object.entries(annotations).every(
     ([key, value]) => (claim.annotations?.[key] ?? null) === value,
   )
-  return isDone || claim.isDeleting ? undefined : { step: 'annotateClaim', claim, annotations, why }
+  return isDone || claim.isDeleting
+    ? undefined
+    : { step: 'annotateClaim', claim, annotations, message }
 }
 
 /**
@@ -74,8 +76,13 @@ export const renewClaimTemplates: Rule = world => {
   if (!isTemplateOld(observed)) return undefined
   const isEarly = (annotateClaims(world) ?? markMoves(world)) !== undefined
   if (isEarly || hasOldTemplate(observed, desired)) return undefined
-  const why = `new claims need other settings: StatefulSet ${set.name} is recreated`
-  return { step: 'releasePods', set, present: desired.voterSet(set.replicas, set.claimSizes), why }
+  const message = `new claims need other settings: StatefulSet ${set.name} is recreated`
+  return {
+    step: 'releasePods',
+    set,
+    present: desired.voterSet(set.replicas, set.claimSizes),
+    message,
+  }
 }
 
 /** Whether the claim templates differ from the spec: in this field, or in any beside the size. */

@@ -11,24 +11,24 @@ import { podName } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { backupHealth } from './backups.ts'
 import { ageMs, lastCondition } from './clocks.ts'
+import { spaceShortage } from './disk-space.ts'
 import { type Finding, no, unknown, yes } from './finding.ts'
 import {
+  problemSuffix,
   quorumOf,
   servingLeader,
   syncedFollowers,
-  troubleText,
-  whyLeaderUnknown,
-  whyUnreachable,
+  unknownLeaderReason,
+  unreachableReason,
 } from './gate.ts'
-import { lackOfRoom } from './head-room.ts'
 import type { Plan } from './plan.ts'
 import { neededDecision, splitDecision } from './recover.ts'
 import { deletedClaims, isLate, lostDisks, lostText } from './repair.ts'
 import { sharedPlace } from './spread.ts'
 import { reasonOf, SETTLED } from './steps.ts'
 import { STOPPED_TEXT, stopFinding, whileStopped } from './stop.ts'
-import { secretTrouble } from './tls-secrets.ts'
-import { growthTrouble, isGrowing, smallClaims } from './volumes.ts'
+import { secretProblem } from './tls-secrets.ts'
+import { expansionProblem, isGrowing, smallClaims } from './volumes.ts'
 import {
   hasOldTemplate,
   isInitialized,
@@ -46,13 +46,13 @@ import {
 type Question = (observed: Observed, plan: Plan) => Finding
 
 /** The error of the last step; undefined: it succeeded. */
-export interface Trouble {
+export interface StepFailure {
   readonly reason: string
   readonly message: string
   /** The step was skipped, and the plan continued with another one. */
   readonly isSkipped?: boolean
   /** It normally ends by itself, so it counts only after the progress deadline. */
-  readonly isPassing?: boolean
+  readonly isTransient?: boolean
 }
 
 const OLD_TEMPLATE = 'the StatefulSet of the voters does not match the spec yet'
@@ -62,7 +62,7 @@ export function settledText(observed: Observed): string {
   if (isStopped(observed)) return STOPPED_TEXT
   const stale = observed.pods.filter(pod => isStale(observed, pod))
   return stale.length === 0
-    ? SETTLED.why
+    ? SETTLED.message
     : `members restart with the new configuration when you delete their pods: ${names(stale)}`
 }
 
@@ -70,22 +70,22 @@ export function settledText(observed: Observed): string {
 const QUESTIONS: Readonly<Record<string, Question>> = {
   Ready: (observed, { step, gate }) => {
     const isPaused = step.step === 'refused' && step.reason === 'Paused'
-    if (step.step !== 'settled' && !isPaused) return no(reasonOf(step), step.why)
-    if (!gate.isSettled) return no('NotSettled', gate.why)
+    if (step.step !== 'settled' && !isPaused) return no(reasonOf(step), step.message)
+    if (!gate.isSettled) return no('NotSettled', gate.message)
     // A paused operator must not trigger an alert.
     return isPaused
       ? yes(
           'Paused',
           'the ensemble serves clients; spec.paused is true, so the spec is not applied',
         )
-      : yes('Settled', observed.migration === undefined ? settledText(observed) : step.why)
+      : yes('Settled', observed.migration === undefined ? settledText(observed) : step.message)
   },
   QuorumAvailable: observed => {
     const leader = servingLeader(observed)
     if (leader !== undefined) return yes('LeaderServes', `${leader.name} leads`)
     const split = splitDecision(observed)
     if (split !== undefined) return no('TwoEnsembles', split)
-    const unreachable = whyLeaderUnknown(observed)
+    const unreachable = unknownLeaderReason(observed)
     if (unreachable !== undefined) return unknown('MembersUnheard', unreachable)
     if (!isInitialized(observed)) return unknown('Creating', 'the ensemble does not exist yet')
     return noLeader(observed)
@@ -146,7 +146,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   ScaleAllowed: (_observed, { gate }) =>
     gate.isSettled
       ? yes('Settled', 'members may be added and removed')
-      : no('NotSettled', gate.why),
+      : no('NotSettled', gate.message),
   UpgradeInProgress: (observed, { desired }) => {
     if (hasOldTemplate(observed, desired)) return unknown('TemplateOld', OLD_TEMPLATE)
     const unseen = unseenTemplate(observed)
@@ -160,7 +160,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     if (observed.cluster.spec.storage.ephemeral) {
       return no('Ephemeral', 'data is lost with the pods: storage.ephemeral is true')
     }
-    const stuck = growthTrouble(observed)
+    const stuck = expansionProblem(observed)
     if (stuck !== undefined) return no('VolumeNotGrown', stuck)
     const voters = voterSetOf(observed)?.replicas ?? 0
     const moving = observed.claims.filter(each => each.ordinal < voters && isMoving(observed, each))
@@ -175,9 +175,9 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     if (small.length > 0) {
       return no('TooSmall', `claims are smaller than the spec says: ${names(small)}`)
     }
-    const lacks = voterPods(observed).flatMap(pod => lackOfRoom(observed, pod) ?? [])
-    return lacks.length > 0
-      ? no('LittleRoom', listed(lacks))
+    const shortages = voterPods(observed).flatMap(pod => spaceShortage(observed, pod) ?? [])
+    return shortages.length > 0
+      ? no('LittleRoom', listed(shortages))
       : yes('Healthy', 'all claims have the size of the spec, and space for snapshots')
   },
   DataAtRisk: observed => {
@@ -208,31 +208,31 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   },
   MemoryShort: ({ pods }) => {
     // The leader knows which voter has the least memory.
-    const short = pods.filter(({ answer }) => answer?.memoryTrouble !== undefined)
+    const short = pods.filter(({ answer }) => answer?.memoryProblem !== undefined)
     const pod = short.find(({ answer }) => answer?.role === 'leader') ?? short[0]
     return pod === undefined
       ? no('EnoughMemory', 'no member refuses data or watches for lack of memory')
-      : yes('AtLimit', `${pod.name}: ${pod.answer?.memoryTrouble}; see docs/operations/memory.md`)
+      : yes('AtLimit', `${pod.name}: ${pod.answer?.memoryProblem}; see docs/operations/memory.md`)
   },
   Degraded: (observed, { step, desired, gate }) => {
     const split = splitDecision(observed)
     if (split !== undefined) return yes('TwoEnsembles', split)
     // Report a missing Secret at once, whatever else is in progress.
-    const secret = voterSetOf(observed) && secretTrouble(observed, desired)
+    const secret = voterSetOf(observed) && secretProblem(observed, desired)
     if (secret !== undefined) return yes('SecretMissing', secret)
-    if (step.step === 'refused' && step.reason !== 'Paused') return yes(step.reason, step.why)
-    const stuck = growthTrouble(observed)
+    if (step.step === 'refused' && step.reason !== 'Paused') return yes(step.reason, step.message)
+    const stuck = expansionProblem(observed)
     if (stuck !== undefined) return yes('VolumeNotGrown', stuck)
-    const unreachable = whyUnreachable(observed)
+    const unreachable = unreachableReason(observed)
     if (unreachable !== undefined && isUnreadyForLong(observed))
       return yes('MembersUnheard', unreachable)
     const first =
       voterPods(observed).find(pod => !pod.isReady && isLate(observed, pod)) ??
       observed.pods.find(pod => isCrashing(observed, pod))
     if (first !== undefined) {
-      return yes('MemberNotReady', `${first.name} does not become ready${troubleText(first)}`)
+      return yes('MemberNotReady', `${first.name} does not become ready${problemSuffix(first)}`)
     }
-    return absentMembers(observed) ?? (gate.isSettled ? ALL_WELL : no('NotSettled', gate.why))
+    return absentMembers(observed) ?? (gate.isSettled ? ALL_WELL : no('NotSettled', gate.message))
   },
   Paused: observed =>
     observed.cluster.spec.paused
@@ -270,9 +270,9 @@ function absentMembers(observed: Observed): Finding | undefined {
   }
   const away = observed.pods.filter(pod => !pod.isReady)
   if (away.length > 0) {
-    const troubles = away.flatMap(({ name, trouble }) => (trouble ? [`; ${name}: ${trouble}`] : []))
+    const problems = away.flatMap(({ name, problem }) => (problem ? [`; ${name}: ${problem}`] : []))
     const text = `${names(away)} may take ${update.progressDeadlineSeconds} s to become ready`
-    return no('MemberStarting', text + troubles.join(''))
+    return no('MemberStarting', text + problems.join(''))
   }
   const wanted = replicas ?? needed
   return pods < wanted ? no('MemberMissing', `${pods} of ${wanted} voters have a pod`) : undefined
@@ -308,7 +308,7 @@ const ELECTION_MS = 30_000
 function noLeader(observed: Observed): Finding {
   const text = `there is no leader: ${membersText(observed)}`
   const decision = neededDecision(observed)
-  if (decision !== undefined) return no(decision.reason, `${decision.why}; ${text}`)
+  if (decision !== undefined) return no(decision.reason, `${decision.message}; ${text}`)
   const before = lastCondition(observed, 'QuorumAvailable')
   const isLong = before?.status === 'False' && ageMs(observed, before) >= ELECTION_MS
   return no(isLong ? 'NoLeader' : 'Electing', text)
@@ -318,7 +318,7 @@ function noLeader(observed: Observed): Finding {
 function membersText(observed: Observed): string {
   const pods = voterPods(observed).map(pod => {
     const { answer } = pod
-    if (answer === undefined) return `${pod.name} does not answer${troubleText(pod)}`
+    if (answer === undefined) return `${pod.name} does not answer${problemSuffix(pod)}`
     return `${pod.name} ${answer.role}${answer.zxid < 0n ? '' : ` at ${hex(answer.zxid)}`}`
   })
   const set = voterSetOf(observed)
@@ -357,7 +357,7 @@ const MESSAGE_MAX = 4096
 export function findings(
   observed: Observed,
   plan: Plan,
-  trouble: Trouble | undefined,
+  failure: StepFailure | undefined,
 ): ReadonlyMap<string, Finding> {
   const found = new Map(
     Object.entries(QUESTIONS).map(([type, question]) => [type, question(observed, plan)] as const),
@@ -365,18 +365,18 @@ export function findings(
   for (const [type, finding] of whileStopped(observed, plan.step)) found.set(type, finding)
   const backup = backupHealth(observed)
   if (backup !== undefined) found.set('BackupHealthy', backup)
-  if (trouble !== undefined) {
-    found.set('Ready', no(trouble.reason, trouble.message))
-    if (trouble.isPassing === true && !isUnreadyForLong(observed)) return found
+  if (failure !== undefined) {
+    found.set('Ready', no(failure.reason, failure.message))
+    if (failure.isTransient === true && !isUnreadyForLong(observed)) return found
     // A skipped step may stay refused for long, and must not hide other problems. No failure hides
     // a split.
-    const isLesser = trouble.isSkipped === true || observed.split !== undefined
-    const other = isLesser ? found.get('Degraded') : undefined
+    const isSecondary = failure.isSkipped === true || observed.split !== undefined
+    const other = isSecondary ? found.get('Degraded') : undefined
     found.set(
       'Degraded',
       other?.status === 'True'
-        ? yes(other.reason, `${other.message}; ${trouble.message}`)
-        : yes(trouble.reason, trouble.message),
+        ? yes(other.reason, `${other.message}; ${failure.message}`)
+        : yes(failure.reason, failure.message),
     )
   }
   return found

@@ -6,7 +6,7 @@ import { shortKey } from '../api/manifest.ts'
 import { voterId } from '../desired/names.ts'
 import type { Observed } from '../ports/observed.ts'
 import { authRoundText } from './auth.ts'
-import { gate, troubleText } from './gate.ts'
+import { gate, problemSuffix } from './gate.ts'
 import { kerberosRoundText } from './kerberos.ts'
 import { roundText } from './member-tls.ts'
 import {
@@ -40,7 +40,7 @@ export const credentials: Rule = ({ observed }) =>
     : {
         step: 'createCredentials',
         isReplacement: voterSetOf(observed)?.controllerUid === observed.cluster.meta.uid,
-        why: 'creating the credentials for reconfigurations',
+        message: 'creating the credentials for reconfigurations',
       }
 
 /** The extras exist before the first member starts. Later, the rule `extras` updates them. */
@@ -57,8 +57,8 @@ export const extras: Rule = ({ observed, desired }) => {
     .map(key => observed.objects.get(shortKey(key)))
     .find(found => found?.controllerUid === uid)
   if (object === undefined) return undefined
-  const why = `the spec no longer asks for ${object.kind} ${object.name}`
-  return { step: 'remove', object, why }
+  const message = `the spec no longer asks for ${object.kind} ${object.name}`
+  return { step: 'remove', object, message }
 }
 
 /**
@@ -87,8 +87,8 @@ export const deleteUnboundClaims: Rule = ({ observed }) => {
   )
   if (claim === undefined) return undefined
   if (claim.isDeleting) return wait('ClaimDeleting', `claim ${claim.name} is being deleted`)
-  const why = `claim ${claim.name} never got a volume: it is created again from the present spec`
-  return { step: 'deleteClaim', claim, why }
+  const message = `claim ${claim.name} never got a volume: it is created again from the present spec`
+  return { step: 'deleteClaim', claim, message }
 }
 
 /**
@@ -130,8 +130,8 @@ export const voterSet: Rule = ({ observed, desired }) => {
       : Math.max(set.replicas || firstReplicas(observed), ...known)
   const wanted = [desired.voterSet(replicas, set?.claimSizes)]
   if (set !== undefined && set.replicas < replicas) {
-    const why = `StatefulSet ${set.name} was scaled to ${set.replicas}, but needs ${replicas}`
-    return { step: 'apply', objects: wanted, why }
+    const message = `StatefulSet ${set.name} was scaled to ${set.replicas}, but needs ${replicas}`
+    return { step: 'apply', objects: wanted, message }
   }
   const objects = outdated(observed, wanted)
   if (objects.length === 0) return undefined
@@ -141,11 +141,11 @@ export const voterSet: Rule = ({ observed, desired }) => {
     roundText(set?.memberTls, memberTls) +
     kerberosRoundText(set?.kerberos, kerberos) +
     authRoundText(set?.auth, auth)
-  const why =
+  const message =
     set === undefined
       ? `${first} ${replicas} voters`
       : `applying the new template of the voters${round}`
-  return { step: 'apply', objects, why }
+  return { step: 'apply', objects, message }
 }
 
 /**
@@ -199,30 +199,30 @@ export const firstQuorum: Rule = ({ observed }) => {
     pod => !pod.isReady && !pod.isTerminating && !pod.isBeingRestored && isStale(observed, pod),
   )
   if (broken !== undefined) {
-    const why = `${broken.name} is not ready and older than the spec`
-    return { step: 'restartPod', pod: broken, reason: 'Unready', why }
+    const message = `${broken.name} is not ready and older than the spec`
+    return { step: 'restartPod', pod: broken, reason: 'Unready', message }
   }
   const missing = neverStarted(observed)
   const open = gate(observed, missing)
   if (!open.isSettled) {
     const refusal = refusedPod(observed, set)
     if (refusal !== undefined) return refused('MemberRefused', refusal)
-    const troubled = voterPods(observed).find(pod => pod.trouble !== undefined)
-    const trouble = troubled === undefined ? '' : `; ${troubled.name}${troubleText(troubled)}`
-    return wait('Creating', `waiting for the first quorum: ${open.why}${trouble}`)
+    const failing = voterPods(observed).find(pod => pod.problem !== undefined)
+    const problem = failing === undefined ? '' : `; ${failing.name}${problemSuffix(failing)}`
+    return wait('Creating', `waiting for the first quorum: ${open.message}${problem}`)
   }
   const left = observed.claims.filter(
     claim => claim.ordinal >= set.replicas && claim.leftAt === undefined,
   )
   if (left.length > 0) {
-    const why = 'marking the disks of an earlier creation as outdated'
-    return { step: 'markLeft', claims: left, version: open.committed.version, why }
+    const message = 'marking the disks of an earlier creation as outdated'
+    return { step: 'markLeft', claims: left, version: open.committed.version, message }
   }
   const claims = observed.claims.filter(
     claim => claim.ordinal < set.replicas && !missing.has(claim.id),
   )
-  const why = 'the ensemble exists: from now on, no member votes with an empty disk'
-  return { step: 'markInitialized', claims, set, why }
+  const message = 'the ensemble exists: from now on, no member votes with an empty disk'
+  return { step: 'markInitialized', claims, set, message }
 }
 
 /** Voters that the spec no longer asks for and that never started. */
@@ -238,8 +238,8 @@ function neverStarted(observed: Observed): ReadonlySet<PeerId> {
 export const markSet: Rule = ({ observed }) => {
   const set = voterSetOf(observed)
   if (set === undefined || set.isMarkedInitialized) return undefined
-  const why = `StatefulSet ${set.name} lacks the mark that the ensemble exists`
-  return { step: 'markInitialized', claims: [], set, why }
+  const message = `StatefulSet ${set.name} lacks the mark that the ensemble exists`
+  return { step: 'markInitialized', claims: [], set, message }
 }
 
 /** Clients get access once the ensemble exists. */
@@ -250,5 +250,5 @@ export const admitClients: Rule = ({ observed, desired }) => {
   const short = observed.pools.find(pool => pool.ownerUid === meta.uid)?.meta
   if (spec.observers !== undefined || short === undefined || short.isDeleting) return undefined
   const object = observed.objects.get(`ZkObservers/${short.name}`)
-  return object && { step: 'remove', object, why: 'the spec no longer asks for observers' }
+  return object && { step: 'remove', object, message: 'the spec no longer asks for observers' }
 }

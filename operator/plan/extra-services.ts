@@ -10,13 +10,13 @@ export const extraServices: Rule = ({ observed, desired }) => {
   const objects = wanted.filter(service => needsTakeover(observed, service))
   if (objects.length > 0) {
     const names = objects.map(({ metadata }) => `Service ${metadata.name}`).join(', ')
-    return { step: 'apply', objects, why: `leading ${names} to the members` }
+    return { step: 'apply', objects, message: `leading ${names} to the members` }
   }
   for (const [name, { isExtra }] of observed.services) {
     if (!isExtra || wanted.some(({ metadata }) => metadata.name === name)) continue
     const object = observed.objects.get(`Service/${name}`)
     if (object?.controllerUid !== observed.cluster.meta.uid) continue
-    return { step: 'remove', object, why: `the spec no longer asks for Service ${name}` }
+    return { step: 'remove', object, message: `the spec no longer asks for Service ${name}` }
   }
   return applyOutdated(observed, wanted)
 }

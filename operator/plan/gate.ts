@@ -25,7 +25,7 @@ export interface OpenGate {
   readonly voters: readonly PeerId[]
 }
 
-export type Gate = OpenGate | { readonly isSettled: false; readonly why: string }
+export type Gate = OpenGate | { readonly isSettled: false; readonly message: string }
 
 /** A member that says that it is the leader. */
 export type Leader = ObservedMember & {
@@ -46,7 +46,7 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
   const split = splitText(observed)
   if (split !== undefined) return closed(split)
   const leader = servingLeader(observed)
-  if (leader === undefined) return closed(whyNoLeader(observed))
+  if (leader === undefined) return closed(noLeaderReason(observed))
   if (committed === undefined) return closed(`the configuration of ${leader.name} is unknown`)
   const { lastSeenConfig = committed.version } = leader.answer
   if (lastSeenConfig > committed.version) {
@@ -55,8 +55,8 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
   const voters = votersOf(committed).map(each => each.id)
   for (const id of voters) {
     if (without.has(id)) continue
-    const why = whyNotSettled(observed, id, leader, committed)
-    if (why !== undefined) return closed(why)
+    const message = unsettledReason(observed, id, leader, committed)
+    if (message !== undefined) return closed(message)
   }
   const others = voters.filter(id => id !== leader.id && !without.has(id)).length
   const synced = syncedFollowers(observed, leader)
@@ -105,7 +105,7 @@ export function quorumOf(voters: number): number {
  * Pods are ready, so their members serve, but the operator cannot reach them. Undefined if that
  * is not the case.
  */
-export function whyUnreachable({ pods }: Observed): string | undefined {
+export function unreachableReason({ pods }: Observed): string | undefined {
   const voters = pods.filter(pod => pod.isVoter)
   const isClosed = voters.some(pod => pod.isReady) && voters.every(pod => pod.answer === undefined)
   if (!isClosed) return undefined
@@ -115,7 +115,7 @@ export function whyUnreachable({ pods }: Observed): string | undefined {
 }
 
 /** No member says that it leads, but one that did not answer may. Undefined if none can. */
-export function whyLeaderUnknown(observed: Observed): string | undefined {
+export function unknownLeaderReason(observed: Observed): string | undefined {
   const voters = allMembers(observed).filter(each => each.old !== undefined || each.isVoter)
   if (voters.some(({ answer }) => answer?.role === 'leader')) return undefined
   const silent = voters.filter(({ answer }) => answer === undefined)
@@ -124,11 +124,11 @@ export function whyLeaderUnknown(observed: Observed): string | undefined {
   const names = silent.map(each => each.name).join(', ')
   const mayLead = silent.length > 0 && (isFollowed || areQuorum)
   const unknown = mayLead ? `the leader is unknown: ${names} did not answer in time` : undefined
-  return whyUnreachable(observed) ?? unknown
+  return unreachableReason(observed) ?? unknown
 }
 
-function whyNoLeader(observed: Observed): string {
-  const unreachable = whyLeaderUnknown(observed)
+function noLeaderReason(observed: Observed): string {
+  const unreachable = unknownLeaderReason(observed)
   if (unreachable !== undefined) return unreachable
   const leaders = allMembers(observed).filter(pod => pod.answer?.role === 'leader')
   return leaders.length > 1
@@ -136,7 +136,7 @@ function whyNoLeader(observed: Observed): string {
     : 'there is no leader'
 }
 
-function whyNotSettled(
+function unsettledReason(
   observed: Observed,
   id: PeerId,
   leader: Leader,
@@ -147,9 +147,9 @@ function whyNotSettled(
   )
   if (pod === undefined) return `voter ${id} has no pod`
   if (pod.old === undefined && pod.isTerminating)
-    return `${pod.name} is stopping${troubleText(pod)}`
+    return `${pod.name} is stopping${problemSuffix(pod)}`
   const { answer } = pod
-  if (answer === undefined) return `${pod.name} does not answer${troubleText(pod)}`
+  if (answer === undefined) return `${pod.name} does not answer${problemSuffix(pod)}`
   if (!answer.isServing) return `${pod.name} does not serve yet`
   if (!pod.isReady) return `${pod.name} is not ready`
   if (!answer.isVoting) return `${pod.name} has not committed a configuration in which it votes yet`
@@ -168,8 +168,8 @@ function hasSame(text: string | undefined, committed: Membership): boolean {
 }
 
 /** The reason why a pod does not run, after a colon. */
-export function troubleText(pod: ObservedMember): string {
-  return pod.trouble === undefined ? '' : `: ${pod.trouble}`
+export function problemSuffix(pod: ObservedMember): string {
+  return pod.problem === undefined ? '' : `: ${pod.problem}`
 }
 
 function tickMs(observed: Observed): number {
@@ -178,6 +178,6 @@ function tickMs(observed: Observed): number {
   return Number.isFinite(configured) && configured > 0 ? configured : tickTime
 }
 
-function closed(why: string): Gate {
-  return { isSettled: false, why }
+function closed(message: string): Gate {
+  return { isSettled: false, message }
 }

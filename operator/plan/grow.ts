@@ -6,8 +6,8 @@ import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import { isBehind } from '../ports/lag.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { isFresh } from './clocks.ts'
+import { spaceShortage } from './disk-space.ts'
 import type { Leader } from './gate.ts'
-import { lackOfRoom } from './head-room.ts'
 import { isUnmarked } from './repair.ts'
 import { claimsOf, joinerOf, type Rule, reconfig, voterSetOf, wait } from './world.ts'
 
@@ -20,10 +20,10 @@ export const join: Rule = ({ observed, desired, gate }) => {
   const joiner = joinerOf(observed)
   if (joiner === undefined || !gate.isSettled) return undefined
   const { leader, voters } = gate
-  const why = whyNotSynced(observed, joiner, leader)
-  if (why !== undefined) return wait('MemberSyncing', why)
+  const message = unsyncedReason(observed, joiner, leader)
+  if (message !== undefined) return wait('MemberSyncing', message)
   // Other rules may free disk space. The last rule, `reportLittleRoom`, reports if there is none.
-  if (lackOfRoom(observed, joiner) !== undefined) return undefined
+  if (spaceShortage(observed, joiner) !== undefined) return undefined
   const claims = claimsOf(observed, joiner.ordinal)
   if (claims.length < claimedVolumes(observed.cluster.spec).length) {
     return wait('ClaimMissing', `some claims of ${joiner.name} do not exist yet`)
@@ -34,7 +34,7 @@ export const join: Rule = ({ observed, desired, gate }) => {
       step: 'markInitialized',
       claims: unmarked,
       set: undefined,
-      why: `${joiner.name} has synced: its disk holds data of the ensemble`,
+      message: `${joiner.name} has synced: its disk holds data of the ensemble`,
     }
   }
   const host = `${joiner.name}.${memberDomain(desired.input)}`
@@ -44,7 +44,7 @@ export const join: Rule = ({ observed, desired, gate }) => {
 }
 
 /** Both must confirm it: the member itself, and the leader, unless that is an old one. */
-function whyNotSynced(observed: Observed, pod: ObservedPod, leader: Leader): string | undefined {
+function unsyncedReason(observed: Observed, pod: ObservedPod, leader: Leader): string | undefined {
   const { name, answer } = pod
   if (answer?.isServing !== true) return `${name} is not synced yet`
   if (isBehind(answer, leader.answer)) return `${name} lacks transactions of ${leader.name}`
@@ -70,5 +70,5 @@ export const grow: Rule = ({ observed, desired, gate }) => {
     return wait('ClaimDeleting', `the old claim of ${name} is still being deleted`)
   }
   const objects = [desired.voterSet(next + 1, set.claimSizes)]
-  return { step: 'apply', objects, why: `starting ${name}, which joins without a vote first` }
+  return { step: 'apply', objects, message: `starting ${name}, which joins without a vote first` }
 }

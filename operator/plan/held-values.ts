@@ -2,7 +2,7 @@
  * Values of the spec that the operator does not apply, because members would not start with them or
  * would be downgraded. Members keep the present value, and these rules only report it.
  */
-import { whyNoStart } from '../desired/config-keys.ts'
+import { startupProblem } from '../desired/config-keys.ts'
 import { wantedImage } from '../desired/pod.ts'
 import { zooCfg } from '../desired/zoo-cfg.ts'
 import { type Rule, refused } from './world.ts'
@@ -10,9 +10,9 @@ import { type Rule, refused } from './world.ts'
 /** The present configuration stays in desired/config-map.ts. */
 export const configRefused: Rule = ({ desired: { input } }) => {
   const { memberTls, kerberos } = input.facts
-  const why = whyNoStart(zooCfg(input.cluster.spec, memberTls, kerberos), input)
-  if (why === undefined) return undefined
-  return refused('ConfigInvalid', `members refuse spec.config: ${why}`)
+  const message = startupProblem(zooCfg(input.cluster.spec, memberTls, kerberos), input)
+  if (message === undefined) return undefined
+  return refused('ConfigInvalid', `members refuse spec.config: ${message}`)
 }
 
 /** The present image comes from plan/facts.ts. */

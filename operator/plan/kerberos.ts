@@ -8,7 +8,7 @@ import {
   setupsInUse,
   waitForOldObservers,
 } from './member-tls.ts'
-import { keytabSecrets, lackOf } from './tls-secrets.ts'
+import { keytabSecrets, missingSecret } from './tls-secrets.ts'
 import type { Rule } from './world.ts'
 
 const OFF: Rank = 0
@@ -25,7 +25,7 @@ export function kerberosOf(observed: Observed): KerberosSetup | undefined {
   const seen = setups.flatMap(each => each.kerberos ?? [])
   const used = seen.find(each => each.members !== undefined) ?? seen[0]
   const isNew = isNewEnsemble(observed)
-  const isHeld = !isNew && lackOf(observed, keytabSecrets(spec)) !== undefined
+  const isHeld = !isNew && missingSecret(observed, keytabSecrets(spec)) !== undefined
   const wanted = isHeld ? setups[0]?.kerberos : spec
   const principal = (isNew ? wanted : used)?.members?.principal ?? wanted?.members?.principal
   // To change the principal, members first stop using the old one, with the old keytab.

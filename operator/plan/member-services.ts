@@ -19,7 +19,7 @@ export const memberServices: Rule = ({ observed, desired }) => {
     const { kind, name, controllerUid } = object
     if (kind !== 'Service' || kept.has(name) || !isMemberService(observed, name)) continue
     if (controllerUid === undefined || !owners.has(controllerUid)) continue
-    return { step: 'remove', object, why: `the spec no longer asks for Service ${name}` }
+    return { step: 'remove', object, message: `the spec no longer asks for Service ${name}` }
   }
   return undefined
 }

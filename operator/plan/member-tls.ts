@@ -5,9 +5,9 @@
 import { MEMBER_TLS_STAGES, type MemberTls } from '../api/member-tls.ts'
 import type { Facts } from '../desired/settings.ts'
 import { tlsSecrets } from '../desired/tls.ts'
-import type { Observed, ObservedSet, PodSetup } from '../ports/observed.ts'
+import type { Observed, ObservedStatefulSet, PodSetup } from '../ports/observed.ts'
 import { gate } from './gate.ts'
-import { lackOf } from './tls-secrets.ts'
+import { missingSecret } from './tls-secrets.ts'
 import { isInitialized, type Rule, refused, voterSetOf } from './world.ts'
 
 /** A stage as a number; 0 is plaintext. Adjacent stages understand each other. */
@@ -54,7 +54,7 @@ export function rankAfter(observed: Observed, rank: (setup: PodSetup) => Rank, g
 }
 
 /** A pool without pods does not count: its template is replaced before it gets any. */
-function setsInUse(observed: Observed): readonly ObservedSet[] {
+function setsInUse(observed: Observed): readonly ObservedStatefulSet[] {
   const voters = voterSetOf(observed)
   return [...observed.sets.values()].filter(set => set === voters || set.replicas > 0)
 }
@@ -75,7 +75,7 @@ function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
 function goalOf(observed: Observed, isPlaintextSpoken: boolean, secretName: string): Rank {
   const members = observed.cluster.spec.tls?.members
   if (members === undefined) return PLAINTEXT
-  const isMissing = lackOf(observed, tlsSecrets({ members })) !== undefined
+  const isMissing = missingSecret(observed, tlsSecrets({ members })) !== undefined
   if (isMissing) return isPlaintextSpoken ? PLAINTEXT : REQUIRED
   return members.secretName === secretName ? REQUIRED : PLAINTEXT
 }
@@ -119,8 +119,8 @@ export function waitForOldObservers(
     set => set !== voters && set.controllerUid === undefined && stageOf(set) !== stageOf(facts),
   )
   if (left === undefined) return undefined
-  const why = `StatefulSet ${left.name}, which has no ZkObservers: delete it, or create them again`
-  return refused('ObserversLeft', `${stageText}; the change waits for ${why}`)
+  const message = `StatefulSet ${left.name}, which has no ZkObservers: delete it, or create them again`
+  return refused('ObserversLeft', `${stageText}; the change waits for ${message}`)
 }
 
 /** Moves one stage further once all members have reached the same stage and are settled. */

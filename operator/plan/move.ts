@@ -32,13 +32,13 @@ export const beginMove: Rule = ({ observed, gate }) => {
   const { leader } = gate
   const follower = due.find(pod => pod.id !== leader.id)
   if (follower !== undefined) {
-    const why = `${follower.name} moves to new claims: it leaves the configuration first`
-    return reconfig(gate, { leaving: [follower.id] }, why)
+    const message = `${follower.name} moves to new claims: it leaves the configuration first`
+    return reconfig(gate, { leaving: [follower.id] }, message)
   }
   if (leader.old !== undefined) return undefined
   const to = successorOf(observed, leader)?.id
-  const why = `${leader.name} leads and moves to new claims last: it hands leadership over`
-  return { step: 'passLead', from: leader, to, thenRestart: false, why }
+  const message = `${leader.name} leads and moves to new claims last: it hands leadership over`
+  return { step: 'passLead', from: leader, to, thenRestart: false, message }
 }
 
 /**
@@ -54,20 +54,25 @@ export const finishMove: Rule = ({ observed, gate }) => {
     const old = canMove(observed) ? oldClaims(observed, ordinal) : []
     const unmarked = old.filter(claim => claim.leftAt === undefined)
     if (unmarked.length > 0) {
-      const why = `marking ${listed(unmarked.map(claim => claim.name))} as outdated`
-      return { step: 'markLeft', claims: unmarked, version: gate.committed.version, why }
+      const message = `marking ${listed(unmarked.map(claim => claim.name))} as outdated`
+      return { step: 'markLeft', claims: unmarked, version: gate.committed.version, message }
     }
     const claim = old.find(each => each.volume === 'log') ?? old[0]
     if (claim !== undefined) {
-      const why = `claim ${claim.name} is replaced: the StorageClass has changed`
-      return { step: 'deleteClaim', claim, why }
+      const message = `claim ${claim.name} is replaced: the StorageClass has changed`
+      return { step: 'deleteClaim', claim, message }
     }
     // A deletion cannot be undone, so this continues after another change of the spec.
     const going = all.find(each => each.isDeleting && each.annotations?.[Annotation.movesTo])
     if (going === undefined) continue
     const pod = voterPods(observed).find(each => each.ordinal === ordinal && !each.isTerminating)
     if (pod === undefined) return wait('Moving', `claim ${going.name} is being deleted`)
-    return { step: 'restartPod', pod, reason: 'Moved', why: `${pod.name} starts with new claims` }
+    return {
+      step: 'restartPod',
+      pod,
+      reason: 'Moved',
+      message: `${pod.name} starts with new claims`,
+    }
   }
   return undefined
 }
@@ -77,8 +82,11 @@ export const reportHeldMove: Rule = ({ observed }) => {
   const { missingClass, cluster } = observed
   const due = voterPods(observed).filter(pod => oldClaims(observed, pod.ordinal).length > 0)
   if (due.length === 0) return undefined
-  const held = (why: string): ReturnType<Rule> =>
-    refused('MoveRefused', `${listed(due.map(pod => pod.name))} cannot move to new claims: ${why}`)
+  const held = (message: string): ReturnType<Rule> =>
+    refused(
+      'MoveRefused',
+      `${listed(due.map(pod => pod.name))} cannot move to new claims: ${message}`,
+    )
   if (missingClass !== undefined) return held(`StorageClass ${missingClass} does not exist`)
   if (cluster.spec.update.strategy === 'OnDelete') return held('expected update.strategy: Rolling')
   return cluster.spec.voters < VOTERS_LEAST

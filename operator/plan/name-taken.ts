@@ -22,7 +22,7 @@ import {
 
 export const nameTaken: Rule = ({ observed, desired }) => {
   const isRunning = isInitialized(observed) && hasMembers(observed)
-  const keys = isRunning ? vitalKeys(observed, desired) : neededKeys(observed, desired)
+  const keys = isRunning ? requiredKeys(observed, desired) : neededKeys(observed, desired)
   return awaitOldEnsemble(observed, keys) ?? reportTaken(observed, keys, 'nothing is changed')
 }
 
@@ -45,8 +45,8 @@ function reportTaken(
   }
   const left = keys.find(key => holderOf(observed, key) === 'earlier')
   if (left === undefined) return undefined
-  const why = `${shortKey(left)} is being deleted with an earlier cluster or pool of this name`
-  return wait('ObjectDeleting', why)
+  const message = `${shortKey(left)} is being deleted with an earlier cluster or pool of this name`
+  return wait('ObjectDeleting', message)
 }
 
 /** All objects that the operator applies. StatefulSets have their present size. */
@@ -74,14 +74,14 @@ export function neededKeys(observed: Observed, desired: Desired): readonly Objec
     restore === undefined || hasMembers(observed) ? [] : [restore.account, restore.job]
   const keys = [
     ...[...allObjects(observed, desired), ...restoring].map(keyOf),
-    ...vitalKeys(observed, desired),
+    ...requiredKeys(observed, desired),
     ...adoptionKeys(observed),
   ]
   return [...new Map(keys.map(key => [shortKey(key), key])).values()]
 }
 
 /** The keys of objects without which no voter starts. */
-function vitalKeys(observed: Observed, desired: Desired): readonly ObjectKey[] {
+function requiredKeys(observed: Observed, desired: Desired): readonly ObjectKey[] {
   const { meta, spec } = observed.cluster
   const { namespace } = meta
   const set = names.voters(meta.name)
@@ -93,7 +93,7 @@ function vitalKeys(observed: Observed, desired: Desired): readonly ObjectKey[] {
   const known = new Set(observed.claims.map(claim => claim.name))
   return [
     ...desired.foundation.map(keyOf),
-    { ...KINDS.set, namespace, name: set },
+    { ...KINDS.statefulSet, namespace, name: set },
     { ...KINDS.secret, namespace, name: names.secret(meta.name) },
     ...claims.filter(name => !known.has(name)).map(name => ({ ...KINDS.claim, namespace, name })),
   ]

@@ -7,7 +7,7 @@ import { isPoolId, memberDomain, names, podName, voterId } from '../desired/name
 import { serverLine } from '../desired/zoo-cfg.ts'
 import type { Observed } from '../ports/observed.ts'
 import { judge } from './autoscale.ts'
-import { troubleText } from './gate.ts'
+import { problemSuffix } from './gate.ts'
 import { isLate } from './repair.ts'
 import {
   applicable,
@@ -33,7 +33,7 @@ export const autoscale: Rule = ({ observed }) => {
       uid: resource.meta.uid,
       resourceVersion: resource.meta.resourceVersion,
       replicas: verdict.replicas,
-      why: `scaling observers ${resource.meta.name} to ${verdict.replicas}: ${verdict.why}`,
+      message: `scaling observers ${resource.meta.name} to ${verdict.replicas}: ${verdict.message}`,
     }
   }
   return undefined
@@ -65,7 +65,7 @@ export const pools: Rule = ({ observed, desired }) => {
         : `scaling observers ${name} from ${set?.replicas ?? 0} to ${replicas}`,
     )
   }
-  return all.length === 0 ? undefined : { step: 'apply', objects: all, why: listed(whys) }
+  return all.length === 0 ? undefined : { step: 'apply', objects: all, message: listed(whys) }
 }
 
 /** Observers that the configuration lists leave it before their pods are removed. */
@@ -117,8 +117,8 @@ export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
     })
     .map(member => member.id)
   if (leaving.length > 0) {
-    const why = `removing observers ${listed(leaving.map(String))} from the configuration`
-    return reconfig(gate, { leaving }, why)
+    const message = `removing observers ${listed(leaving.map(String))} from the configuration`
+    return reconfig(gate, { leaving }, message)
   }
   if (joining.length === 0) return undefined
   const who = joining.map(line => line.slice('server.'.length, line.indexOf('=')))
@@ -145,7 +145,7 @@ export const observersReady: Rule = ({ observed, desired }) => {
       ? wait('ObserversStarting', count)
       : refused(
           'ObserverNotReady',
-          `${count}: ${late.name} does not become ready${troubleText(late)}`,
+          `${count}: ${late.name} does not become ready${problemSuffix(late)}`,
         )
   }
   return undefined

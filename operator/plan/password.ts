@@ -10,7 +10,7 @@ import { type Rule, refused } from './world.ts'
 
 /** For rules that send requests to the leader. Until it knows the password, `roll` restarts it. */
 export function whenPasswordKnown(rule: Rule): Rule {
-  return world => (whyUnknown(world.observed) === undefined ? rule(world) : undefined)
+  return world => (unknownPasswordReason(world.observed) === undefined ? rule(world) : undefined)
 }
 
 /**
@@ -19,13 +19,14 @@ export function whenPasswordKnown(rule: Rule): Rule {
  * an administrator decides when to restart it.
  */
 export const passwordNeeded: Rule = ({ observed }) => {
-  const why = whyUnknown(observed)
-  if (why === undefined) return undefined
+  const message = unknownPasswordReason(observed)
+  if (message === undefined) return undefined
   const [lost] = lostDisks(observed)
-  if (lost !== undefined) return refused('PasswordUnknown', `${lost.name} lost its disk; ${why}`)
+  if (lost !== undefined)
+    return refused('PasswordUnknown', `${lost.name} lost its disk; ${message}`)
   const dead = victim(observed)
   if (dead === undefined || ('isReady' in dead && !isStuck(observed, dead))) return undefined
-  return refused('PasswordUnknown', `${dead.name} is to be removed, and is not ready; ${why}`)
+  return refused('PasswordUnknown', `${dead.name} is to be removed, and is not ready; ${message}`)
 }
 
 function isStuck(observed: Observed, pod: Parameters<typeof isLate>[1]): boolean {
@@ -34,11 +35,11 @@ function isStuck(observed: Observed, pod: Parameters<typeof isLate>[1]): boolean
 
 /** Runs after `roll`, for clusters where only administrators restart members. */
 export const passwordUnknown: Rule = ({ observed }) => {
-  const why = whyUnknown(observed)
-  return why === undefined ? undefined : refused('PasswordUnknown', why)
+  const message = unknownPasswordReason(observed)
+  return message === undefined ? undefined : refused('PasswordUnknown', message)
 }
 
-function whyUnknown(observed: Observed): string | undefined {
+function unknownPasswordReason(observed: Observed): string | undefined {
   const leader = servingLeader(observed)
   // An old leader has a log-in of its own.
   if (leader === undefined || leader.old !== undefined) return undefined

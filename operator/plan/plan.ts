@@ -21,10 +21,10 @@ import {
   refuseMovedLog,
   voterSet,
 } from './create.ts'
+import { reportLittleRoom } from './disk-space.ts'
 import { extraServices, reportForeignServices } from './extra-services.ts'
 import { type Gate, gate } from './gate.ts'
 import { grow, join } from './grow.ts'
-import { reportLittleRoom } from './head-room.ts'
 import { configRefused, downgrade } from './held-values.ts'
 import { reportObserversWithoutKerberos } from './kerberos.ts'
 import { memberServices } from './member-services.ts'
@@ -229,6 +229,6 @@ function withEdits(observed: Observed, step: Step): Step {
   const edited = editedObjects(observed, step.objects)
   if (edited.length === 0) return checked
   const what = edited.map(({ kind, name }) => `${kind} ${name}`)
-  const why = `changes to ${listed(what)} are undone: the ZkCluster decides`
-  return { ...checked, edited, why }
+  const message = `changes to ${listed(what)} are undone: the ZkCluster decides`
+  return { ...checked, edited, message }
 }

@@ -14,7 +14,7 @@ export const prune: Rule = ({ observed, desired }) => {
   for (const object of observed.objects.values()) {
     if (object.kind !== 'ConfigMap' || !object.name.startsWith(prefix)) continue
     if (used.has(object.name) || object.controllerUid !== observed.cluster.meta.uid) continue
-    return { step: 'remove', object, why: `ConfigMap ${object.name} is not used any more` }
+    return { step: 'remove', object, message: `ConfigMap ${object.name} is not used any more` }
   }
   return undefined
 }

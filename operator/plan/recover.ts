@@ -47,8 +47,8 @@ export const recover: Rule = ({ observed }) => {
   if (member === undefined) return undefined
   const voters = isServing(member) ? undefined : votersAfter(member, all)
   const left = voters === undefined ? '' : `; voters that remain: ${voters.length}`
-  const why = `spec.recover: the ensemble continues with the data of ${diskText(named)}${left}`
-  return { step: 'recover', member, voters, token: member.disk.token, why }
+  const message = `spec.recover: the ensemble continues with the data of ${diskText(named)}${left}`
+  return { step: 'recover', member, voters, token: member.disk.token, message }
 }
 
 /**
@@ -65,8 +65,8 @@ function votersAfter(member: Candidate, all: readonly Candidate[]): readonly Pee
 
 /** In a split no member is restarted or removed: it may hold the data that will be chosen. */
 export const holdSplit: Rule = ({ observed }) => {
-  const why = splitDecision(observed)
-  return why === undefined ? undefined : refused(TWO_ENSEMBLES, why)
+  const message = splitDecision(observed)
+  return message === undefined ? undefined : refused(TWO_ENSEMBLES, message)
 }
 
 /** The split and its remedy; undefined: the ensemble is not split. */
@@ -80,12 +80,12 @@ export function splitDecision(observed: Observed): string | undefined {
 /** Runs after the repairs that need no decision. */
 export const awaitDecision: Rule = ({ observed }) => {
   const decision = neededDecision(observed)
-  return decision && refused(decision.reason, decision.why)
+  return decision && refused(decision.reason, decision.message)
 }
 
 interface Decision {
   readonly reason: 'HistoriesDiffer' | 'QuorumLost' | 'WrongDisk'
-  readonly why: string
+  readonly message: string
 }
 
 /** Undefined: the ensemble serves, or will as soon as its members run. */
@@ -95,15 +95,18 @@ export function neededDecision(observed: Observed): Decision | undefined {
     const out = candidates(observed).filter(pod => pod.disk.isConflict)
     if (out.length === 0) return undefined
     const what = `the ensemble lacks data of ${listed(out.map(pod => pod.name))}`
-    return { reason: 'WrongDisk', why: `${what}; ${choiceText(observed)}` }
+    return { reason: 'WrongDisk', message: `${what}; ${choiceText(observed)}` }
   }
   const lost = lostQuorum(observed)
   if (lost !== undefined) {
-    return { reason: 'QuorumLost', why: `${lost}, which leaves no quorum; ${choiceText(observed)}` }
+    return {
+      reason: 'QuorumLost',
+      message: `${lost}, which leaves no quorum; ${choiceText(observed)}`,
+    }
   }
   if (!candidates(observed).some(pod => pod.disk.isConflict)) return undefined
   const what = 'the disks differ, and the voters cannot know which is right'
-  return { reason: 'HistoriesDiffer', why: `${what}; ${choiceText(observed)}` }
+  return { reason: 'HistoriesDiffer', message: `${what}; ${choiceText(observed)}` }
 }
 
 /** Names the voters without their disks, if the others are no quorum. */
@@ -131,7 +134,7 @@ function choiceText(observed: Observed): string {
   const choices = all
     .filter(pod => all.find(each => hasSameHistory(pod, each)) === pod)
     .map(pod => `to keep the data of ${diskText(pod)}: ${commandFor(observed, pod)}`)
-  return [whyIgnored(observed) ?? [], choices, 'see docs/operations/wrong-disk.md']
+  return [ignoreReason(observed) ?? [], choices, 'see docs/operations/wrong-disk.md']
     .flat()
     .join('; ')
 }
@@ -149,7 +152,7 @@ function historyOf(pod: Candidate): string {
   return `${ensembleId} ${epochRecovered} ${end}`
 }
 
-function whyIgnored(observed: Observed): string | undefined {
+function ignoreReason(observed: Observed): string | undefined {
   const asked = observed.cluster.spec.recover
   if (asked === undefined) return undefined
   const all = candidates(observed).map(pod => pod.name)
@@ -178,7 +181,7 @@ function canRecover(observed: Observed): boolean {
   if (migration === undefined || !hasOldVoters(observed)) return true
   const areGone =
     goneMembers(observed, migration).size === migration.members.length &&
-    migration.old.lack === undefined &&
+    migration.old.secretProblem === undefined &&
     migration.old.servers.every(({ state }) => state === undefined)
   return (
     areGone && reachedStage(observed, migration) === 'Switching' && !observed.pods.some(isServing)

@@ -4,7 +4,7 @@
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { names } from '../desired/names.ts'
 import type { Observed, ObservedClaim, ObservedPod } from '../ports/observed.ts'
-import { gate, quorumOf, servingLeader, troubleText } from './gate.ts'
+import { gate, problemSuffix, quorumOf, servingLeader } from './gate.ts'
 import { growingClaims } from './volumes.ts'
 import {
   claimsOf,
@@ -33,8 +33,8 @@ export const markServing: Rule = ({ observed }) => {
     if (!servesAsVoter(observed, pod)) continue
     const claims = claimsOf(observed, pod.ordinal).filter(isUnmarked)
     if (claims.length === 0) continue
-    const why = `${pod.name} serves and votes: its disk holds data of the ensemble`
-    return { step: 'markInitialized', claims, set: undefined, why }
+    const message = `${pod.name} serves and votes: its disk holds data of the ensemble`
+    return { step: 'markInitialized', claims, set: undefined, message }
   }
   return undefined
 }
@@ -61,15 +61,15 @@ export const lostDisk: Rule = ({ observed }) => {
   const { committed } = observed
   // Without a quorum, no repair is possible. The condition DataAtRisk reports it.
   if (servingLeader(observed) === undefined || committed === undefined) return undefined
-  const why = lostText(lost)
+  const message = lostText(lost)
   const voters = votersOf(committed).length
   if (voters - lost.length < quorumOf(voters)) {
-    return refused('DiskLost', `${why}, which leaves no quorum`)
+    return refused('DiskLost', `${message}, which leaves no quorum`)
   }
   const open = gate(observed, new Set(lost.map(pod => pod.id)))
-  if (!open.isSettled) return wait('DiskLost', `${why}; the repair waits: ${open.why}`)
-  const way = 'it leaves the configuration and joins again, empty'
-  return reconfig(open, { leaving: [first.id] }, `${first.name} lost its disk: ${way}`)
+  if (!open.isSettled) return wait('DiskLost', `${message}; the repair waits: ${open.message}`)
+  const remedy = 'it leaves the configuration and joins again, empty'
+  return reconfig(open, { leaving: [first.id] }, `${first.name} lost its disk: ${remedy}`)
 }
 
 /** Pods of voters whose claims are not known to hold their data. */
@@ -106,11 +106,11 @@ export function deletedClaims(observed: Observed): string | undefined {
 
 /** Runs after the restarts that give each voter a new disk, one at a time. */
 export const reportDeletedClaims: Rule = ({ observed }) => {
-  const why = deletedClaims(observed)
-  if (why === undefined) return undefined
+  const deleted = deletedClaims(observed)
+  if (deleted === undefined) return undefined
   const set = names.voters(observed.cluster.meta.name)
-  const way = `kubectl rollout restart statefulset/${set}`
-  const message = `${why}; "${way}" gives one voter after the other a new disk with all data`
+  const command = `kubectl rollout restart statefulset/${set}`
+  const message = `${deleted}; "${command}" gives one voter after the other a new disk with all data`
   return refused('ClaimDeleting', message)
 }
 
@@ -140,7 +140,7 @@ export const restartUnreadyFirst: Rule = ({ observed }) => {
     pod: broken,
     growing: growingClaims(observed, broken),
     reason: 'Unready',
-    why: `${broken.name} is not ready and older than the spec${troubleText(broken)}`,
+    message: `${broken.name} is not ready and older than the spec${problemSuffix(broken)}`,
   }
 }
 
@@ -167,7 +167,7 @@ export const oneAtATime: Rule = ({ observed }) => {
   const voters = voterPods(observed)
   const going = voters.find(pod => pod.isTerminating)
   if (going !== undefined)
-    return wait('MemberStopping', `${going.name} is stopping${troubleText(going)}`)
+    return wait('MemberStopping', `${going.name} is stopping${problemSuffix(going)}`)
   if (set !== undefined && voters.length < set.replicas) {
     const refusal = refusedPod(observed, set)
     if (refusal !== undefined) return refused('MemberRefused', refusal)
@@ -176,8 +176,8 @@ export const oneAtATime: Rule = ({ observed }) => {
   const unready = voters.find(pod => !pod.isReady)
   if (unready === undefined) return undefined
   return isLate(observed, unready)
-    ? refused('MemberNotReady', `${unready.name} does not become ready${troubleText(unready)}`)
-    : wait('MemberStarting', `${unready.name} is not ready yet${troubleText(unready)}`)
+    ? refused('MemberNotReady', `${unready.name} does not become ready${problemSuffix(unready)}`)
+    : wait('MemberStarting', `${unready.name} is not ready yet${problemSuffix(unready)}`)
 }
 
 /** The pod has been unready for longer than the spec allows. */
@@ -187,4 +187,4 @@ export function isLate(observed: Observed, pod: ObservedPod): boolean {
 }
 
 export const waitUntilSettled: Rule = ({ gate }) =>
-  gate.isSettled ? undefined : wait('NotSettled', gate.why)
+  gate.isSettled ? undefined : wait('NotSettled', gate.message)

@@ -37,6 +37,6 @@ export const restore: Rule = ({ observed, desired }) => {
   // The cluster existed and lost all its disks. An administrator must decide.
   if (cluster.status.initialized === true) return undefined
   const from = missing.map(claim => claim.from).join(' and ')
-  const why = `the first voter starts from the snapshot ${from}`
-  return { step: 'apply', objects: missing.map(claim => claim.manifest), why }
+  const message = `the first voter starts from the snapshot ${from}`
+  return { step: 'apply', objects: missing.map(claim => claim.manifest), message }
 }

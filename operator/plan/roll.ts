@@ -6,10 +6,10 @@ import { allowedAway } from '../desired/disruption-budget.ts'
 import { names } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { canaryMs } from './clocks.ts'
-import { type LeadingPod, troubleText } from './gate.ts'
+import { type LeadingPod, problemSuffix } from './gate.ts'
 import { isLate } from './repair.ts'
 import type { Step } from './steps.ts'
-import { growingClaims, growsAtStart, mountTrouble } from './volumes.ts'
+import { growingClaims, growsAtStart, mountProblem } from './volumes.ts'
 import {
   isCommittedVoter,
   isStale,
@@ -31,11 +31,11 @@ export const roll: Rule = ({ observed, gate }) => {
   const canary = canaryOf(observed)
   if (canary !== undefined) return canary
   const { leader } = gate
-  const able = due.filter(pod => mountTrouble(observed, pod) === undefined)
+  const able = due.filter(pod => mountProblem(observed, pod) === undefined)
   const [stuck] = due
   if (able.length === 0 && stuck !== undefined) {
-    const why = mountTrouble(observed, stuck)
-    return refused('VolumeNotGrown', `${stuck.name} could not start again: ${why}`)
+    const message = mountProblem(observed, stuck)
+    return refused('VolumeNotGrown', `${stuck.name} could not start again: ${message}`)
   }
   const follower = able.find(pod => pod.id !== leader.id)
   if (follower !== undefined) return restart(observed, follower)
@@ -55,8 +55,8 @@ function canaryOf(observed: Observed): Step | undefined {
 
 /** Runs after `roll`, which finds no outdated pods until Kubernetes has seen the new template. */
 export const awaitTemplate: Rule = ({ observed }) => {
-  const why = unseenTemplate(observed)
-  return why === undefined ? undefined : wait('TemplateNotSeen', why)
+  const message = unseenTemplate(observed)
+  return message === undefined ? undefined : wait('TemplateNotSeen', message)
 }
 
 function reasonToRestart(
@@ -69,12 +69,12 @@ function reasonToRestart(
 
 function restart(observed: Observed, pod: ObservedPod): Step {
   const reason = reasonToRestart(observed, pod) ?? 'Changed'
-  const why =
+  const message =
     reason === 'Changed'
       ? `restarting ${pod.name}, which is older than the spec`
       : `restarting ${pod.name}, whose file system grows at a restart`
   const growing = growingClaims(observed, pod)
-  return { step: 'restartPod', pod, growing, reason, why }
+  return { step: 'restartPod', pod, growing, reason, message }
 }
 
 /** Prefers an up-to-date follower on a node that is not being drained. Otherwise any follower. */
@@ -100,7 +100,7 @@ function restartLeader(observed: Observed, leader: LeadingPod): Step {
     to: successor.id,
     thenRestart: true,
     growing: growingClaims(observed, leader),
-    why: `${leader.name} leads and restarts last: it hands leadership over to ${successor.name}`,
+    message: `${leader.name} leads and restarts last: it hands leadership over to ${successor.name}`,
   }
 }
 
@@ -125,7 +125,7 @@ function rollObservers(observed: Observed): Step | undefined {
       const what = failed.isTerminating ? 'does not stop' : 'does not become ready'
       return refused(
         'ObserverNotReady',
-        `${failed.name} ${what}${troubleText(failed)}: no further restart`,
+        `${failed.name} ${what}${problemSuffix(failed)}: no further restart`,
       )
     }
     const fresh = away.filter(pod => pod.isTerminating || !isStale(observed, pod))
@@ -165,6 +165,6 @@ export const drain: Rule = ({ observed, gate }) => {
     from: gate.leader,
     to: successor.id,
     thenRestart: false,
-    why: `the node of ${gate.leader.name} is about to be drained: it hands leadership over to ${successor.name}`,
+    message: `the node of ${gate.leader.name} is about to be drained: it hands leadership over to ${successor.name}`,
   }
 }

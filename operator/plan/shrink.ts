@@ -4,7 +4,7 @@ import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { voterId, voterName } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { gate, troubleText } from './gate.ts'
+import { gate, problemSuffix } from './gate.ts'
 import { successorOf } from './roll.ts'
 import { canStartAgain } from './tls-secrets.ts'
 import { claimsOf, committedMember, type Rule, reconfig, voterPods, voterSetOf } from './world.ts'
@@ -23,11 +23,11 @@ export const cleanUpRemovedVoter: Rule = ({ observed, desired }) => {
     const claims = claimsOf(observed, last).filter(claim => claim.leftAt === undefined)
     const name = `${set.name}-${last}`
     if (claims.length > 0) {
-      const why = `${name} is no longer a member: its disk is marked as outdated`
-      return { step: 'markLeft', claims, version: committed.version, why }
+      const message = `${name} is no longer a member: its disk is marked as outdated`
+      return { step: 'markLeft', claims, version: committed.version, message }
     }
     const objects = [desired.voterSet(last, set.claimSizes)]
-    return { step: 'apply', objects, why: `${name} is no longer a member: its pod is deleted` }
+    return { step: 'apply', objects, message: `${name} is no longer a member: its pod is deleted` }
   }
   const claim = observed.claims.find(
     each =>
@@ -38,8 +38,8 @@ export const cleanUpRemovedVoter: Rule = ({ observed, desired }) => {
       !voterPods(observed).some(pod => pod.ordinal === each.ordinal),
   )
   if (claim === undefined || cluster.spec.storage.whenScaled === 'Retain') return undefined
-  const why = `claim ${claim.name} belongs to a removed voter, and the policy is Delete`
-  return { step: 'deleteClaim', claim, why }
+  const message = `claim ${claim.name} belongs to a removed voter, and the policy is Delete`
+  return { step: 'deleteClaim', claim, message }
 }
 
 function isMember(observed: Observed, id: number): boolean {
@@ -67,9 +67,9 @@ export const shrinkDead: Rule = ({ observed }) => {
   if (dead === undefined || ('isReady' in dead && dead.isReady)) return undefined
   const open = gate(observed, new Set([dead.id]))
   if (!open.isSettled || open.leader.id === dead.id) return undefined
-  const trouble = 'isReady' in dead ? troubleText(dead) : ''
-  const why = `removing voter ${dead.name}, which is not ready${trouble}`
-  return reconfig(open, { leaving: [dead.id] }, why)
+  const problem = 'isReady' in dead ? problemSuffix(dead) : ''
+  const message = `removing voter ${dead.name}, which is not ready${problem}`
+  return reconfig(open, { leaving: [dead.id] }, message)
 }
 
 /** A recovery leaves former voters as observers. Those that the spec no longer wants must leave. */
@@ -96,9 +96,9 @@ export const shrink: Rule = world => {
       to: successorOf(observed, leader)?.id,
       // It still votes: with two voters, there is no leader until it is back.
       thenRestart: canStartAgain(world),
-      why: `${leader.name} leads and will be removed: it hands leadership over first`,
+      message: `${leader.name} leads and will be removed: it hands leadership over first`,
     }
   }
-  const why = `removing voter ${going.name}: ${voters.length} voters become ${voters.length - 1}`
-  return reconfig(open, { leaving: [going.id] }, why)
+  const message = `removing voter ${going.name}: ${voters.length} voters become ${voters.length - 1}`
+  return reconfig(open, { leaving: [going.id] }, message)
 }

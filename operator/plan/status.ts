@@ -21,7 +21,7 @@ import { migrationStatus } from '../migration/status.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { judge, type Verdict } from './autoscale.ts'
 import { backupHealth, backupStatus } from './backups.ts'
-import { conditions, findings, settledText, type Trouble } from './conditions.ts'
+import { conditions, findings, type StepFailure, settledText } from './conditions.ts'
 import type { Finding } from './finding.ts'
 import type { Leader } from './gate.ts'
 import { servingLeader } from './gate.ts'
@@ -44,7 +44,7 @@ import {
 export function clusterStatus(
   observed: Observed,
   plan: Plan,
-  trouble: Trouble | undefined,
+  failure: StepFailure | undefined,
 ): ZkClusterStatus {
   const { cluster, committed, nowMs } = observed
   const { name, generation } = cluster.meta
@@ -57,12 +57,12 @@ export function clusterStatus(
   return {
     observedGeneration: generation,
     conditions: conditions(
-      findings(observed, plan, trouble),
+      findings(observed, plan, failure),
       cluster.status.conditions ?? [],
       generation,
       nowMs,
     ),
-    summary: summaryOf(observed, plan, trouble),
+    summary: summaryOf(observed, plan, failure),
     ...(initialized ? { initialized } : {}),
     voters: committed === undefined ? (cluster.status.voters ?? 0) : votersOf(committed).length,
     readyVoters: voterPods(observed).filter(
@@ -102,15 +102,15 @@ function isSecurePortOpen({ pods }: Observed, { desired }: Plan): boolean {
 
 const SUMMARY_MAX = 200
 
-function summaryOf(observed: Observed, plan: Plan, trouble: Trouble | undefined): string {
+function summaryOf(observed: Observed, plan: Plan, failure: StepFailure | undefined): string {
   const [unread] = unreadKeys(observed.cluster.spec.config)
   const isQuiet =
-    trouble === undefined && plan.step.step === 'settled' && observed.migration === undefined
+    failure === undefined && plan.step.step === 'settled' && observed.migration === undefined
   const backup = backupHealth(observed)
-  const failure = backup?.status === 'False' ? `backups fail: ${backup.message}` : undefined
+  const backupFailure = backup?.status === 'False' ? `backups fail: ${backup.message}` : undefined
   const text = isQuiet
-    ? (failure ?? unread ?? settledText(observed))
-    : (trouble?.message ?? plan.step.why)
+    ? (backupFailure ?? unread ?? settledText(observed))
+    : (failure?.message ?? plan.step.message)
   return text.length > SUMMARY_MAX ? `${text.slice(0, SUMMARY_MAX - 1)}…` : text
 }
 

@@ -30,8 +30,8 @@ export interface GrowingClaim extends ClaimRef {
 /** Why a member is restarted: the reason of the event. */
 type RestartReason = 'Unready' | 'Changed' | 'VolumeGrown' | 'Moved'
 
-/** `why` is a sentence for users. */
-export type Step = Action & { readonly why: string }
+/** `message` is a sentence for users. */
+export type Step = Action & { readonly message: string }
 
 type Action =
   /** Creates a random password in a Secret. */
@@ -120,7 +120,7 @@ type Action =
   | { readonly step: 'refused'; readonly reason: string }
   | { readonly step: 'settled' }
 
-export const SETTLED: Step = { step: 'settled', why: 'the ensemble matches its spec' }
+export const SETTLED: Step = { step: 'settled', message: 'the ensemble matches its spec' }
 
 /** One word for the present state, for conditions. */
 export function reasonOf(step: Step): string {

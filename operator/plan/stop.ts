@@ -8,7 +8,7 @@ import { isOldMember } from '../migration/desired.ts'
 import type { Observed } from '../ports/observed.ts'
 import { archiver } from './backups.ts'
 import type { Finding } from './finding.ts'
-import { troubleText } from './gate.ts'
+import { problemSuffix } from './gate.ts'
 import { deletedClaims, isUnmarked, lostText } from './repair.ts'
 import type { Step } from './steps.ts'
 import {
@@ -32,37 +32,38 @@ export const STOPPED_TEXT = 'the ensemble is stopped, and keeps its data'
 /** The archiver stops last, so that it stores the last transactions. */
 export const stop: Rule = world => {
   const { observed } = world
-  if (!observed.cluster.spec.stopped || whyHeld(observed) !== undefined) return undefined
+  if (!observed.cluster.spec.stopped || stopBlocker(observed) !== undefined) return undefined
   const scaling = scaleToZero(world)
   if (scaling !== undefined) return scaling
   if (observed.pods.length > 0) {
-    const pods = observed.pods.map(pod => pod.name + troubleText(pod))
+    const pods = observed.pods.map(pod => pod.name + problemSuffix(pod))
     return wait('Stopping', `waiting until these pods have stopped: ${listed(pods)}`)
   }
   const last = isInitialized(observed) ? archiver(world) : undefined
-  return last ?? keepClaim(observed) ?? { step: 'settled', why: STOPPED_TEXT }
+  return last ?? keepClaim(observed) ?? { step: 'settled', message: STOPPED_TEXT }
 }
 
 /**
  * A deleted claim would disappear with its pod. The members of a migration may be the quorum of an
  * ensemble that others use.
  */
-function whyHeld(observed: Observed): string | undefined {
+function stopBlocker(observed: Observed): string | undefined {
   if (!observed.cluster.spec.stopped || isStopping(observed)) return undefined
-  const why = observed.migration === undefined ? deletedClaims(observed) : 'a migration is not over'
-  return why && `the stop waits: ${why}`
+  const message =
+    observed.migration === undefined ? deletedClaims(observed) : 'a migration is not over'
+  return message && `the stop waits: ${message}`
 }
 
 export const reportHeldStop: Rule = ({ observed }) => {
-  const why = whyHeld(observed)
-  return why === undefined ? undefined : wait('Stopping', why)
+  const message = stopBlocker(observed)
+  return message === undefined ? undefined : wait('Stopping', message)
 }
 
 /** Kubernetes applies a changed `whenDeleted` only to claims that have a pod. */
 function keepClaim({ cluster, claims }: Observed): Step | undefined {
   const claim = claims.find(each => each.ownerUid !== undefined && !each.isDeleting)
   if (claim === undefined || cluster.spec.storage.whenDeleted !== 'Retain') return undefined
-  return { step: 'keepClaim', claim, why: `claim ${claim.name} will stay after a deletion` }
+  return { step: 'keepClaim', claim, message: `claim ${claim.name} will stay after a deletion` }
 }
 
 /** A pool keeps its `replicas`, which an autoscaler or Git may own. */
@@ -80,7 +81,7 @@ function scaleToZero({ observed, desired }: World): Step | undefined {
     return found?.replicas !== 0 || outdated(observed, [set]).length > 0
   })
   if (objects.length === 0) return undefined
-  return { step: 'apply', objects, why: 'spec.stopped is true: no member runs' }
+  return { step: 'apply', objects, message: 'spec.stopped is true: no member runs' }
 }
 
 /** The condition Stopped. */
@@ -89,7 +90,7 @@ export function stopFinding(observed: Observed): Finding {
   if (!observed.cluster.spec.stopped) {
     return { status: 'False', reason: 'NotAsked', message: 'spec.stopped is false' }
   }
-  const message = whyHeld(observed) ?? 'members still have pods'
+  const message = stopBlocker(observed) ?? 'members still have pods'
   return { status: 'False', reason: 'Stopping', message }
 }
 

@@ -30,7 +30,8 @@ export function clientTlsOf(observed: Observed): ClientTls | undefined {
   const pod = pods.find(each => each.clientTls !== undefined) ?? pods[0]
   // A user may have changed the template, for example with `kubectl rollout undo`.
   const present = set?.isEdited === true ? (pod ?? set) : (set ?? pod)
-  const isHeld = present !== undefined && lackOf(observed, tlsSecrets({ clients })) !== undefined
+  const isHeld =
+    present !== undefined && missingSecret(observed, tlsSecrets({ clients })) !== undefined
   return isHeld ? present.clientTls : clients
 }
 
@@ -43,7 +44,10 @@ export function keytabSecrets(
 }
 
 /** Describes the first unusable Secret; undefined: all are usable. */
-export function lackOf({ secrets }: Observed, needed: readonly NeededSecret[]): string | undefined {
+export function missingSecret(
+  { secrets }: Observed,
+  needed: readonly NeededSecret[],
+): string | undefined {
   for (const { name, keys } of needed) {
     const found = secrets.get(name)
     const missing = keys.filter(key => found?.has(key) !== true)
@@ -54,19 +58,19 @@ export function lackOf({ secrets }: Observed, needed: readonly NeededSecret[]): 
 }
 
 /** Describes the first unusable Secret that new pods mount. */
-function lackOfPods(observed: Observed, { input }: Desired): string | undefined {
-  const forTls = lackOf(observed, tlsSecretsOf(input))
+function missingPodSecret(observed: Observed, { input }: Desired): string | undefined {
+  const forTls = missingSecret(observed, tlsSecretsOf(input))
   if (forTls !== undefined) return `${forTls}: members need it for TLS`
-  const forKerberos = lackOf(observed, keytabSecrets(input.facts.kerberos))
+  const forKerberos = missingSecret(observed, keytabSecrets(input.facts.kerberos))
   return forKerberos && `${forKerberos}: members need it for Kerberos`
 }
 
 /** Why TLS or Kerberos differs from the spec, or will after the next restart of a pod. */
-export function secretTrouble(observed: Observed, desired: Desired): string | undefined {
-  const lack = lackOfPods(observed, desired)
-  if (lack !== undefined) return `${lack}, and no member starts without it`
+export function secretProblem(observed: Observed, desired: Desired): string | undefined {
+  const problem = missingPodSecret(observed, desired)
+  if (problem !== undefined) return `${problem}, and no member starts without it`
   const { tls: { clients, members } = {}, kerberos } = observed.cluster.spec
-  const missing = lackOf(observed, [
+  const missing = missingSecret(observed, [
     ...tlsSecrets({ clients, members }),
     ...keytabSecrets(kerberos),
   ])
@@ -76,25 +80,25 @@ export function secretTrouble(observed: Observed, desired: Desired): string | un
 }
 
 export const secretMissing: Rule = ({ observed, desired }) => {
-  const why = secretTrouble(observed, desired)
-  return why === undefined ? undefined : refused('SecretMissing', why)
+  const message = secretProblem(observed, desired)
+  return message === undefined ? undefined : refused('SecretMissing', message)
 }
 
 /** In a new cluster, cert-manager or another tool may still be creating the Secrets. */
 export const awaitSecrets: Rule = ({ observed, desired }) => {
   if (hasMembers(observed)) return undefined
-  const why = secretTrouble(observed, desired)
-  if (why === undefined) return undefined
+  const message = secretProblem(observed, desired)
+  if (message === undefined) return undefined
   const { spec } = observed.cluster
   const waitedMs = ageMs(observed, lastCondition(observed, 'Ready'))
   const isLate = waitedMs > spec.update.progressDeadlineSeconds * 1000
-  return isLate ? refused('SecretMissing', why) : wait('SecretMissing', why)
+  return isLate ? refused('SecretMissing', message) : wait('SecretMissing', message)
 }
 
 /** Whether a deleted pod would start again: from the operator's template, with all its Secrets. */
 export function canStartAgain({ observed, desired }: World): boolean {
   const isOwn = voterSetOf(observed)?.isEdited !== true
-  return isOwn && lackOfPods(observed, desired) === undefined
+  return isOwn && missingPodSecret(observed, desired) === undefined
 }
 
 /** For rules that start or restart pods. */

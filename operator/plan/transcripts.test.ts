@@ -66,7 +66,7 @@ class Story {
       this.#here.tick()
       await this.#here.reconcile()
       const { step, rule, gate } = this.#here.plan
-      const line = step.step === 'wait' ? `... ${step.why}` : `${rule}: ${step.why}`
+      const line = step.step === 'wait' ? `... ${step.message}` : `${rule}: ${step.message}`
       if (line !== lines[lines.length - 1]) lines.push(line)
       if (step.step === 'settled' && gate.isSettled) break
     }

@@ -52,8 +52,8 @@ export const growClaims: Rule = ({ observed }) => {
     for (const claim of claims) {
       const size = lowered(claim, volume)
       if (size === undefined) continue
-      const why = `claim ${claim.name} has not grown to ${claim.requested}: it now requests ${size}`
-      return { step: 'growClaim', claim, size, atMs, why }
+      const message = `claim ${claim.name} has not grown to ${claim.requested}: it now requests ${size}`
+      return { step: 'growClaim', claim, size, atMs, message }
     }
     const small = claims.filter(claim => bytes(claim.requested) < bytes(volume.size))
     const isBusy = hasFailed || claims.some(claim => !isAway(claim) && isGrowing(observed, claim))
@@ -63,8 +63,8 @@ export const growClaims: Rule = ({ observed }) => {
       small.find(claim => isGrowing(observed, claim)) ??
       (isBusy ? undefined : small[0])
     if (next === undefined) continue
-    const why = `claim ${next.name} grows from ${next.requested} to ${volume.size}`
-    return { step: 'growClaim', claim: next, size: volume.size, atMs, why }
+    const message = `claim ${next.name} grows from ${next.requested} to ${volume.size}`
+    return { step: 'growClaim', claim: next, size: volume.size, atMs, message }
   }
   return undefined
 }
@@ -101,9 +101,9 @@ export const restartToGrow: Rule = ({ observed }) => {
       growsAtStart(observed, each),
   )
   if (pod === undefined) return undefined
-  const why = `${pod.name} does not run, and its file system grows at a restart`
+  const message = `${pod.name} does not run, and its file system grows at a restart`
   const growing = growingClaims(observed, pod)
-  return { step: 'restartPod', pod, growing, reason: 'VolumeGrown', why }
+  return { step: 'restartPod', pod, growing, reason: 'VolumeGrown', message }
 }
 
 /** Claim templates are immutable, so the set is recreated. */
@@ -124,9 +124,9 @@ export const recreateSet: Rule = ({ observed, desired, gate }) => {
       claim => bytes(claim.requested) >= bytes(volume.size) && !isGrowing(observed, claim),
     )
     if (isDone && bytes(template) !== bytes(volume.size)) {
-      const why = `all ${volume.name} claims are ${volume.size}: StatefulSet ${set.name} is recreated`
+      const message = `all ${volume.name} claims are ${volume.size}: StatefulSet ${set.name} is recreated`
       const present = desired.voterSet(set.replicas, set.claimSizes)
-      return { step: 'releasePods', set, present, why }
+      return { step: 'releasePods', set, present, message }
     }
   }
   return undefined
@@ -136,7 +136,7 @@ export const recreateSet: Rule = ({ observed, desired, gate }) => {
  * Runs after all rules that need not wait: some storage takes hours to grow, and some never does.
  */
 export const volumesGrown: Rule = ({ observed }) => {
-  const stuck = growthTrouble(observed)
+  const stuck = expansionProblem(observed)
   if (stuck !== undefined) return refused('VolumeNotGrown', stuck)
   const growing = observed.claims.find(claim => isGrowing(observed, claim))
   if (growing === undefined) return undefined
@@ -144,17 +144,17 @@ export const volumesGrown: Rule = ({ observed }) => {
 }
 
 /** Describes why volumes do not grow; undefined: they grow, or have grown. */
-export function growthTrouble(observed: Observed): string | undefined {
+export function expansionProblem(observed: Observed): string | undefined {
   const stuck = observed.claims.flatMap(claim => {
     // Kubelets go on trying after the spec has withdrawn the size.
     const isTried = isGrowing(observed, claim) || (blocksMount(claim) && !claim.isDeleting)
-    const why = isTried ? whyStuck(observed, claim) : undefined
-    return why === undefined ? [] : [{ claim, why }]
+    const message = isTried ? stuckReason(observed, claim) : undefined
+    return message === undefined ? [] : [{ claim, message }]
   })
   if (stuck.length === 0) return undefined
-  const texts = stuck.map(({ claim, why }) => {
+  const texts = stuck.map(({ claim, message }) => {
     const more = blocksMount(claim) ? '; until it grows, no new pod can mount it' : ''
-    return `claim ${claim.name} does not grow to ${claim.requested}: ${why}${more}`
+    return `claim ${claim.name} does not grow to ${claim.requested}: ${message}${more}`
   })
   const isLowerable = stuck.some(({ claim }) => !blocksMount(claim))
   return [...texts, ...(isLowerable ? ['a smaller size in the spec cancels the growth'] : [])].join(
@@ -162,7 +162,7 @@ export function growthTrouble(observed: Observed): string | undefined {
   )
 }
 
-function whyStuck(observed: Observed, claim: ObservedClaim): string | undefined {
+function stuckReason(observed: Observed, claim: ObservedClaim): string | undefined {
   const { update } = observed.cluster.spec
   const pod = voterPods(observed).find(each => each.ordinal === claim.ordinal)
   const isPending = claim.resizePendingSinceMs !== undefined
@@ -244,7 +244,7 @@ export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
  * first, and as long as the driver refuses that, it starts no pod. The exception is
  * FailedPrecondition, with which a driver asks for a restart.
  */
-export function mountTrouble(observed: Observed, pod: ObservedPod): string | undefined {
+export function mountProblem(observed: Observed, pod: ObservedPod): string | undefined {
   const claims = pod.isVoter ? claimsOf(observed, pod.ordinal) : []
   const claim = claims.find(blocksMount)
   return claim && `claim ${claim.name} does not grow: ${claim.growthError}`

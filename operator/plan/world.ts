@@ -12,7 +12,7 @@ import type {
   ObservedClaim,
   ObservedObject,
   ObservedPod,
-  ObservedSet,
+  ObservedStatefulSet,
 } from '../ports/observed.ts'
 import type { Gate, OpenGate } from './gate.ts'
 import type { Step } from './steps.ts'
@@ -26,7 +26,7 @@ export interface World {
 /** A rule returns the next step, or undefined to leave the decision to later rules. */
 export type Rule = (world: World) => Step | undefined
 
-export function voterSetOf(observed: Observed): ObservedSet | undefined {
+export function voterSetOf(observed: Observed): ObservedStatefulSet | undefined {
   return observed.sets.get(names.voters(observed.cluster.meta.name))
 }
 
@@ -161,11 +161,11 @@ export function hasClaims(observed: Observed): boolean {
  * cluster or pool of the same name, whose objects Kubernetes will delete, or something else.
  */
 export function holderOf(
-  { cluster, pools, objects, namesakes }: Observed,
+  { cluster, pools, objects, sameNamed }: Observed,
   object: Pick<ObjectKey, 'kind' | 'name'>,
 ): 'own' | 'earlier' | 'other' {
   const key = shortKey(object)
-  const found = objects.get(key) ?? namesakes.get(key)
+  const found = objects.get(key) ?? sameNamed.get(key)
   if (found === undefined) return 'own'
   const { controllerUid, controller, isManaged } = found
   // Objects that an earlier cluster left without an owner (--cascade=orphan)
@@ -217,16 +217,16 @@ export function hasOldTemplate(observed: Observed, desired: Desired): boolean {
 }
 
 /** Why Kubernetes refuses to create a missing pod of this set; undefined: no pod is refused. */
-export function refusedPod(observed: Observed, set: ObservedSet): string | undefined {
+export function refusedPod(observed: Observed, set: ObservedStatefulSet): string | undefined {
   const { refusedPods, pods } = observed
   for (let ordinal = 0; ordinal < set.replicas; ordinal++) {
     const name = podName(set.name, ordinal)
-    const why = refusedPods.get(name)
-    if (why === undefined || pods.some(pod => pod.name === name)) continue
+    const message = refusedPods.get(name)
+    if (message === undefined || pods.some(pod => pod.name === name)) continue
     // The event outlasts the claim that it names.
     const isOver = !claimsOf(observed, ordinal).some(claim => claim.isDeleting)
-    if (isOver && why.includes('is being deleted')) continue
-    return `${name} cannot be created: ${why}`
+    if (isOver && message.includes('is being deleted')) continue
+    return `${name} cannot be created: ${message}`
   }
   return undefined
 }
@@ -242,22 +242,22 @@ export function applyOutdated(observed: Observed, wanted: readonly Manifest[]): 
   const objects = outdated(observed, wanted)
   if (objects.length === 0) return undefined
   const what = objects.map(object => `${object.kind} ${object.metadata.name}`).join(', ')
-  return { step: 'apply', objects, why: `applying ${what}` }
+  return { step: 'apply', objects, message: `applying ${what}` }
 }
 
 /** Changes the configuration that the gate has checked, and no later one. */
 export function reconfig(
   { leader, committed }: OpenGate,
   { joining = [], leaving = [] }: Partial<Pick<Reconfiguration, 'joining' | 'leaving'>>,
-  why: string,
+  message: string,
 ): Step {
-  return { step: 'reconfig', leader, joining, leaving, ifVersion: committed.version, why }
+  return { step: 'reconfig', leader, joining, leaving, ifVersion: committed.version, message }
 }
 
-export function wait(reason: string, why: string): Step {
-  return { step: 'wait', reason, why }
+export function wait(reason: string, message: string): Step {
+  return { step: 'wait', reason, message }
 }
 
-export function refused(reason: string, why: string): Step {
-  return { step: 'refused', reason, why }
+export function refused(reason: string, message: string): Step {
+  return { step: 'refused', reason, message }
 }

@@ -16,7 +16,7 @@ export interface LeaderAnswer {
 }
 
 /** Free space on the volumes of a member. */
-export interface DiskRoom {
+export interface DiskSpace {
   readonly freeBytes: number
   /** Size of its largest snapshot; 0: there is none. */
   readonly snapshotBytes: number
@@ -54,7 +54,7 @@ export interface MemberAnswer {
   /** Absent: its version ignores the subtrees of users. */
   readonly confinesUsers?: boolean
   /** Undefined: it does not report it. */
-  readonly room: DiskRoom | undefined
+  readonly space: DiskSpace | undefined
   /** Why it stays out of the ensemble: its disk holds another history. */
   readonly refusal: string | undefined
   /** What it hears of a second ensemble. */
@@ -62,7 +62,7 @@ export interface MemberAnswer {
   /** Folders with data that it has set aside. */
   readonly setAside: readonly string[]
   /** What the member refuses for lack of memory. */
-  readonly memoryTrouble?: string | undefined
+  readonly memoryProblem?: string | undefined
   /** Only from a member that started during a migration. */
   readonly shadow?: ShadowAnswer | undefined
 }

@@ -57,7 +57,7 @@ export interface PodSetup {
   readonly auth?: AuthStage | undefined
 }
 
-export interface ObservedSet extends ObservedObject, PodSetup {
+export interface ObservedStatefulSet extends ObservedObject, PodSetup {
   readonly replicas: number
   /** The revision of new pods; undefined while the controller has not seen the last change. */
   readonly revision: string | undefined
@@ -98,7 +98,7 @@ export interface ObservedPod extends PodSetup {
   /** Uid of the Secret from which it got the operator's password digest. */
   readonly credentialsUid: string | undefined
   /** Why it does not run, as Kubernetes reports it; undefined: it runs. */
-  readonly trouble: string | undefined
+  readonly problem: string | undefined
   /** When one of its containers last ended; undefined: none is in a crash loop. */
   readonly crashedMs?: number | undefined
   /** A backup tool fills its volumes, and would not fill those of another pod. */
@@ -114,7 +114,7 @@ export interface ObservedPod extends PodSetup {
 
 /** A member of the old ensemble of a migration. It is ready if it serves sessions. */
 export interface OldMember
-  extends Pick<ObservedPod, 'name' | 'id' | 'isReady' | 'address' | 'trouble' | 'answer'> {
+  extends Pick<ObservedPod, 'name' | 'id' | 'isReady' | 'address' | 'problem' | 'answer'> {
   readonly old: OldRef
 }
 
@@ -170,7 +170,7 @@ export interface ObservedArchiver {
   /** Undefined: it does not answer. */
   readonly answer: ArchiverStatus | undefined
   /** Why it does not run, as Kubernetes reports it. */
-  readonly trouble: string | undefined
+  readonly problem: string | undefined
 }
 
 export interface ObservedRestore {
@@ -178,7 +178,7 @@ export interface ObservedRestore {
   readonly hasPod: boolean
   /** Undefined: it has not succeeded. */
   readonly result: RestoreStatus | undefined
-  readonly trouble: string | undefined
+  readonly problem: string | undefined
   /** Its last attempt has failed. */
   readonly hasFailed: boolean
 }
@@ -196,7 +196,7 @@ export interface ObservedLogins {
   readonly isForeign: boolean
   /** Hash of the `spec.auth` whose passwords and ACLs were last in force. */
   readonly applied: string | undefined
-  readonly trouble: string | undefined
+  readonly problem: string | undefined
 }
 
 export interface ObservedMigration {
@@ -244,8 +244,8 @@ export interface Observed {
   /** By `Kind/name`; StatefulSets too. */
   readonly objects: ReadonlyMap<string, ObservedObject>
   /** Objects with a needed name but without the cluster's label, by `Kind/name`. */
-  readonly namesakes: ReadonlyMap<string, ObservedObject>
-  readonly sets: ReadonlyMap<string, ObservedSet>
+  readonly sameNamed: ReadonlyMap<string, ObservedObject>
+  readonly sets: ReadonlyMap<string, ObservedStatefulSet>
   readonly services: ReadonlyMap<string, ObservedService>
   /** By set, then ordinal. */
   readonly pods: readonly ObservedPod[]

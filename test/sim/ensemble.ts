@@ -45,7 +45,7 @@ export class Ensemble implements Witness {
   readonly world: World
   readonly net: SimNet
   readonly machines: readonly Machine[]
-  /** Machines that properties look at: members, and their twins. */
+  /** Machines that properties look at: members, and their clones. */
   readonly seen: Machine[]
   readonly clients: readonly Client[]
   readonly workload: Workload

@@ -90,10 +90,10 @@ export class SimNet {
   /** The process has ended. Its sockets close, but a cut hides that from the other end. */
   detach(endpoint: Endpoint): void {
     this.#running.delete(endpoint)
-    const twin = [...this.#running].find(({ id }) => id === endpoint.id)
-    if (twin !== undefined) this.#endpoints.set(twin.id, twin)
+    const clone = [...this.#running].find(({ id }) => id === endpoint.id)
+    if (clone !== undefined) this.#endpoints.set(clone.id, clone)
     else if (this.#endpoints.get(endpoint.id) === endpoint) this.#endpoints.delete(endpoint.id)
-    this.#announce(endpoint.id, twin !== undefined)
+    this.#announce(endpoint.id, clone !== undefined)
     for (const link of this.#links.values()) {
       for (const end of link.ends) if (end.endpoint === endpoint) this.#shut(link, end)
     }

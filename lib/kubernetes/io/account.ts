@@ -113,8 +113,8 @@ class ClientCertificate {
       createSecureContext({ cert, key })
     } catch (error) {
       if (this.#last.cert !== undefined && !hasEnded(this.#last.cert)) return this.#last
-      const why = String(error)
-      throw new Error(`the client certificate of the kubeconfig is unusable: ${why}`, {
+      const reason = String(error)
+      throw new Error(`the client certificate of the kubeconfig is unusable: ${reason}`, {
         cause: error,
       })
     }

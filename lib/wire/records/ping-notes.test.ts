@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodePingNotes, readPingNotes } from './ping-notes.ts'
-import { SHORT_OF_ROOM } from './quorum.ts'
+import { LOW_DISK_SPACE } from './quorum.ts'
 
 test('notes arrive as they were sent, and all else is ignored', () => {
   const notes = { 'tree-room': 2 ** 40, 'snapshot-ticket': 0 }
   const others = [
-    ...SHORT_OF_ROOM,
+    ...LOW_DISK_SPACE,
     { scheme: 'ip', id: 'tree-limit=1' },
     { scheme: 'zkcluster', id: 'tree-limit=-1' },
     { scheme: 'zkcluster', id: 'later=1' },

@@ -13,7 +13,8 @@ import {
   encodeLearnerInfo,
   encodeQuorumPacket,
   encodeTouches,
-  isShortOfRoom,
+  isLowOnSpace,
+  LOW_DISK_SPACE,
   PacketType,
   packetName,
   QUORUM_AUTH_MAGIC,
@@ -23,7 +24,6 @@ import {
   readQuorumAuthPacket,
   readRevalidate,
   readTouches,
-  SHORT_OF_ROOM,
   writeQuorumAuthPacket,
   writeQuorumPacket,
 } from './quorum.ts'
@@ -281,9 +281,9 @@ test('the SASL preamble of both captures', () => {
 
 test('a PING reply reports a nearly full disk together with the sessions', () => {
   const touches = encodeTouches([{ session: sessionId(7n), timeoutMs: 4000 }])
-  for (const authinfo of [null, [], [{ scheme: 'ip', id: 'short-of-room' }], SHORT_OF_ROOM]) {
+  for (const authinfo of [null, [], [{ scheme: 'ip', id: 'short-of-room' }], LOW_DISK_SPACE]) {
     const ping = { type: PacketType.ping, zxid: zxid(5n), data: touches, authinfo }
     const read = packetsOf(decode(encodeQuorumPacket(ping), []))[0]!
-    assert.deepEqual([isShortOfRoom(read), read.data], [authinfo === SHORT_OF_ROOM, touches])
+    assert.deepEqual([isLowOnSpace(read), read.data], [authinfo === LOW_DISK_SPACE, touches])
   }
 })

@@ -73,10 +73,10 @@ export const UNUSED_ZXID: Zxid = zxid(-1n)
  * `authinfo` of a PING reply from a learner whose disk is nearly full, so that it should not lead.
  * Apache members send none there, and ignore it.
  */
-export const SHORT_OF_ROOM: readonly Id[] = [{ scheme: 'zkcluster', id: 'short-of-room' }]
+export const LOW_DISK_SPACE: readonly Id[] = [{ scheme: 'zkcluster', id: 'short-of-room' }]
 
-export function isShortOfRoom({ authinfo }: QuorumPacket): boolean {
-  const [own] = SHORT_OF_ROOM
+export function isLowOnSpace({ authinfo }: QuorumPacket): boolean {
+  const [own] = LOW_DISK_SPACE
   return authinfo?.some(({ scheme, id }) => scheme === own?.scheme && id === own.id) === true
 }
 

@@ -15,7 +15,7 @@ import type {
   ConnectionView,
   QuorumView,
   QuotaCounts,
-  SnapshotDuties,
+  SnapshotOperations,
 } from '../view.ts'
 
 export const FAKE_VERSION = '3.9.6-0123abc, built on 2026-09-03 19:29 UTC'
@@ -95,7 +95,7 @@ export const FAKE_QUORUM: QuorumView = {
   awaitsDecision: false,
   split: undefined,
   isChosen: false,
-  whyNoRecovery: undefined,
+  recoveryRefusal: undefined,
   isAppointed: false,
   epoch: 6,
   leader: {
@@ -132,12 +132,12 @@ const FAKE_QUOTAS: QuotaCounts = {
   bytesUsage: new Map(),
 }
 
-const FAKE_SNAPSHOTS: SnapshotDuties = {
+const FAKE_SNAPSHOTS: SnapshotOperations = {
   isSnapshotEnabled: true,
   isRestoreEnabled: true,
   isRestorable: true,
   rateLimiterIntervalMs: 300_000,
-  whyNoRestore: () => undefined,
+  restoreRefusal: () => undefined,
   take: () =>
     Promise.resolve({
       lastZxid: zxid(0x1an),
@@ -230,7 +230,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     configuration: () => FAKE_CONFIGURATION,
     directorySizes: () => ({ dataDirBytes: 335_545_122, logDirBytes: 478 }),
     volume: () => ({ sizeBytes: 50e9, freeBytes: 38e9 }),
-    disk: () => ({ logWriteMs: 0, setAside: [], trouble: undefined }),
+    disk: () => ({ logWriteMs: 0, setAside: [], problem: undefined }),
     memory: () => ({
       limitBytes: 1000,
       treeBytes: 100,
@@ -242,7 +242,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
       disconnections: 0,
       refusedWrites: 0,
       refusedWatches: 0,
-      trouble: undefined,
+      problem: undefined,
     }),
     initialConfiguration: () => 'tickTime=1000\n',
     certificate: () => ({ fromMs: 1_790_000_000_000, untilMs: 1_800_000_000_000 }),

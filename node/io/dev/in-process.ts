@@ -28,7 +28,7 @@ import { systemInfo } from '../process/system-info.ts'
 const HOST = '127.0.0.1'
 const CONFIG_PATH = '/zoo.cfg'
 /** Members reserve a part of their volume. On a larger volume that would slow down tests. */
-const ROOM = { sizeBytes: 128 << 20, freeBytes: 128 << 20 }
+const SPACE = { sizeBytes: 128 << 20, freeBytes: 128 << 20 }
 const VERSION = '3.9.6-zkcluster-testing, built on 2026-01-01 00:00 UTC'
 
 interface MemberPlan {
@@ -73,7 +73,7 @@ export class InProcessMember {
     this.port = plan.port
     this.#plan = plan
     this.#disk = plan.isOnDisk ? new TemporaryDisk() : new MemoryDisk()
-    this.#disk.room = async () => ROOM
+    this.#disk.space = async () => SPACE
     this.#dataDir = plan.isOnDisk ? mkdtempSync(join(tmpdir(), 'zkcluster-test-')) : '/data'
     const own = [`dataDir=${this.#dataDir.replaceAll('\\', '\\\\')}`, `clientPort=${plan.port}`]
     this.#files = new Map([[CONFIG_PATH, [...own, ...plan.lines].join('\n')]])

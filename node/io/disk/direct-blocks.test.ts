@@ -11,7 +11,7 @@ const KIB = 1024
 const root = mkdtempSync(join(tmpdir(), 'direct-'))
 after(() => rmSync(root, { recursive: true }))
 
-function whyNotDirect(): string | false {
+function skipReason(): string | false {
   if (process.platform !== 'linux') return 'only Linux has O_DIRECT'
   try {
     fs.closeSync(fs.openSync(join(root, 'probe'), O_CREAT | O_RDWR | O_DIRECT))
@@ -20,7 +20,7 @@ function whyNotDirect(): string | false {
     return `${tmpdir()} has no O_DIRECT`
   }
 }
-const skip = whyNotDirect()
+const skip = skipReason()
 
 type Disk = (bytes: number) => number
 

@@ -123,8 +123,8 @@ test('a log with a second name can be cut where no snapshot fits any more', asyn
   const log = new Uint8Array(20 << 20)
   await disk.writeFile(`${dir}/log.1`, log, { sync: false })
   await disk.duplicate(`${dir}/log.1`, `${dir}/kept`)
-  const room = { bavail: 1000, blocks: 1_000_000, bsize: 4096 }
-  t.mock.method(fs.promises, 'statfs', async () => room)
+  const space = { bavail: 1000, blocks: 1_000_000, bsize: 4096 }
+  t.mock.method(fs.promises, 'statfs', async () => space)
   const snapshot = await disk.openForWrite(`${dir}/snapshot.1`)
   await assert.rejects(snapshot.write(log), /ENOSPC/)
   await snapshot.abort()

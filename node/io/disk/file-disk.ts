@@ -3,8 +3,8 @@ import fs from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { ByteSink, Disk, LogFile } from '../../storage/disk.ts'
-import { snapshotReserve, type VolumeRoom } from '../../storage/room.ts'
-import { roomOf } from './disk-room.ts'
+import { snapshotReserve, type VolumeSpace } from '../../storage/space.ts'
+import { spaceOf } from './disk-space.ts'
 import { makeDirs } from './make-dirs.ts'
 import { createLog } from './open-log.ts'
 import { syncDir } from './sync-dir.ts'
@@ -46,12 +46,12 @@ export class FileDisk implements Disk {
     )
   }
 
-  read(file: string, at: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
+  read(file: string, at: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
     return withFile(file, 'r', async handle => {
       const { size } = await handle.stat()
       const most = Math.max(0, Math.min(length, size - at))
-      const hasRoom = room !== undefined && room.length >= most
-      const bytes = hasRoom ? room.subarray(0, most) : new Uint8Array(most)
+      const fits = buffer !== undefined && buffer.length >= most
+      const bytes = fits ? buffer.subarray(0, most) : new Uint8Array(most)
       let filled = 0
       while (filled < bytes.length) {
         const { bytesRead } = await handle.read(bytes, filled, bytes.length - filled, at + filled)
@@ -127,8 +127,8 @@ export class FileDisk implements Disk {
     await fs.promises.rm(dir, { recursive: true, force: true })
   }
 
-  async room(dir: string): Promise<VolumeRoom> {
-    return roomOf(await fs.promises.statfs(dir))
+  async space(dir: string): Promise<VolumeSpace> {
+    return spaceOf(await fs.promises.statfs(dir))
   }
 
   async syncDir(dir: string): Promise<void> {
@@ -172,7 +172,7 @@ class FileSink implements ByteSink {
     if (this.#isLog) return
     // Leave the last free space to the log: a member can run without a snapshot, but
     // not without a log.
-    const { sizeBytes, freeBytes } = roomOf(await fs.promises.statfs(dirname(this.#file)))
+    const { sizeBytes, freeBytes } = spaceOf(await fs.promises.statfs(dirname(this.#file)))
     const reserveBytes = snapshotReserve(sizeBytes)
     if (freeBytes < reserveBytes) {
       throw new Error(`ENOSPC: ${Math.round(reserveBytes)} bytes are left for the log`)

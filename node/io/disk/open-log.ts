@@ -155,8 +155,8 @@ export class OpenLog implements LogFile {
     const end = at + bytes.length
     if (end <= this.#writtenTo) return [bytes]
     const isShort = bytes.length <= ZEROS_BEHIND_MAX_BYTES
-    const room = blockStart(this.#size) - end
-    const count = isShort ? Math.max(0, Math.min(ZEROS.length, room)) : 0
+    const freeBytes = blockStart(this.#size) - end
+    const count = isShort ? Math.max(0, Math.min(ZEROS.length, freeBytes)) : 0
     this.#writtenTo = end + count
     return count === 0 ? [bytes] : [bytes, ZEROS.subarray(0, count)]
   }

@@ -8,7 +8,7 @@ const { R_OK, W_OK, X_OK } = constants
  * Why this process cannot use these folders, or the transaction logs in them. Undefined if it can.
  * Missing folders do not count.
  */
-export function whyNoAccess(folders: readonly string[]): string | undefined {
+export function writeAccessProblem(folders: readonly string[]): string | undefined {
   for (const folder of folders) {
     const access = accessTo(folder, R_OK | W_OK | X_OK)
     if (access === 'denied') return describe(folder)

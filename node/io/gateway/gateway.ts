@@ -16,7 +16,7 @@ import { systemClock, systemTimers } from '../clock.ts'
 import { callerAddress } from '../http/admin-guard.ts'
 import { healthPage } from '../http/health-pages.ts'
 import { sendWhole } from '../http/http-answers.ts'
-import { mayBePage, type OwnNames, ownNames, whyForeign } from '../http/page-origin.ts'
+import { mayBePage, type OwnNames, originRefusal, ownNames } from '../http/page-origin.ts'
 import { serveClient } from '../net/client-listener.ts'
 import { ReadTurn } from '../net/read-turn.ts'
 import { inPackage } from '../package-root.ts'
@@ -148,7 +148,7 @@ export class Gateway {
    * if their host name could belong to an attacker.
    */
   #refuse(request: IncomingMessage, response: ServerResponse): boolean {
-    const reason = mayBePage(request) ? whyForeign(request, this.#names) : undefined
+    const reason = mayBePage(request) ? originRefusal(request, this.#names) : undefined
     if (reason === undefined || this.#hasOwnPort) return false
     answerRefused(response, { status: 403, reason })
     return true
@@ -173,7 +173,7 @@ export class Gateway {
 
   /** Admits requests from pages of this member, after the log-in if there is one. */
   #admit(request: IncomingMessage): Entry {
-    const reason = whyForeign(request, this.#names, this.#login !== undefined, this.#proxyNames)
+    const reason = originRefusal(request, this.#names, this.#login !== undefined, this.#proxyNames)
     if (reason !== undefined) return { refusal: { status: 403, reason }, headers: {} }
     const entry = this.#login?.check(request) ?? { headers: {} }
     // This header was for the dashboard's password. It holds no ZooKeeper credentials.

@@ -58,7 +58,7 @@ export class LiveState {
   #alarms: readonly Alarm[] = []
   /** The ensemble when this member last had a leader. */
   #ensemble: QuorumView | undefined = undefined
-  #willLook = false
+  #isCheckScheduled = false
 
   constructor(options: LiveOptions) {
     this.#options = options
@@ -71,10 +71,10 @@ export class LiveState {
    * for the next one.
    */
   changed(): void {
-    if (this.#willLook) return
-    this.#willLook = true
+    if (this.#isCheckScheduled) return
+    this.#isCheckScheduled = true
     this.#options.timers.soon(() => {
-      this.#willLook = false
+      this.#isCheckScheduled = false
       if (this.#viewers.size > 0) this.#poll()
       else this.#compareEnsemble()
     })

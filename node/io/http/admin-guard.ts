@@ -2,10 +2,16 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { isLoopback } from '../../../lib/wire/config-string.ts'
-import { CHANGES_FROM_AFAR_INTERVAL_MS, RateLimiter } from '../../admin/rate-limiter.ts'
+import { RateLimiter, REMOTE_CHANGE_INTERVAL_MS } from '../../admin/rate-limiter.ts'
 import type { AdminView, Authorization } from '../../admin/view.ts'
 import { javaAddress } from '../../auth/ip.ts'
-import { isFromElsewhere, mayBePage, type OwnNames, ownNames, whyForeign } from './page-origin.ts'
+import {
+  isFromElsewhere,
+  mayBePage,
+  type OwnNames,
+  originRefusal,
+  ownNames,
+} from './page-origin.ts'
 
 export interface Refusal {
   readonly status: number
@@ -49,7 +55,7 @@ export class AdminGuard {
    */
   isLocal(request: IncomingMessage): boolean {
     if (!isLocal(request) || isFromElsewhere(request)) return false
-    return !mayBePage(request) || whyForeign(request, this.#names) === undefined
+    return !mayBePage(request) || originRefusal(request, this.#names) === undefined
   }
 
   /** Undefined if the credentials have all permissions on the root. */
@@ -74,7 +80,7 @@ export class AdminGuard {
     if (this.isLocal(request)) return undefined
     let limiter = this.#limiters.get(name)
     if (limiter === undefined) {
-      limiter = new RateLimiter(CHANGES_FROM_AFAR_INTERVAL_MS)
+      limiter = new RateLimiter(REMOTE_CHANGE_INTERVAL_MS)
       this.#limiters.set(name, limiter)
     }
     if (limiter.tryUse(nowMs)) return undefined

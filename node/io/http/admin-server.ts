@@ -11,10 +11,10 @@ import type { Query } from '../../admin/command.ts'
 import {
   COMMAND_NAMES,
   commandAnswer,
-  DUTY_ALIASES,
   findCommand,
   NOT_SERVING,
   runCommand,
+  SNAPSHOT_COMMANDS,
 } from '../../admin/commands.ts'
 import { OWN_COMMANDS } from '../../admin/own-commands.ts'
 import { RateLimiter } from '../../admin/rate-limiter.ts'
@@ -39,7 +39,7 @@ export interface AdminServerOptions extends AdminGuardOptions {
   readonly gateway?: Gateway | undefined
 }
 
-type Duty = 'snapshot' | 'restore'
+type SnapshotCommand = 'snapshot' | 'restore'
 
 /** Starts listening; rejects when the address cannot be bound. */
 export function startAdminServer(
@@ -69,7 +69,7 @@ const ALLOWED_METHODS = 'GET, HEAD, POST, OPTIONS'
 class AdminHttp {
   readonly #options: AdminServerOptions
   readonly #guard: AdminGuard
-  readonly #limiters: Readonly<Record<Duty, RateLimiter>>
+  readonly #limiters: Readonly<Record<SnapshotCommand, RateLimiter>>
 
   constructor(options: AdminServerOptions) {
     this.#options = options
@@ -107,8 +107,9 @@ class AdminHttp {
     if (name === '' && method !== 'POST') return this.#list(response)
     if (OWN_COMMANDS.has(name)) return this.#doOwn(name, request, response, query)
     if (SHED_NAMES.includes(name)) return this.#shed(name, request, response)
-    const duty = DUTY_ALIASES.get(name)
-    if (duty !== undefined) return this.#doDuty(name, duty, request, response, query)
+    const operation = SNAPSHOT_COMMANDS.get(name)
+    if (operation !== undefined)
+      return this.#runSnapshotCommand(name, operation, request, response, query)
     const { view } = this.#options
     const known = findCommand(name)
     // Like Apache, answer that the server is not ready before checking the method.
@@ -116,7 +117,7 @@ class AdminHttp {
     if (known !== undefined && isReady && method === 'POST') {
       return sendAnswer(response, 500, name, `${name} does not accept POST`)
     }
-    const refused = known?.isChange === true ? this.#refuseFromAfar(known.name, request) : undefined
+    const refused = known?.isChange === true ? this.#refuseRemote(known.name, request) : undefined
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
     return this.#send(response, runCommand(name, view, query))
   }
@@ -126,7 +127,7 @@ class AdminHttp {
   }
 
   /** Local callers may reset statistics and change settings without credentials. */
-  #refuseFromAfar(name: string, request: IncomingMessage): Refusal | undefined {
+  #refuseRemote(name: string, request: IncomingMessage): Refusal | undefined {
     if (this.#guard.isLocal(request)) return undefined
     const nowMs = this.#options.clock.monotonicMs()
     return this.#guard.authorize(request) ?? this.#guard.limit(name, request, nowMs)
@@ -153,9 +154,9 @@ class AdminHttp {
     sendWhole(response, 200, { 'Content-Type': 'text/html' }, Buffer.from(lines.join('')))
   }
 
-  async #doDuty(
+  async #runSnapshotCommand(
     name: string,
-    duty: Duty,
+    operation: SnapshotCommand,
     request: IncomingMessage,
     response: ServerResponse,
     query: Query,
@@ -165,30 +166,31 @@ class AdminHttp {
     if (!view.isServing()) return sendAnswer(response, 200, name, NOT_SERVING)
     const refused = this.#guard.authorize(request)
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
-    const wanted = duty === 'restore' ? 'POST' : 'GET'
+    const wanted = operation === 'restore' ? 'POST' : 'GET'
     if (request.method !== wanted) return sendAnswer(response, 500, name, `${name} needs ${wanted}`)
-    const isEnabled = duty === 'snapshot' ? snapshots.isSnapshotEnabled : snapshots.isRestoreEnabled
+    const isEnabled =
+      operation === 'snapshot' ? snapshots.isSnapshotEnabled : snapshots.isRestoreEnabled
     if (!isEnabled) {
-      return sendAnswer(response, 503, duty, `off because of admin.${duty}.enabled=false`)
+      return sendAnswer(response, 503, operation, `off because of admin.${operation}.enabled=false`)
     }
     if (!snapshots.isRestorable) {
-      return sendAnswer(response, 500, duty, 'needs serializeLastProcessedZxid.enabled=true')
+      return sendAnswer(response, 500, operation, 'needs serializeLastProcessedZxid.enabled=true')
     }
     // Before the limiter, so that the administrator can follow the remedy and try again.
-    const objection = duty === 'restore' ? snapshots.whyNoRestore() : undefined
-    if (objection !== undefined) {
+    const restoreRefusal = operation === 'restore' ? snapshots.restoreRefusal() : undefined
+    if (restoreRefusal !== undefined) {
       metrics.restore_error_count.value++
-      return sendAnswer(response, 500, duty, objection)
+      return sendAnswer(response, 500, operation, restoreRefusal)
     }
-    const limiter = this.#limiters[duty]
+    const limiter = this.#limiters[operation]
     const nowMs = clock.monotonicMs()
     if (!limiter.tryUse(nowMs)) {
-      metrics[`${duty}_rate_limited_count`].value++
+      metrics[`${operation}_rate_limited_count`].value++
       const waitS = Math.ceil(limiter.waitMs(nowMs) / 1000)
       const limit = `the next one is taken in ${waitS} s (admin.rateLimiterIntervalInMS)`
-      return sendAnswer(response, 429, duty, limit)
+      return sendAnswer(response, 429, operation, limit)
     }
-    if (duty === 'restore') return this.#restore(request, response)
+    if (operation === 'restore') return this.#restore(request, response)
     const isStreaming = query.get('streaming')?.toLowerCase() ?? 'true'
     return this.#snapshot(response, isStreaming === 'true')
   }

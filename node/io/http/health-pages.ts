@@ -4,7 +4,7 @@
  */
 import { hex } from '../../../lib/wire/ids.ts'
 import type { AdminView } from '../../admin/view.ts'
-import type { DiskRoom } from '../disk/disk-room.ts'
+import type { DiskSpace } from '../disk/disk-space.ts'
 
 interface HealthPage {
   readonly status: number
@@ -19,7 +19,7 @@ export interface PodFacts {
   readonly settings: () => string | undefined
   /** The revision of the JAAS file that is in force. */
   readonly loginRevision?: () => number | undefined
-  readonly room: () => DiskRoom | undefined
+  readonly space: () => DiskSpace | undefined
   /** What the operator needs to know during a migration. */
   readonly migration?: () => object
 }
@@ -52,7 +52,7 @@ export function healthPage(
         loginRevision: pod.loginRevision?.(),
         // Earlier versions ignore the subtrees of users.
         confinesUsers: pod.loginRevision && true,
-        ...pod.room(),
+        ...pod.space(),
         ...pod.migration?.(),
       }
       return { status: 200, body: `${JSON.stringify(facts)}\n` }

@@ -1,7 +1,7 @@
 import { equal } from 'node:assert/strict'
 import type { IncomingMessage } from 'node:http'
 import { test } from 'node:test'
-import { whyForeign } from './page-origin.ts'
+import { originRefusal } from './page-origin.ts'
 
 test('internal names and those of members are accepted, other names may belong to an attacker', () => {
   const table: readonly (readonly [host: string | undefined, isKnown: boolean])[] = [
@@ -20,7 +20,7 @@ test('internal names and those of members are accepted, other names may belong t
   for (const [host, isKnown] of table) {
     const request = { headers: { host }, socket: {} } as unknown as IncomingMessage
     equal(
-      whyForeign(request, () => ['Zk1.Example.com']) === undefined,
+      originRefusal(request, () => ['Zk1.Example.com']) === undefined,
       isKnown,
       host ?? 'no header',
     )
@@ -31,7 +31,7 @@ test('behind a proxy that replaces Host, the page needs a name that is known', (
   const isAccepted = (origin: string, forwarded?: string): boolean => {
     const headers = { host: '10.0.0.1:8080', origin, 'x-forwarded-host': forwarded }
     const listed = ['ops.example.com']
-    return whyForeign({ headers, socket: {} }, () => listed, false, listed) === undefined
+    return originRefusal({ headers, socket: {} }, () => listed, false, listed) === undefined
   }
   equal(isAccepted('https://ops.example.com'), true)
   equal(isAccepted('https://ops.example.com:8443', 'ops.example.com:8443'), true)

@@ -27,7 +27,7 @@ const INTERNAL = /^[^.]+$|\.(?:localhost|local|internal|svc)$/
  * Why the request is refused. Undefined if it comes from a page of this host and port, or from a
  * program. `proxyNames`: hosts of proxies, which may replace the Host header.
  */
-export function whyForeign(
+export function originRefusal(
   { headers, socket }: { readonly headers: IncomingMessage['headers']; readonly socket: object },
   names: OwnNames,
   hasLogin: boolean = false,
@@ -58,7 +58,7 @@ export function whyForeign(
   if (page?.host === at.host || proxyNames.some(isPage)) return undefined
   // The name under which the browser has reached the proxy must be safe from DNS rebinding too.
   if (isPage(forwarded)) {
-    return whyForeign({ headers: { host: forwarded.trim() }, socket: {} }, names, hasLogin)
+    return originRefusal({ headers: { host: forwarded.trim() }, socket: {} }, names, hasLogin)
   }
   return `a page of ${origin} may not send requests to this member`
 }

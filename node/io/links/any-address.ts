@@ -96,14 +96,14 @@ function withReason(error: Error): Error {
 
 /** Whether a machine responds at one of its addresses. A refusal counts as a response. */
 function answers(addresses: readonly HostPort[], timeoutMs: number): Promise<boolean> {
-  const knocks = addresses.map(async address => knock(address, timeoutMs))
-  return Promise.any(knocks).then(
+  const probes = addresses.map(async address => probe(address, timeoutMs))
+  return Promise.any(probes).then(
     () => true,
     () => false,
   )
 }
 
-function knock(address: HostPort, timeoutMs: number): Promise<void> {
+function probe(address: HostPort, timeoutMs: number): Promise<void> {
   return new Promise((resolve, reject) => {
     connectToAny(
       [address],

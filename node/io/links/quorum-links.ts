@@ -242,8 +242,8 @@ export class QuorumLinks {
     const { multiAddress, silentMs } = this.#options
     if (!multiAddress.reachabilityCheckEnabled || addresses.length < 2) return
     const timeoutMs = multiAddress.reachabilityCheckTimeoutMs
-    const why = `${link.socket.remoteAddress} does not answer, but another address of the member does`
-    watchAddress(link.socket, addresses, { silentMs, timeoutMs }, () => this.#down(link, why))
+    const reason = `${link.socket.remoteAddress} does not answer, but another address of the member does`
+    watchAddress(link.socket, addresses, { silentMs, timeoutMs }, () => this.#down(link, reason))
   }
 
   /** The addresses at which a member accepts links; empty if it is not listed. */
@@ -280,7 +280,7 @@ export class QuorumLinks {
     const receiver = new QuorumReceiver(this.#options.maxFieldBytes, newDatabase)
     const events = {
       onProgress: () => this.#events?.onProgress(id),
-      onStuck: (why: string) => this.#down(link, why),
+      onStuck: (reason: string) => this.#down(link, reason),
     }
     const output = new QuorumOutput(socket, events, this.#options)
     const link = new Link(id, socket, receiver, output)
@@ -318,11 +318,11 @@ export class QuorumLinks {
     }
   }
 
-  #down(link: Link, why: string): void {
+  #down(link: Link, reason: string): void {
     link.socket.destroy()
     if (!this.#links.delete(link.id)) return
     this.#dirty.delete(link)
-    this.#events?.onLinkDown(link.id, why)
+    this.#events?.onLinkDown(link.id, reason)
   }
 }
 

@@ -44,7 +44,7 @@ test('a learner that reads gets all packets that waited for its snapshot', async
   const { near, far } = await pair(t)
   const stuck: string[] = []
   let progress = 0
-  const events = { onProgress: () => progress++, onStuck: (why: string) => stuck.push(why) }
+  const events = { onProgress: () => progress++, onStuck: (reason: string) => stuck.push(reason) }
   const output = new QuorumOutput(near, events, {
     isAlwaysPacked: false,
     backlogBytes: () => 2 ** 30,
@@ -71,7 +71,7 @@ test('a learner that does not read is disconnected', async t => {
   const { near, far } = await pair(t)
   far.pause()
   const stuck: string[] = []
-  const events = { onProgress: () => {}, onStuck: (why: string) => stuck.push(why) }
+  const events = { onProgress: () => {}, onStuck: (reason: string) => stuck.push(reason) }
   const output = new QuorumOutput(near, events, {
     isAlwaysPacked: false,
     backlogBytes: () => 2 ** 30,

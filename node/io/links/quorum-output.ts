@@ -42,7 +42,7 @@ interface OutputEvents {
   /** A long transfer is making progress. */
   onProgress(): void
   /** The link cannot continue and must be closed. */
-  onStuck(why: string): void
+  onStuck(reason: string): void
 }
 
 /**

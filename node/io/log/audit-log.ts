@@ -77,7 +77,7 @@ export class AuditFile implements AuditSink {
   #droppedCount = 0
   /** Bytes lost since the last report. */
   #lostBytes = 0
-  #lossToldMs = Number.NEGATIVE_INFINITY
+  #lossLoggedMs = Number.NEGATIVE_INFINITY
   #sizeBytes: number | undefined
   #running: Promise<void> | undefined
 
@@ -135,10 +135,10 @@ export class AuditFile implements AuditSink {
   #lose(sizeBytes: number, error: unknown): void {
     this.#lostBytes += sizeBytes
     const nowMs = performance.now()
-    if (nowMs - this.#lossToldMs < REPORT_PERIOD_MS) return
+    if (nowMs - this.#lossLoggedMs < REPORT_PERIOD_MS) return
     const { log, path } = this.#options
     log.error('audit log cannot be written', { path, lost: this.#lostBytes, cause: String(error) })
-    this.#lossToldMs = nowMs
+    this.#lossLoggedMs = nowMs
     this.#lostBytes = 0
   }
 

@@ -201,13 +201,13 @@ test('probes get a status: ready means serving in a quorum', () => {
   equal(healthPage('/ready', view(true, 'follower'), undefined)?.status, 200)
   equal(healthPage('/ready', view(true, 'read-only'), undefined)?.status, 503)
   equal(healthPage('/pod', view(true, 'follower'), undefined), undefined)
-  const room = { freeBytes: 5000, snapshotBytes: 7 }
-  const pod = { id: 4, settings: () => 'abc', room: () => room }
+  const space = { freeBytes: 5000, snapshotBytes: 7 }
+  const pod = { id: 4, settings: () => 'abc', space: () => space }
   deepEqual(JSON.parse(healthPage('/pod', view(true, 'follower'), pod)?.body ?? ''), {
     id: 4,
     zxid: '0x500000003',
     lastSeenConfig: '0x500000002',
     settings: 'abc',
-    ...room,
+    ...space,
   })
 })

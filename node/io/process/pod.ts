@@ -11,7 +11,7 @@ import { RECORD_FILES } from '../../storage/disk-records.ts'
 import { EPOCH_FILES } from '../../storage/epoch-files.ts'
 import { makeDirs } from '../disk/make-dirs.ts'
 import { writeWhole } from '../disk/whole-file.ts'
-import { whyNoAccess } from '../disk/write-access.ts'
+import { writeAccessProblem } from '../disk/write-access.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './exit-codes.ts'
 
 /** A file on a log volume. It shows that the volume belongs to the data beside it. */
@@ -58,7 +58,7 @@ export async function preparePod(
   for (;;) {
     const world = readWorld(environment, paths)
     const hasLog = hasLogVolume(world)
-    const denied = whyNoAccess(foldersOf(mounts.data, paths, hasLog))
+    const denied = writeAccessProblem(foldersOf(mounts.data, paths, hasLog))
     if (denied !== undefined) refuse(denied, EXIT_DATA_DIR)
     const start = planPodStart(world, readDisk(mounts.data, paths, hasLog))
     if (start.do === 'start') {

@@ -16,7 +16,7 @@ import { AUTHORITY, storeFile, TLS_CONFIG } from '../../../tools/tls-stores.ts'
 import type { TlsConfig } from '../../config/config.ts'
 import { systemTimers } from '../clock.ts'
 import { createHttpServer, listenTls } from '../http/http-listen.ts'
-import { type PeerRules, type Takers, tlsPort } from './acceptor.ts'
+import { type ConnectionHandlers, type PeerRules, tlsPort } from './acceptor.ts'
 import { TlsCredentials } from './credentials.ts'
 
 const SILENT: Log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
@@ -25,7 +25,7 @@ const NO_CLIENT_AUTH: PeerRules = { clientAuth: 'none', clientHostnameVerificati
 const server = AUTHORITY.issue({ name: 'before', ...LOCALHOST })
 const client = AUTHORITY.issue({ name: 'client', ...LOCALHOST })
 const elsewhere = AUTHORITY.issue({ name: 'client', hosts: ['elsewhere.example'] })
-const stranger = new Authority('another authority').issue({ name: 'client', ...LOCALHOST })
+const untrusted = new Authority('another authority').issue({ name: 'client', ...LOCALHOST })
 
 function load(config: Partial<TlsConfig> = {}): Promise<TlsCredentials> {
   return TlsCredentials.load({ ...TLS_CONFIG, ...config }, 'ssl.', systemTimers, SILENT)
@@ -35,7 +35,7 @@ function load(config: Partial<TlsConfig> = {}): Promise<TlsCredentials> {
 async function listen(
   t: TestContext,
   config: Partial<TlsConfig> = {},
-  takers: Partial<Takers> = {},
+  handlers: Partial<ConnectionHandlers> = {},
 ): Promise<number> {
   const echo = (how: string) => (socket: Socket) => {
     socket.on('error', () => undefined)
@@ -43,7 +43,7 @@ async function listen(
   }
   const credentials = await load(config)
   const port = tlsPort(credentials, SILENT)
-  const front = createServer(port({ onSecure: echo('tls'), onPlain: echo('plain'), ...takers }))
+  const front = createServer(port({ onSecure: echo('tls'), onPlain: echo('plain'), ...handlers }))
   t.after(() => front.close())
   return new Promise(resolve => {
     front.listen(0, '127.0.0.1', () => resolve((front.address() as AddressInfo).port))
@@ -104,7 +104,7 @@ test('client certificates can be required, optional, or not requested', async t 
   for (const clientAuth of ['need', 'want', 'none'] as const) {
     const port = await listen(t, { clientAuth })
     const answers: string[] = []
-    for (const own of [client, stranger, undefined]) answers.push(await say(port, showing(own)))
+    for (const own of [client, untrusted, undefined]) answers.push(await say(port, showing(own)))
     assert.deepEqual(answers, expected[clientAuth], clientAuth)
   }
 })
@@ -161,13 +161,13 @@ test('a certificate for another host is refused where names are verified', async
 test('each started handshake ends exactly once', async t => {
   const seen: string[] = []
   let isOpen = true
-  const takers: Partial<Takers> = {
+  const handlers: Partial<ConnectionHandlers> = {
     mayBegin: () => isOpen,
     onEnd: isAccepted => void seen.push(isAccepted ? 'accepted' : 'refused'),
   }
-  const port = await listen(t, {}, takers)
+  const port = await listen(t, {}, handlers)
   await say(port, showing(client))
-  await say(port, showing(stranger))
+  await say(port, showing(untrusted))
   await say(port, undefined, '\x16 and then something else')
   isOpen = false
   assert.equal(await say(port, showing(client)), '')
@@ -294,7 +294,7 @@ test('a client without a certificate gets the matching alert', async t => {
 test('a refused certificate closes the connection, and the log has the reason', async t => {
   const servers = { extensions: [{ name: 'extKeyUsage', serverAuth: true }] }
   const cases: readonly (readonly [Certificate, RegExp])[] = [
-    [stranger, /CN=client is signed by no authority that is trusted here/],
+    [untrusted, /CN=client is signed by no authority that is trusted here/],
     [AUTHORITY.issue({ name: 'alice', days: -0.5 }), /CERT_HAS_EXPIRED/],
     [AUTHORITY.issue({ name: 'alice', ...servers }), /INVALID_PURPOSE/],
     [elsewhere, /its certificate is for DNS:elsewhere\.example/],

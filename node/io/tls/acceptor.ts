@@ -21,7 +21,7 @@ import { isNamedBy } from './peer-name.ts'
 import { reasonOf } from './reason.ts'
 
 /** Callbacks for the connections of a port. */
-export interface Takers {
+export interface ConnectionHandlers {
   readonly onSecure: (socket: TLSSocket) => void
   /** Undefined: plaintext connections are closed. */
   readonly onPlain: ((socket: Socket) => void) | undefined
@@ -32,7 +32,7 @@ export interface Takers {
 }
 
 /** Creates the handler for new connections of a port with TLS. */
-export type TlsPort = (takers: Takers) => (socket: Socket) => void
+export type TlsPort = (handlers: ConnectionHandlers) => (socket: Socket) => void
 
 /** The first byte of a TLS handshake. No other protocol on these ports starts with it. */
 const HANDSHAKE = 0x16
@@ -59,8 +59,8 @@ export function tlsPort(
   log: Log,
   rules: PeerRules = credentials.config,
 ): TlsPort {
-  return takers => {
-    const acceptor = new Acceptor(credentials, rules, takers, log)
+  return handlers => {
+    const acceptor = new Acceptor(credentials, rules, handlers, log)
     return socket => acceptor.take(socket)
   }
 }
@@ -68,7 +68,7 @@ export function tlsPort(
 class Acceptor {
   readonly #credentials: TlsCredentials
   readonly #rules: PeerRules
-  readonly #takers: Takers
+  readonly #handlers: ConnectionHandlers
   readonly #warnings: WarningLimiter
   /** This server never listens. It gets sockets from `take`. */
   readonly #server: Server
@@ -78,10 +78,15 @@ class Acceptor {
   /** For clients that also support TLS 1.2. */
   #olderContext: SecureContext | undefined
 
-  constructor(credentials: TlsCredentials, rules: PeerRules, takers: Takers, log: Log) {
+  constructor(
+    credentials: TlsCredentials,
+    rules: PeerRules,
+    handlers: ConnectionHandlers,
+    log: Log,
+  ) {
     this.#credentials = credentials
     this.#rules = rules
-    this.#takers = takers
+    this.#handlers = handlers
     this.#warnings = new WarningLimiter(log, systemClock)
     this.#server = createServer({
       requestCert: rules.clientAuth !== 'none',
@@ -96,7 +101,7 @@ class Acceptor {
     })
     this.#server.on('secureConnection', socket => void this.#judge(socket))
     this.#server.on('tlsClientError', (error, socket) => {
-      takers.onEnd?.(false)
+      handlers.onEnd?.(false)
       // A closed TLS socket has no address any more, but the connection below it does.
       const { _parent: below } = socket as TLSSocket & { readonly _parent?: Socket | null }
       this.#refuse(below ?? socket, this.#failureOf(error))
@@ -128,8 +133,8 @@ class Acceptor {
       stopWaiting()
       socket.unshift(chunk)
       if (chunk[0] !== HANDSHAKE) this.#takePlain(socket)
-      else if (this.#takers.mayBegin?.(socket) === false) socket.destroy()
-      else this.#shakeHands(socket, chunk)
+      else if (this.#handlers.mayBegin?.(socket) === false) socket.destroy()
+      else this.#handshake(socket, chunk)
     }
     // A silent client does not speak TLS.
     const limit = setTimeout(() => {
@@ -145,7 +150,7 @@ class Acceptor {
    * Sets the context directly, because `setSecureContext` drops `allowPartialTrustChain`. Then
    * only clients with certificates from a root could connect.
    */
-  #shakeHands(socket: Socket, hello: Buffer): void {
+  #handshake(socket: Socket, hello: Buffer): void {
     const { options, config } = this.#credentials
     // Checked here, because no event reports that a port has closed.
     if (this.#options !== options) this.#use(options)
@@ -167,7 +172,7 @@ class Acceptor {
   }
 
   #takePlain(socket: Socket): void {
-    const { onPlain } = this.#takers
+    const { onPlain } = this.#handlers
     if (onPlain === undefined) return this.#refuse(socket, 'it does not speak TLS')
     onPlain(socket)
     socket.resume()
@@ -179,11 +184,11 @@ class Acceptor {
     const fail = (): void => void socket.destroy()
     socket.on('error', fail)
     const objection = await this.#objection(socket)
-    this.#takers.onEnd?.(objection === undefined)
+    this.#handlers.onEnd?.(objection === undefined)
     // Node.js cannot send an alert after the handshake, so only the log has the reason.
     if (objection !== undefined) return this.#refuse(socket, objection)
     socket.off('error', fail)
-    if (!socket.destroyed) this.#takers.onSecure(socket)
+    if (!socket.destroyed) this.#handlers.onSecure(socket)
   }
 
   async #objection(socket: TLSSocket): Promise<string | undefined> {

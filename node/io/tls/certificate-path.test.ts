@@ -6,7 +6,7 @@ import { judgeCertificate, type Side } from './certificate-path.ts'
 import { AS_JAVA, STRONG, type Strength } from './weakness.ts'
 
 const NAME = 'authority'
-const [old, renewed, stranger] = [new Authority(NAME), new Authority(NAME), new Authority(NAME)]
+const [old, renewed, untrusted] = [new Authority(NAME), new Authority(NAME), new Authority(NAME)]
 const BOTH = [old, renewed]
 
 type Holder = Authority | Certificate
@@ -35,7 +35,7 @@ test('every authority with the right name is tried', () => {
     deepEqual(judge(own, BOTH), ['CN=alice', 'CN=authority'])
     deepEqual(judge(own, BOTH.toReversed()), ['CN=alice', 'CN=authority'])
   }
-  match(String(judge(stranger.issue({ name: 'alice' }), BOTH)), /^CN=alice is signed by no auth/)
+  match(String(judge(untrusted.issue({ name: 'alice' }), BOTH)), /^CN=alice is signed by no auth/)
 })
 
 test('a certificate with the name of its authority is no authority itself', () => {
@@ -81,9 +81,9 @@ test('an invalid path has a reason', () => {
     [below.issue({ name }), /^CN=last may not vouch for other authorities$/, below, last],
     [limited.issue({ name }), /^CN=limited has an extension .*2\.5\.29\.30/, limited],
   ]
-  for (const [own, why, ...shown] of cases) {
+  for (const [own, reason, ...shown] of cases) {
     const issuers = shown.filter(each => each !== undefined)
-    match(String(judge(own, BOTH, issuers)), why)
+    match(String(judge(own, BOTH, issuers)), reason)
   }
   const usual = [
     { name: 'keyUsage', digitalSignature: true },

@@ -55,8 +55,8 @@ export function judgeCertificate(
     first ??= objection
   }
   const { raw } = certificate
-  const stranger = `${subjectOf(raw)} is signed by no authority that is trusted here`
-  return first ?? { objection: stranger, isAdmissible: false }
+  const untrusted = `${subjectOf(raw)} is signed by no authority that is trusted here`
+  return first ?? { objection: untrusted, isAdmissible: false }
 }
 
 function* pathsFrom(

@@ -18,7 +18,7 @@ export const TREE_OPTIONS: TreeOptions = {
   emulate353: false,
 }
 
-export interface TwinNode {
+export interface ModelNode {
   data: Uint8Array | null
   acl: readonly Acl[]
   readonly czxid: bigint
@@ -37,8 +37,8 @@ export interface TwinNode {
 const CONTAINER = -(1n << 63n)
 const TTL_MARK = -(1n << 56n)
 
-export class Twin {
-  readonly nodes: Map<string, TwinNode> = new Map()
+export class Model {
+  readonly nodes: Map<string, ModelNode> = new Map()
   readonly sessions: Map<SessionId, number> = new Map()
   #zxid = 0n
   #timeMs = 0
@@ -175,17 +175,17 @@ const ACLS: readonly (readonly Acl[])[] = [
   ],
 ]
 
-/** Transactions that a leader whose tree is `twin` could propose next. */
+/** Transactions that a leader whose tree is `model` could propose next. */
 export class RandomTxns {
-  readonly #twin: Twin
+  readonly #model: Model
   readonly #random: TestRandom
   #zxid = 0x100000000n
   #timeMs = 1_795_348_607_645
   #nextSession = 0x100000f7d6f0000n
   #nextName = 0
 
-  constructor(twin: Twin, random: TestRandom) {
-    this.#twin = twin
+  constructor(model: Model, random: TestRandom) {
+    this.#model = model
     this.#random = random
   }
 
@@ -197,7 +197,7 @@ export class RandomTxns {
     const clientId = this.#session()
     const body = random.oneIn(6) ? this.#multi(clientId) : this.#single(clientId)
     const txn = this.#txn(clientId, body)
-    this.#twin.apply(txn)
+    this.#model.apply(txn)
     return txn
   }
 
@@ -207,7 +207,7 @@ export class RandomTxns {
   }
 
   #session(): SessionId {
-    const known = [...this.#twin.sessions.keys()]
+    const known = [...this.#model.sessions.keys()]
     if (known.length > 0 && !this.#random.oneIn(15)) return this.#random.pick(known)
     return sessionId(this.#nextSession++)
   }
@@ -215,7 +215,7 @@ export class RandomTxns {
   /** Prepared against a copy of the model, so that each part sees the parts before it. */
   #multi(clientId: SessionId): TxnBody {
     const random = this.#random
-    const ahead = copyOf(this.#twin)
+    const ahead = copyOf(this.#model)
     const txns: SingleTxn[] = []
     const source = new RandomTxns(ahead, random)
     source.#zxid = this.#zxid
@@ -237,14 +237,14 @@ export class RandomTxns {
 
   #single(clientId: SessionId): SingleTxn {
     const random = this.#random
-    if (!this.#twin.sessions.has(clientId)) {
+    if (!this.#model.sessions.has(clientId)) {
       return { type: OpCode.createSession, timeoutMs: random.between(4000, 40_000) }
     }
     if (random.oneIn(40)) {
       return { type: OpCode.closeSession, paths: this.#closePaths(clientId) }
     }
-    const path = random.pick([...this.#twin.nodes.keys()])
-    const node = this.#twin.nodes.get(path)!
+    const path = random.pick([...this.#model.nodes.keys()])
+    const node = this.#model.nodes.get(path)!
     switch (random.int(10)) {
       case 0:
       case 1:
@@ -262,11 +262,11 @@ export class RandomTxns {
   }
 
   #closePaths(clientId: SessionId): readonly string[] | null {
-    return this.#random.oneIn(2) ? this.#twin.owned(clientId) : null
+    return this.#random.oneIn(2) ? this.#model.owned(clientId) : null
   }
 
   #delete(path: string): SingleTxn {
-    const isEmpty = this.#twin.children(path).length === 0
+    const isEmpty = this.#model.children(path).length === 0
     const isBuiltIn = path === '' || path === '/zookeeper/quota' || path === '/zookeeper/config'
     if (!isEmpty || isBuiltIn) return { type: OpCode.error, err: -111 }
     return { type: this.#random.oneIn(4) ? OpCode.deleteContainer : OpCode.delete, path }
@@ -275,10 +275,10 @@ export class RandomTxns {
   #create(under: string): SingleTxn {
     const random = this.#random
     const parent = random.oneIn(3) ? '' : under
-    const node = this.#twin.nodes.get(parent)!
-    const isEphemeral = this.#twin.stat(parent).ephemeralOwner !== 0n
+    const node = this.#model.nodes.get(parent)!
+    const isEphemeral = this.#model.stat(parent).ephemeralOwner !== 0n
     const path = `${parent}/${this.#name()}`
-    if (isEphemeral || this.#twin.nodes.has(path)) return { type: OpCode.error, err: -108 }
+    if (isEphemeral || this.#model.nodes.has(path)) return { type: OpCode.error, err: -108 }
     const type = random.pick([
       OpCode.create,
       OpCode.create,
@@ -311,10 +311,10 @@ export class RandomTxns {
   }
 }
 
-function copyOf(twin: Twin): Twin {
-  const copy = new Twin()
+function copyOf(model: Model): Model {
+  const copy = new Model()
   copy.nodes.clear()
-  for (const [path, node] of twin.nodes) copy.nodes.set(path, { ...node })
-  for (const [id, timeoutMs] of twin.sessions) copy.sessions.set(id, timeoutMs)
+  for (const [path, node] of model.nodes) copy.nodes.set(path, { ...node })
+  for (const [id, timeoutMs] of model.sessions) copy.sessions.set(id, timeoutMs)
   return copy
 }

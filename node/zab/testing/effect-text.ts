@@ -43,7 +43,7 @@ function stepText(step: Step): string {
     case 'ensembleId':
       return `ensemble ${hex(step.id)}`
     case 'setAside':
-      return `set aside, ${step.why}`
+      return `set aside, ${step.reason}`
     case 'lineage':
     case 'nextConfig':
     case 'reset':
@@ -63,7 +63,7 @@ export function effectText(effect: Effect): string | undefined {
     }
     case 'become': {
       const leader = effect.leader === undefined ? '' : ` ${effect.leader}`
-      return `${effect.role}${leader}: ${effect.why}`
+      return `${effect.role}${leader}: ${effect.reason}`
     }
     case 'serve': {
       const unless = effect.isHistoryWhole ? '' : ', its history not known to be whole'

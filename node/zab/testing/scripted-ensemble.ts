@@ -271,7 +271,7 @@ export class ScriptedEnsemble {
 
   #fail(member: Member): void {
     member.jobs.length = 0
-    this.#input(member, { on: 'diskFailed', why: 'no space left' })
+    this.#input(member, { on: 'diskFailed', reason: 'no space left' })
   }
 
   #state(member: Member): Extract<Input, { on: 'settled' }>['state'] {
@@ -494,11 +494,11 @@ export class ScriptedEnsemble {
     }
   }
 
-  #closeLink(member: Member, { link, why }: Extract<Effect, { do: 'close' }>): void {
+  #closeLink(member: Member, { link, reason }: Extract<Effect, { do: 'close' }>): void {
     const other = member.links.get(link)
     if (other === undefined) return
     member.links.delete(link)
-    this.#say(`${member.id} closes its link to ${other}: ${why}`)
+    this.#say(`${member.id} closes its link to ${other}: ${reason}`)
     this.#queue(member.id, other, { kind: 'close', link })
   }
 

@@ -19,7 +19,7 @@ import { planPodStart } from '../../../node/config/pod.ts'
 import type {
   Credentials,
   DiskAnswer,
-  DiskRoom,
+  DiskSpace,
   EnsembleApi,
   MemberAnswer,
   MemberRole,
@@ -415,7 +415,7 @@ export class TestEnsemble implements EnsembleApi {
       connections: process.connections,
       readLatencyMs: undefined,
       settings: textHash(process.mounted().settings),
-      room: this.#roomOf(process),
+      space: this.#spaceOf(process),
       refusal: disk.isDiverged === true ? 'another history' : this.refusals.get(process.pod),
       setAside: disk.setAside ?? [],
       split: this.heardSplit,
@@ -477,7 +477,7 @@ export class TestEnsemble implements EnsembleApi {
     return Promise.resolve(undefined)
   }
 
-  #roomOf({ disk, diskBytes }: Process): DiskRoom {
+  #spaceOf({ disk, diskBytes }: Process): DiskSpace {
     const snapshotBytes = disk.hasData ? this.snapshotBytes : 0
     const freeBytes = (diskBytes() ?? DISK_BYTES) - snapshotBytes
     const { logFreeBytes } = this

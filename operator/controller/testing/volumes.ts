@@ -50,12 +50,12 @@ export class TestVolumes {
     const [now, has] = [parseQuantity(sizeOf(claim)) ?? 0, capacityOf(claim)]
     const bytes = parseQuantity(wanted) ?? 0
     if (bytes > now && !this.allowsGrowth) {
-      const why = 'the storageclass that provisions the pvc must support resize'
-      throw new KubeError('Forbidden', why)
+      const message = 'the storageclass that provisions the pvc must support resize'
+      throw new KubeError('Forbidden', message)
     }
     if (has === undefined && bytes !== now) {
-      const why = 'spec is immutable after creation except resources.requests for bound claims'
-      throw new KubeError('Invalid', `${name}: ${why}`)
+      const message = 'spec is immutable after creation except resources.requests for bound claims'
+      throw new KubeError('Invalid', `${name}: ${message}`)
     }
     // A request may only be lowered to more than the present capacity.
     if (bytes < now && bytes <= (has ?? 0)) {
@@ -84,10 +84,10 @@ export class TestVolumes {
       return { phase: 'Bound', capacity: { storage: wanted }, conditions: [] }
     }
     const isGrown = (parseQuantity(has) ?? 0) >= (parseQuantity(wanted) ?? 0)
-    const trouble = isGrown ? undefined : this.#growthOf(claim, wanted, pod, nowMs)
-    if (trouble === undefined) this.#growing.delete(claim.metadata.uid)
-    const capacity = { storage: isGrown || trouble !== undefined ? has : wanted }
-    return { phase: 'Bound', capacity, conditions: [], ...trouble }
+    const problem = isGrown ? undefined : this.#growthOf(claim, wanted, pod, nowMs)
+    if (problem === undefined) this.#growing.delete(claim.metadata.uid)
+    const capacity = { storage: isGrown || problem !== undefined ? has : wanted }
+    return { phase: 'Bound', capacity, conditions: [], ...problem }
   }
 
   /** A node finishes the size that the storage has, even if the claim requests less by now. */

@@ -10,7 +10,7 @@ import { KINDS } from '../../api/kinds.ts'
 import type { JsonObject, Manifest } from '../../api/manifest.ts'
 import type { MemberTls } from '../../api/member-tls.ts'
 import { parseQuantity } from '../../api/quantity.ts'
-import { listAt, objectAt, textAt, truthAt } from '../../api/read.ts'
+import { booleanAt, listAt, objectAt, textAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
 import { LOGINS_VOLUME, SAMPLE_JAAS } from '../../desired/auth.ts'
 import { Annotation, Label } from '../../desired/labels.ts'
@@ -98,12 +98,12 @@ export class TestWorld {
       refreshed: new Map(),
       figures: new Map(),
       onGone: (_namespace, cluster) => this.gone.push(cluster),
-      onPlan: (_name, plan, _conditions, trouble) => {
+      onPlan: (_name, plan, _conditions, failure) => {
         this.plans.push(plan)
         if (plan.step.step !== 'wait') {
-          const why = 'why' in plan.step ? plan.step.why : ''
-          const failed = trouble === undefined ? '' : ` FAILED ${trouble.message}`
-          this.log.push(`${plan.rule}: ${plan.step.step} ${why}${failed}`)
+          const { message } = plan.step
+          const failed = failure === undefined ? '' : ` FAILED ${failure.message}`
+          this.log.push(`${plan.rule}: ${plan.step.step} ${message}${failed}`)
         }
       },
     }
@@ -336,7 +336,7 @@ export class TestWorld {
     const isAsked = textAt(pod, 'metadata', 'annotations', Annotation.clientTls) !== 'none'
     return listAt(pod, 'spec', 'volumes').every(volume => {
       const name = textAt(volume, 'secret', 'secretName')
-      if (name === undefined || truthAt(volume, 'secret', 'optional')) return true
+      if (name === undefined || booleanAt(volume, 'secret', 'optional')) return true
       const secret = this.kube.find('Secret', name)
       const needsAuthority = isAsked || textAt(volume, 'name') !== TlsVolume.clients
       return secret !== undefined && (!needsAuthority || textAt(secret, 'data', 'ca.crt') !== '')

@@ -8,9 +8,9 @@ import type { OldCredentials, OldEnsembleApi } from '../old-ensemble.ts'
 const RECONFIG_MS = 10_000
 
 export const OLD_ENSEMBLE: OldEnsembleApi = {
-  questions: logins => oldQuestions(optionsOf(logins)),
-  reconfig: (leader, logins, { joining, leaving, ifVersion: fromConfig }) =>
-    atOldMember(leader, optionsOf(logins), RECONFIG_MS, async (zk, signal) => {
+  questions: credentials => oldQuestions(optionsOf(credentials)),
+  reconfig: (leader, credentials, { joining, leaving, ifVersion: fromConfig }) =>
+    atOldMember(leader, optionsOf(credentials), RECONFIG_MS, async (zk, signal) => {
       try {
         await zk.reconfig({ joining, leaving, fromConfig, signal })
         return { ok: true }

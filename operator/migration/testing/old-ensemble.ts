@@ -119,10 +119,10 @@ export class TestOldEnsemble implements OldEnsembleApi {
 
   reconfig(
     { host }: HostPort,
-    logins: OldCredentials,
+    credentials: OldCredentials,
     change: Reconfiguration,
   ): Promise<ReconfigOutcome> {
-    const digest = textOfBase64(logins.superUser?.['password'] ?? '')
+    const digest = textOfBase64(credentials.superUser?.['password'] ?? '')
     return this.#ensemble.reconfig(host, { digest }, change)
   }
 }

@@ -46,7 +46,11 @@ export class TestOldWorkload {
     const labels = { 'helm.sh/chart': 'zookeeper-13.8.8' }
     const annotations = { 'meta.helm.sh/release-name': "it's" }
     const spec = { updateStrategy: { type: this.strategy }, template: this.#template }
-    return { ...KINDS.set, metadata: { name: 'zk', namespace: 'old', labels, annotations }, spec }
+    return {
+      ...KINDS.statefulSet,
+      metadata: { name: 'zk', namespace: 'old', labels, annotations },
+      spec,
+    }
   }
 }
 

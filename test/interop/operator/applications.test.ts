@@ -10,7 +10,7 @@ import { contentHash } from '../../../operator/api/manifest.ts'
 import { conditionOf, listAt, objectAt, textAt } from '../../../operator/api/read.ts'
 import { DELETION_MS } from '../../../operator/applications/deletion.ts'
 import { secretText } from '../../../operator/applications/passwords.ts'
-import { lookAtLogins } from '../../../operator/observe/logins.ts'
+import { observeLogins } from '../../../operator/observe/logins.ts'
 import { readCluster } from '../../../operator/observe/resources.ts'
 import { until } from '../harness/wait.ts'
 import { apachePeer } from '../peers/apache.ts'
@@ -319,7 +319,7 @@ void describe('applications', () => {
     scene.kube.setStatus(scene.cluster, { migration: { stage: 'Switch' } })
     await scene.settle()
     equal(await aclOf('/'), 'world:anyone:1')
-    const logins = await lookAtLogins(scene.kube, readCluster(scene.cluster))
+    const logins = await observeLogins(scene.kube, readCluster(scene.cluster))
     equal(logins?.applied, contentHash(readCluster(scene.cluster).spec.auth))
     scene.kube.setStatus(scene.cluster, { migration: { stage: 'Finish' } })
     await scene.pass()

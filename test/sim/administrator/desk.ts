@@ -109,7 +109,7 @@ export class Desk {
       const answers: (string | undefined)[] = []
       void chosen.server?.ensemble
         ?.recover(voters?.map(({ id }) => id))
-        .then(why => answers.push(why))
+        .then(reason => answers.push(reason))
       await this.ensemble.until(
         'it answers',
         () => answers.length > 0 || chosen.process !== process,

@@ -3,7 +3,7 @@
  * between any two of them and in the middle of a write.
  */
 import type { ByteSink, Disk, LogFile } from '../../../node/storage/disk.ts'
-import type { VolumeRoom } from '../../../node/storage/room.ts'
+import type { VolumeSpace } from '../../../node/storage/space.ts'
 import type { World } from '../world.ts'
 import type { Process } from './process.ts'
 import { type File, parentOf, type Volume } from './volume.ts'
@@ -71,8 +71,8 @@ export class SimulatedDisk implements Disk {
     return this.#late(() => this.#volume.files.get(file)?.length)
   }
 
-  read(file: string, at: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
-    return this.#late(() => this.#volume.find(file).read(at, length, room))
+  read(file: string, at: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
+    return this.#late(() => this.#volume.find(file).read(at, length, buffer))
   }
 
   writeFile(path: string, bytes: Uint8Array, options: { sync: boolean }): Promise<void> {
@@ -139,7 +139,7 @@ export class SimulatedDisk implements Disk {
     })
   }
 
-  room(): Promise<VolumeRoom> {
+  space(): Promise<VolumeSpace> {
     return this.#late(() => ({ sizeBytes: this.#device.sizeBytes, freeBytes: this.#freeBytes }))
   }
 

@@ -78,11 +78,11 @@ export class Machine {
   }
 
   /** Another machine with the same id and a copy of the disk. */
-  twin(): Machine {
-    const twin = new Machine(this.#world, this.#net, this.id, this.#zooCfg)
-    twin.volume.become(this.volume)
-    twin.isHarmed = true
-    return twin
+  clone(): Machine {
+    const clone = new Machine(this.#world, this.#net, this.id, this.#zooCfg)
+    clone.volume.become(this.volume)
+    clone.isHarmed = true
+    return clone
   }
 
   get isRunning(): boolean {

@@ -35,11 +35,11 @@ export class File {
     this.sync()
   }
 
-  read(at: number, length: number, room?: Uint8Array): Uint8Array {
+  read(at: number, length: number, buffer?: Uint8Array): Uint8Array {
     const end = Math.min(at + length, this.length)
-    if (room === undefined || room.length < end - at) return this.#bytes.slice(at, end)
-    room.set(this.#bytes.subarray(at, end))
-    return room.subarray(0, Math.max(0, end - at))
+    if (buffer === undefined || buffer.length < end - at) return this.#bytes.slice(at, end)
+    buffer.set(this.#bytes.subarray(at, end))
+    return buffer.subarray(0, Math.max(0, end - at))
   }
 
   /** The content without a copy. It changes with the file. */

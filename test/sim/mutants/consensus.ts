@@ -29,7 +29,7 @@ export const CONSENSUS: readonly Mutant[] = [
   },
   {
     name: 'a member forgets the epoch that it accepted',
-    file: 'node/member/disk-duties.ts',
+    file: 'node/member/disk-tasks.ts',
     find: 'writeEpoch(recovery.disk, dir, EPOCH_FILES.accepted, step.epoch)',
     replace: 'Promise.resolve()',
   },
@@ -95,7 +95,7 @@ export const CONSENSUS: readonly Mutant[] = [
   {
     name: 'a learner follows a leader that lacks what it acknowledged',
     file: 'node/zab/admission.ts',
-    find: 'if (!isRecovered && (isForeigner || !isOverruled)) return this.#refuse(what, isDifferent)',
+    find: 'if (!isRecovered && (hasForeignId || !isOverruled)) return this.#refuse(what, isDifferent)',
     replace: '',
     scene: 'an old majority without new writes',
   },

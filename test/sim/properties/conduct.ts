@@ -28,9 +28,9 @@ export class Conduct implements Property {
   onLog({ id }: Machine, event: string, { reason }: LogFacts): void {
     if (event !== 'quorum link closed' && event !== 'role') return
     this.looks++
-    const why = String(reason)
-    if (BLAME.some(words => why.includes(words))) {
-      throw new Violation(this.name, `member ${id}: ${why}`)
+    const text = String(reason)
+    if (BLAME.some(words => text.includes(words))) {
+      throw new Violation(this.name, `member ${id}: ${text}`)
     }
   }
 }

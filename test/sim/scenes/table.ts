@@ -1,5 +1,6 @@
 /** All named scenes: `npm run sim -- --scene relay`. */
 import { apacheLeads } from './apache-leads.ts'
+import { clone } from './clone.ts'
 import { contested } from './contested.ts'
 import { CORE_QUORUM } from './core-quorum.ts'
 import { CRASH_POINTS } from './crash-points.ts'
@@ -16,7 +17,6 @@ import { ORACLE } from './oracle.ts'
 import { RECONFIGS } from './reconfigs.ts'
 import { relay } from './relay.ts'
 import type { Scene } from './scene.ts'
-import { twin } from './twin.ts'
 import { TWO_ENSEMBLES } from './two-ensembles.ts'
 import { unawareLeader } from './unaware-leader.ts'
 import { unprovenTail } from './unproven-tail.ts'
@@ -31,7 +31,7 @@ export const SCENES: readonly Scene[] = [
   lostDisk,
   lostMajority,
   foreignDisk,
-  twin,
+  clone,
   apacheLeads,
   ...LEADERS,
   ...LEASES,

@@ -35,7 +35,7 @@ async function forgottenReconfigs(ensemble: Ensemble): Promise<void> {
   await serve(ensemble, ...ours)
   await write(ensemble, 10)
   await ensemble.run(RECORDED_MS)
-  const forgetful = apache.twin()
+  const forgetful = apache.clone()
   forgetful.isApache = true
   const lines = ['reconfigEnabled=true', 'standaloneEnabled=false', 'initLimit=10', 'syncLimit=5']
   forgetful.config.replace(['tickTime=500', ...lines, serverLine(1, 'participant')])
@@ -76,7 +76,7 @@ async function recoveredWhileCutOff(ensemble: Ensemble): Promise<void> {
   const setAside = rest.map(machine => listen(machine, 'data is set aside'))
   away.keepOff(false)
   seen.splice(seen.indexOf(away), 1)
-  const alone = away.twin()
+  const alone = away.clone()
   alone.start()
   await serve(ensemble, alone, ...rest)
   isolate(ensemble, alone)

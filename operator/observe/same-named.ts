@@ -6,10 +6,10 @@ import { keyOf, type ObjectKey, shortKey } from '../api/manifest.ts'
 import { Label } from '../desired/labels.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import type { Observed, ObservedObject } from '../ports/observed.ts'
-import { readObject } from './sets.ts'
+import { readObject } from './stateful-sets.ts'
 
 /** `needed`: keys of all objects. In a settled cluster, the lists had them all. */
-export async function readNamesakes(
+export async function observeSameNamed(
   kube: KubeApi,
   observed: Observed,
   needed: readonly ObjectKey[],
@@ -17,11 +17,11 @@ export async function readNamesakes(
   const { name } = observed.cluster.meta
   const unseen = needed.filter(key => !observed.objects.has(shortKey(key)))
   const found = await Promise.all(unseen.map(key => kube.get(key)))
-  const namesakes = new Map<string, ObservedObject>()
+  const sameNamed = new Map<string, ObservedObject>()
   for (const object of found) {
     // Created since the lists were read, or by the StatefulSet.
     if (object === undefined || object.metadata.labels?.[Label.cluster] === name) continue
-    namesakes.set(shortKey(keyOf(object)), readObject(object))
+    sameNamed.set(shortKey(keyOf(object)), readObject(object))
   }
-  return { ...observed, namesakes }
+  return { ...observed, sameNamed }
 }

@@ -3,7 +3,7 @@
 const MIB: number = 1 << 20
 
 /** Space on the volume of a directory. */
-export interface VolumeRoom {
+export interface VolumeSpace {
   readonly sizeBytes: number
   /** Bytes that a process without root rights may still write. */
   readonly freeBytes: number

@@ -4,9 +4,9 @@
  */
 import { readdirSync, type StatsFs, statfsSync, statSync } from 'node:fs'
 import { zxidOfName } from '../../storage/file-names.ts'
-import type { VolumeRoom } from '../../storage/room.ts'
+import type { VolumeSpace } from '../../storage/space.ts'
 
-export interface DiskRoom {
+export interface DiskSpace {
   /** Space that a process without root permissions may use. */
   readonly freeBytes: number
   /** Size of the largest snapshot; 0: there is none. */
@@ -16,7 +16,7 @@ export interface DiskRoom {
 }
 
 /** Undefined if a directory cannot be read. */
-export function diskRoom(snapshots: string, logs: string): DiskRoom | undefined {
+export function diskSpace(snapshots: string, logs: string): DiskSpace | undefined {
   try {
     let snapshotBytes = 0
     for (const name of readdirSync(snapshots)) {
@@ -25,16 +25,16 @@ export function diskRoom(snapshots: string, logs: string): DiskRoom | undefined 
       const size = statSync(`${snapshots}/${name}`, { throwIfNoEntry: false })?.size ?? 0
       snapshotBytes = Math.max(snapshotBytes, size)
     }
-    const room = { freeBytes: freeBytes(snapshots), snapshotBytes }
+    const space = { freeBytes: freeBytes(snapshots), snapshotBytes }
     const isShared = statSync(logs).dev === statSync(snapshots).dev
-    return isShared ? room : { ...room, logFreeBytes: freeBytes(logs) }
+    return isShared ? space : { ...space, logFreeBytes: freeBytes(logs) }
   } catch {
     return undefined
   }
 }
 
 function freeBytes(directory: string): number {
-  return roomOf(statfsSync(directory)).freeBytes
+  return spaceOf(statfsSync(directory)).freeBytes
 }
 
 type Blocks = Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'> & Partial<Pick<StatsFs, 'frsize'>>
@@ -43,7 +43,7 @@ type Blocks = Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'> & Partial<Pick<StatsF
  * `statfs` counts in `frsize`. `bsize` is the preferred size of a write, which on virtiofs is 256
  * times as large. Older versions of Node.js report only that.
  */
-export function roomOf({ bavail, blocks, bsize, frsize }: Blocks): VolumeRoom {
+export function spaceOf({ bavail, blocks, bsize, frsize }: Blocks): VolumeSpace {
   const blockBytes = frsize || bsize
   return { sizeBytes: blocks * blockBytes, freeBytes: bavail * blockBytes }
 }

@@ -8,7 +8,7 @@ import type { Scene } from './scene.ts'
 
 const TURNS = 3
 
-export const twin: Scene = {
+export const clone: Scene = {
   name: 'copy that runs twice',
   size: { voters: 3, observers: 0, clients: 3 },
   play: async ensemble => {
@@ -23,7 +23,7 @@ async function copyAndRun(ensemble: Ensemble): Promise<void> {
   await ensemble.settle(machines)
   workload.isOn = true
   const copied = random.pick(machines)
-  const copy = copied.twin()
+  const copy = copied.clone()
   // The copy may be old before it runs.
   await ensemble.run(random.pick([0, 500, 2000]))
   seen.push(copy)

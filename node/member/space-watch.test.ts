@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { dataDirs } from '../storage/file-names.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
 import { RecordingLog, settle } from '../storage/testing/world.ts'
-import { RoomWatch, type RoomWatchOptions } from './room-watch.ts'
+import { SpaceWatch, type SpaceWatchOptions } from './space-watch.ts'
 
 const MIB: number = 1 << 20
 /** Of this, 64 MiB are reserved for the log. */
@@ -12,14 +12,14 @@ const SIZE_BYTES: number = 1024 * MIB
 interface Scene {
   readonly disk: MemoryDisk
   readonly log: RecordingLog
-  readonly watch: RoomWatch
+  readonly watch: SpaceWatch
   readonly changes: boolean[]
   /** Other files take everything except this. */
   readonly leave: (freeBytes: number) => void
 }
 
 function scene(
-  makeRoom: RoomWatchOptions['makeRoom'] = [],
+  reclaimSpace: SpaceWatchOptions['reclaimSpace'] = [],
   hasOthers: boolean = false,
   dataLogDir: string = '/data',
 ): Scene {
@@ -27,12 +27,12 @@ function scene(
   const log = new RecordingLog()
   const changes: boolean[] = []
   let freeBytes = SIZE_BYTES
-  disk.room = async () => ({ sizeBytes: SIZE_BYTES, freeBytes })
-  const watch: RoomWatch = new RoomWatch({
+  disk.space = async () => ({ sizeBytes: SIZE_BYTES, freeBytes })
+  const watch: SpaceWatch = new SpaceWatch({
     disk,
     dirs: dataDirs('/data', dataLogDir),
     log,
-    makeRoom,
+    reclaimSpace,
     hasOthers: () => hasOthers,
     onChange: () => changes.push(watch.isShort),
   })
@@ -80,7 +80,7 @@ test('no more files than necessary are removed, before writes are refused', asyn
 
 test('unknown disk space is logged once', async () => {
   const { watch, disk, log } = scene()
-  disk.room = () => Promise.reject(new Error('ENOSYS'))
+  disk.space = () => Promise.reject(new Error('ENOSYS'))
   for (let i = 0; i < 3; i++) await watch.check()
   assert.deepEqual([log.events.length, watch.isShort], [1, false])
 })
@@ -102,7 +102,7 @@ test('when other programs fill the disk, there is still space for sessions', asy
 test('in an ensemble, a write without disk space waits for it, until the member stops', async () => {
   const { watch, disk, changes, leave } = scene([], true)
   const outcomes: boolean[] = []
-  const write = (): void => void watch.waitForSpace().then(hasRoom => outcomes.push(hasRoom))
+  const write = (): void => void watch.waitForSpace().then(hasSpace => outcomes.push(hasSpace))
   await watch.check()
   leave(0)
   write()
@@ -126,24 +126,24 @@ test('in an ensemble, a write without disk space waits for it, until the member 
 test('a write on the volume of the snapshots waits until that one has space', async () => {
   const { watch, disk } = scene([], true, '/log')
   let freeBytes = 0
-  disk.room = async dir => ({
+  disk.space = async dir => ({
     sizeBytes: SIZE_BYTES,
     freeBytes: dir.startsWith('/log') ? SIZE_BYTES : freeBytes,
   })
-  let hasRoom: boolean | undefined
-  void watch.waitForSpace().then(is => (hasRoom = is))
+  let hasSpace: boolean | undefined
+  void watch.waitForSpace().then(is => (hasSpace = is))
   await watch.check()
   await settle()
-  assert.equal(hasRoom, undefined)
+  assert.equal(hasSpace, undefined)
   freeBytes = MIB
   await watch.check()
   await settle()
-  assert.equal(hasRoom, true)
+  assert.equal(hasSpace, true)
 })
 
 test('a write does not wait if the free disk space is unknown', async () => {
   const { watch, disk } = scene([], true)
-  disk.room = () => Promise.reject(new Error('ENOSYS'))
+  disk.space = () => Promise.reject(new Error('ENOSYS'))
   const outcome = watch.waitForSpace()
   await watch.check()
   assert.equal(await outcome, false)

@@ -16,7 +16,7 @@ import { type RecoveryOptions, recover } from '../storage/recovery.ts'
 import { setAside } from '../storage/set-aside.ts'
 import { SnapshotCancelled } from '../storage/snapshot.ts'
 import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
-import { ioError, StorageError, withRoom } from '../storage/storage-error.ts'
+import { ioError, retryWhileFull, StorageError } from '../storage/storage-error.ts'
 import { truncate } from '../storage/truncate.ts'
 import type { Database } from '../tree/database.ts'
 import type { Effect, Envelope, Step } from '../zab/effects.ts'
@@ -25,7 +25,7 @@ import { DiskDiffs } from './disk-diffs.ts'
 import { recoverWithRecent } from './member-disk.ts'
 
 /** Events for the member. Never synchronously from within a call. */
-export interface DutyEvents {
+export interface DiskTaskEvents {
   /** `acks` lists the entries that leaders wait for, in order. */
   durable(upTo: Zxid, acks: readonly Ack[], isDiskQuick: boolean): void
   persisted(token: number, thenSend: readonly Envelope[]): void
@@ -43,16 +43,16 @@ export interface DutyEvents {
   failed(error: StorageError): void
 }
 
-interface DiskDutiesOptions {
+interface DiskTasksOptions {
   readonly recovery: RecoveryOptions
   readonly snapshots: SnapshotKeeper
   /** Opens a log writer whose next entry follows `lastZxid`. */
   readonly openLog: (lastZxid: Zxid, onDurable: (upTo: Zxid) => void) => LogWriter
   /** See `LogWriterOptions`. */
-  readonly makeRoom?: () => Promise<boolean>
+  readonly reclaimSpace?: () => Promise<boolean>
   /** Rejects when the configuration could be missing after a restart. */
   readonly writeNextConfig: (membership: Membership) => Promise<void>
-  readonly events: DutyEvents
+  readonly events: DiskTaskEvents
   /** `MemoryShares.bufferBytes` */
   readonly bufferBytes: number
   readonly storage: Pick<Config['storage'], 'commitLogCount' | 'snapshotSizeFactor'>
@@ -88,7 +88,7 @@ const SYNCHRONISED_STEPS: ReadonlySet<Step['step']> = new Set([
   'currentEpoch',
 ])
 
-type Duty = () => Promise<void>
+type Task = () => Promise<void>
 
 interface Awaited {
   readonly upTo: Zxid
@@ -96,8 +96,8 @@ interface Awaited {
   readonly reject: (error: SnapshotCancelled) => void
 }
 
-export class DiskDuties {
-  readonly #options: DiskDutiesOptions
+export class DiskTasks {
+  readonly #options: DiskTasksOptions
   /** The log, read for learners. */
   readonly diffs: DiskDiffs
   #database: Database
@@ -107,7 +107,7 @@ export class DiskDuties {
   #acceptedEpoch: number
   #currentEpoch: number
   readonly #acks: Ring<Ack> = new Ring()
-  readonly #duties: Ring<Duty> = new Ring()
+  readonly #tasks: Ring<Task> = new Ring()
   #isBusy = false
   #whenDurable: (() => void) | undefined = undefined
   /** Snapshots that wait for the log to become durable. */
@@ -123,7 +123,7 @@ export class DiskDuties {
   /** A snapshot that arrives or has arrived, and is not in use yet. */
   staged: Database | undefined = undefined
 
-  constructor(options: DiskDutiesOptions, state: DiskState) {
+  constructor(options: DiskTasksOptions, state: DiskState) {
     this.#options = options
     this.#database = state.database
     this.#lastAppended = state.lastLogged
@@ -268,22 +268,22 @@ export class DiskDuties {
     })
   }
 
-  #enqueue(duty: Duty): void {
-    this.#duties.push(duty)
+  #enqueue(task: Task): void {
+    this.#tasks.push(task)
     if (!this.#isBusy) this.#run()
   }
 
   #run(): void {
     this.#isBusy = true
     const loop = async (): Promise<void> => {
-      for (let duty = this.#duties.shift(); duty !== undefined; duty = this.#duties.shift()) {
-        await duty()
+      for (let task = this.#tasks.shift(); task !== undefined; task = this.#tasks.shift()) {
+        await task()
       }
       this.#isBusy = false
     }
     loop().catch((error: unknown) => {
       if (error instanceof InvariantError || error instanceof TypeError) throw error
-      // Later duties stay in the queue: nothing may be written after a failure.
+      // Later tasks stay in the queue: nothing may be written after a failure.
       const { dirs } = this.#options.recovery
       this.#options.events.failed(ioError(dirs.snapshots, undefined, error))
     })
@@ -299,12 +299,12 @@ export class DiskDuties {
     }
     this.#lastAppended = log.lastZxid
     if (ackTo !== undefined && isRun) this.#acks.push({ zxid: log.lastZxid, link: ackTo, isRun })
-    // An append within a duty belongs to no turn whose end would flush it.
+    // An append within a task belongs to no turn whose end would flush it.
     if (this.#isBusy) log.flush()
   }
 
   /**
-   * Resolves when the log is durable up to `upTo`, which may still wait behind other duties.
+   * Resolves when the log is durable up to `upTo`, which may still wait behind other tasks.
    * Rejects with SnapshotCancelled when files are truncated or closed before that.
    */
   logged(upTo: Zxid): Promise<void> {
@@ -392,7 +392,7 @@ export class DiskDuties {
         return true
       case 'setAside':
         await this.#quiet()
-        await setAside(recovery, step.why)
+        await setAside(recovery, step.reason)
         return true
       case 'nextConfig':
         await this.#write(() => this.#options.writeNextConfig(step.membership))
@@ -404,7 +404,7 @@ export class DiskDuties {
 
   /** Writes a small file, which waits for space on a full disk as the log does. */
   #write(write: () => Promise<void>): Promise<void> {
-    return withRoom(write, this.#options.makeRoom)
+    return retryWhileFull(write, this.#options.reclaimSpace)
   }
 
   /** Appends a long history in slices, so that other work gets its turn in between. */

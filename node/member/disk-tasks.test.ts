@@ -24,7 +24,7 @@ import {
 } from '../storage/testing/world.ts'
 import type { Database } from '../tree/database.ts'
 import type { DurableState, Entry } from '../zab/inputs.ts'
-import { type Ack, DiskDuties, type DutyEvents } from './disk-duties.ts'
+import { type Ack, type DiskTaskEvents, DiskTasks } from './disk-tasks.ts'
 import { RecentEntries } from './recent-entries.ts'
 
 function entries(from: number, to: number): Entry[] {
@@ -40,14 +40,14 @@ function entries(from: number, to: number): Entry[] {
  */
 async function dutiesOver(
   disk: MemoryDisk,
-  changes: Partial<DutyEvents>,
+  changes: Partial<DiskTaskEvents>,
   options: {
     database?: Database
     timers?: Timers
     writeNextConfig?: () => Promise<void>
-    makeRoom?: () => Promise<boolean>
+    reclaimSpace?: () => Promise<boolean>
   } = {},
-): Promise<DiskDuties> {
+): Promise<DiskTasks> {
   const recovery = { ...recoveryOptions(disk), ...options }
   const database = options.database ?? (await recover(recovery)).database
   const snapshots = new SnapshotKeeper({
@@ -72,7 +72,7 @@ async function dutiesOver(
     onRoll: () => undefined,
     untilLogged: () => Promise.resolve(),
   })
-  const events: DutyEvents = {
+  const events: DiskTaskEvents = {
     durable: () => undefined,
     persisted: () => undefined,
     persisting: () => undefined,
@@ -97,13 +97,13 @@ async function dutiesOver(
       onDurable,
       onFailure: error => events.failed(error),
     })
-  return new DiskDuties(
+  return new DiskTasks(
     {
       recovery,
       snapshots,
       openLog,
       writeNextConfig: options.writeNextConfig ?? (() => Promise.resolve()),
-      ...(options.makeRoom === undefined ? {} : { makeRoom: options.makeRoom }),
+      ...(options.reclaimSpace === undefined ? {} : { reclaimSpace: options.reclaimSpace }),
       events,
       bufferBytes: 64 << 20,
       storage: { commitLogCount: 500, snapshotSizeFactor: 0.33 },
@@ -132,7 +132,7 @@ async function behindHistory(isRun: boolean): Promise<void> {
   const seen: string[] = []
   let durable: Zxid = zxid(0n)
   const finished = Promise.withResolvers<void>()
-  const events: Partial<DutyEvents> = {
+  const events: Partial<DiskTaskEvents> = {
     durable: (upTo, acks) => {
       assert.ok(upTo > durable, 'in order')
       durable = upTo
@@ -142,12 +142,12 @@ async function behindHistory(isRun: boolean): Promise<void> {
     persisted: token => seen.push(`persisted ${token} at ${durable & 0xffffn}`),
     failed: error => finished.reject(error),
   }
-  const duties = await dutiesOver(disk, events, { timers: { ...promptTimers, soon } })
+  const tasks = await dutiesOver(disk, events, { timers: { ...promptTimers, soon } })
   const history = { step: 'append', entries: entries(1, 4500) } as const
-  duties.persist(7, [history, { step: 'currentEpoch', epoch: 1 }], [])
-  duties.append({ do: 'append', entries: entries(4501, 4503), ackTo: 3, isRun })
+  tasks.persist(7, [history, { step: 'currentEpoch', epoch: 1 }], [])
+  tasks.append({ do: 'append', entries: entries(4501, 4503), ackTo: 3, isRun })
   await finished.promise
-  await duties.stop()
+  await tasks.stop()
   assert.ok(turns >= 2, 'the event loop ran other work in between')
   assert.deepEqual(seen, [
     'persisted 7 at 4500',
@@ -161,22 +161,22 @@ test('after a refused truncation, nothing is written until the role ends', async
   const disk = new MemoryDisk()
   const seen: string[] = []
   const finished = Promise.withResolvers<DurableState>()
-  const duties = await dutiesOver(disk, {
+  const tasks = await dutiesOver(disk, {
     notTruncated: token => seen.push(`refused ${token}`),
     persisted: token => seen.push(`persisted ${token}`),
     durable: upTo => seen.push(`durable ${hex(upTo)}`),
     settled: (_, state) => finished.resolve(state),
   })
-  duties.append({ do: 'append', entries: entries(1, 3), ackTo: undefined, isRun: false })
+  tasks.append({ do: 'append', entries: entries(1, 3), ackTo: undefined, isRun: false })
   const cut = { step: 'truncate', log: makeZxid(1, 7), tree: makeZxid(1, 3) } as const
-  duties.persist(1, [cut], [])
+  tasks.persist(1, [cut], [])
   // The first transactions of a new epoch, sent after TRUNC and NEWLEADER.
   const live = entries(1, 2).map(({ bytes }, i) => ({ zxid: makeZxid(3, i + 1), bytes }))
-  duties.persist(2, [{ step: 'append', entries: live.slice(0, 1) }], [])
-  duties.append({ do: 'append', entries: live.slice(1), ackTo: 3, isRun: false })
+  tasks.persist(2, [{ step: 'append', entries: live.slice(0, 1) }], [])
+  tasks.append({ do: 'append', entries: live.slice(1), ackTo: 3, isRun: false })
   await settle()
-  duties.append({ do: 'append', entries: live.slice(1), ackTo: 3, isRun: false })
-  duties.settle(1, false)
+  tasks.append({ do: 'append', entries: live.slice(1), ackTo: 3, isRun: false })
+  tasks.settle(1, false)
   const { lastLogged, recent } = await finished.promise
   assert.deepEqual(seen, ['durable 0x100000003', 'refused 1'])
   assert.equal(lastLogged, makeZxid(1, 3))
@@ -184,30 +184,30 @@ test('after a refused truncation, nothing is written until the role ends', async
     recent?.entries.map(({ zxid }) => zxid),
     entries(1, 3).map(({ zxid }) => zxid),
   )
-  duties.append({ do: 'append', entries: entries(4, 4), ackTo: undefined, isRun: false })
-  await duties.stop()
+  tasks.append({ do: 'append', entries: entries(4, 4), ackTo: undefined, isRun: false })
+  await tasks.stop()
   assert.equal((await recover(recoveryOptions(disk))).lastZxid, makeZxid(1, 4))
 })
 
 test('a snapshot waits for transactions that are queued behind another disk duty', async () => {
   const held = Promise.withResolvers<void>()
   const seen: string[] = []
-  const duties = await dutiesOver(
+  const tasks = await dutiesOver(
     new MemoryDisk(),
     { durable: upTo => seen.push(`durable ${hex(upTo)}`) },
     { writeNextConfig: () => held.promise },
   )
   const membership = parseMembership('server.1=a:1:2', true)
-  duties.persist(1, [{ step: 'nextConfig', membership }], [])
-  duties.append({ do: 'append', entries: entries(1, 3), ackTo: undefined, isRun: false })
-  const logged = duties.logged(makeZxid(1, 3)).then(() => seen.push('logged'))
+  tasks.persist(1, [{ step: 'nextConfig', membership }], [])
+  tasks.append({ do: 'append', entries: entries(1, 3), ackTo: undefined, isRun: false })
+  const logged = tasks.logged(makeZxid(1, 3)).then(() => seen.push('logged'))
   await settle()
   assert.deepEqual(seen, [])
   held.resolve()
   await logged
   assert.deepEqual(seen, ['durable 0x100000003', 'logged'])
-  const never = assert.rejects(duties.logged(makeZxid(1, 9)), /cancelled/)
-  await duties.stop()
+  const never = assert.rejects(tasks.logged(makeZxid(1, 9)), /cancelled/)
+  await tasks.stop()
   await never
 })
 
@@ -223,18 +223,18 @@ test('entries that are committed already are written without haste', async () =>
   const durable = (_: Zxid, acks: readonly Ack[]): void =>
     void acked.push(...acks.map(at => at.zxid))
   const timers = { ...promptTimers, after }
-  const duties = await dutiesOver(disk, { durable }, { database, timers })
+  const tasks = await dutiesOver(disk, { durable }, { database, timers })
   const append = async (counter: number, isCommitted: boolean): Promise<void> => {
-    duties.append({ do: 'append', entries: entries(counter, counter), ackTo: 3, isRun: false })
+    tasks.append({ do: 'append', entries: entries(counter, counter), ackTo: 3, isRun: false })
     if (isCommitted) database.lastZxid = makeZxid(1, counter)
-    duties.flush()
+    tasks.flush()
     await settle()
   }
   await append(1, true)
   assert.deepEqual([rings, acked], [1, []])
   await append(2, false)
   assert.deepEqual([rings, acked], [1, [makeZxid(1, 1), makeZxid(1, 2)]])
-  await duties.stop()
+  await tasks.stop()
 })
 
 const THREE = parseMembership(
@@ -244,7 +244,7 @@ const THREE = parseMembership(
 
 test('a reconfig whose configuration cannot be stored is not logged, and the member stops', async () => {
   const failed = Promise.withResolvers<StorageError>()
-  const duties = await dutiesOver(
+  const tasks = await dutiesOver(
     new MemoryDisk(),
     {
       persisted: () => assert.fail('nothing is acknowledged'),
@@ -253,42 +253,42 @@ test('a reconfig whose configuration cannot be stored is not logged, and the mem
     },
     { writeNextConfig: () => Promise.reject(new Error('ENOSPC: no space left on device')) },
   )
-  duties.persist(1, [{ step: 'nextConfig', membership: THREE }], [])
-  duties.append({ do: 'append', entries: entries(1, 1), ackTo: undefined, isRun: false })
+  tasks.persist(1, [{ step: 'nextConfig', membership: THREE }], [])
+  tasks.append({ do: 'append', entries: entries(1, 1), ackTo: undefined, isRun: false })
   assert.match((await failed.promise).message, /ENOSPC/)
 })
 
 test('a configuration that finds no disk space waits for it, as the log does', async () => {
   const persisted = Promise.withResolvers<number>()
   let isFull = true
-  const duties = await dutiesOver(
+  const tasks = await dutiesOver(
     new MemoryDisk(),
     { persisted: persisted.resolve },
     {
       writeNextConfig: async () => {
         if (isFull) throw new Error('ENOSPC: no space left on device')
       },
-      makeRoom: async () => {
+      reclaimSpace: async () => {
         isFull = false
         return true
       },
     },
   )
-  duties.persist(1, [{ step: 'nextConfig', membership: THREE }], [])
+  tasks.persist(1, [{ step: 'nextConfig', membership: THREE }], [])
   assert.equal(await persisted.promise, 1)
-  await duties.stop()
+  await tasks.stop()
 })
 
 test('an epoch that cannot be written is a storage failure, and nothing is written after it', async () => {
   const disk = new MemoryDisk()
   disk.broken.add('/data/version-2/acceptedEpoch.tmp')
   const failed = Promise.withResolvers<StorageError>()
-  const duties = await dutiesOver(disk, {
+  const tasks = await dutiesOver(disk, {
     persisted: () => assert.fail('nothing is acknowledged'),
     failed: failed.resolve,
   })
-  duties.persist(1, [{ step: 'acceptedEpoch', epoch: 2 }], [])
-  duties.persist(2, [], [])
+  tasks.persist(1, [{ step: 'acceptedEpoch', epoch: 2 }], [])
+  tasks.persist(2, [], [])
   const error = await failed.promise
   assert.equal(error.kind, 'io')
   assert.match(error.message, /\/data\/version-2/)
@@ -315,7 +315,7 @@ for (const isHistory of [false, true]) {
   test(`an epoch is written, and reported as persisted, once ${what} is on disk`, async () => {
     const disk = new MemoryDisk()
     const persisted = Promise.withResolvers<number>()
-    const duties = await dutiesOver(disk, { persisted: token => persisted.resolve(token) })
+    const tasks = await dutiesOver(disk, { persisted: token => persisted.resolve(token) })
     let isPersisted = false
     void persisted.promise.then(() => {
       isPersisted = true
@@ -323,10 +323,10 @@ for (const isHistory of [false, true]) {
     disk.hold()
     const epoch = { step: 'currentEpoch', epoch: 1 } as const
     if (isHistory) {
-      duties.persist(7, [{ step: 'append', entries: entries(1, 3) }, epoch], [])
+      tasks.persist(7, [{ step: 'append', entries: entries(1, 3) }, epoch], [])
     } else {
-      duties.append({ do: 'append', entries: entries(1, 3), ackTo: undefined, isRun: false })
-      duties.persist(7, [epoch], [])
+      tasks.append({ do: 'append', entries: entries(1, 3), ackTo: undefined, isRun: false })
+      tasks.persist(7, [epoch], [])
     }
     for (let i = 0; i < 5; i++) await settle()
     assert.deepEqual([disk.heldWrites, isPersisted], [1, false])
@@ -340,12 +340,12 @@ for (const isHistory of [false, true]) {
 test('a received snapshot replaces a longer log', async () => {
   const disk = new MemoryDisk()
   const persisted = Promise.withResolvers<number>()
-  const duties = await dutiesOver(disk, { persisted: token => persisted.resolve(token) })
-  duties.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
+  const tasks = await dutiesOver(disk, { persisted: token => persisted.resolve(token) })
+  tasks.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
   const staged = newDatabase()
   for (let i = 1; i <= 3; i++) staged.apply(createTxn(i, `/leaders${i}`))
-  duties.staged = staged
-  duties.persist(7, [{ step: 'install', zxid: makeZxid(1, 3) }], [])
+  tasks.staged = staged
+  tasks.persist(7, [{ step: 'install', zxid: makeZxid(1, 3) }], [])
   await persisted.promise
   assert.deepEqual(await disk.list('/data/version-2'), ['snapshot.100000003'])
   const { database, lastZxid } = await recover(recoveryOptions(disk))
@@ -356,28 +356,28 @@ test('a received snapshot replaces a longer log', async () => {
 test('the last commit is recorded once it is durable, and reported when the role ends', async () => {
   const disk = new MemoryDisk()
   const settled = Promise.withResolvers<DurableState>()
-  const duties = await dutiesOver(disk, { settled: (_, state) => settled.resolve(state) })
-  duties.persist(1, [{ step: 'ensembleId', id: 0xabcn }], [])
+  const tasks = await dutiesOver(disk, { settled: (_, state) => settled.resolve(state) })
+  tasks.persist(1, [{ step: 'ensembleId', id: 0xabcn }], [])
   await settle()
   disk.hold()
-  duties.append({ do: 'append', entries: entries(1, 3), ackTo: 3, isRun: false })
-  duties.remember(makeZxid(1, 2))
-  duties.flush()
+  tasks.append({ do: 'append', entries: entries(1, 3), ackTo: 3, isRun: false })
+  tasks.remember(makeZxid(1, 2))
+  tasks.flush()
   await settle()
   assert.equal(await disk.size(`/data/version-2/${RECORD_FILES.committed}`), undefined)
   disk.completeNext()
   await settle()
   // Nothing waits for the note, and it does not delay the next write.
-  duties.append({ do: 'append', entries: entries(4, 4), ackTo: 3, isRun: false })
-  duties.remember(makeZxid(1, 9))
-  duties.flush()
+  tasks.append({ do: 'append', entries: entries(4, 4), ackTo: 3, isRun: false })
+  tasks.remember(makeZxid(1, 9))
+  tasks.flush()
   await settle()
   assert.equal(disk.heldWrites, 1)
   disk.completeNext()
-  duties.settle(1, false)
+  tasks.settle(1, false)
   const { ensembleId, committed, isIncomplete } = await settled.promise
   assert.deepEqual([ensembleId, committed, isIncomplete], [0xabcn, makeZxid(1, 2), false])
-  await duties.stop()
+  await tasks.stop()
   const records = await DiskRecords.load(disk, '/data/version-2', new RecordingLog())
   assert.deepEqual([records.ensembleId, records.committed], [0xabcn, makeZxid(1, 2)])
 })
@@ -385,16 +385,16 @@ test('the last commit is recorded once it is durable, and reported when the role
 test('the recorded commit is never after the end of a truncated log', async () => {
   const disk = new MemoryDisk()
   const done: PromiseWithResolvers<void>[] = [1, 2, 3].map(() => Promise.withResolvers())
-  const duties = await dutiesOver(disk, { persisted: token => done[token]?.resolve() })
+  const tasks = await dutiesOver(disk, { persisted: token => done[token]?.resolve() })
   const noted = async (): Promise<bigint | undefined> =>
     (await DiskRecords.load(disk, '/data/version-2', new RecordingLog())).committed
-  duties.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
-  duties.remember(makeZxid(1, 5))
+  tasks.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
+  tasks.remember(makeZxid(1, 5))
   const cut = makeZxid(1, 3)
-  duties.persist(0, [{ step: 'truncate', log: cut, tree: cut }], [])
+  tasks.persist(0, [{ step: 'truncate', log: cut, tree: cut }], [])
   await done[0]?.promise
   assert.equal(await noted(), cut)
-  duties.persist(1, [{ step: 'reset' }], [])
+  tasks.persist(1, [{ step: 'reset' }], [])
   await done[1]?.promise
   assert.equal(await noted(), 0n)
 })
@@ -402,13 +402,13 @@ test('the recorded commit is never after the end of a truncated log', async () =
 test('transactions are set aside before a truncation, and later ones go to another file', async () => {
   const disk = new MemoryDisk()
   const persisted = Promise.withResolvers<number>()
-  const duties = await dutiesOver(disk, { persisted: token => persisted.resolve(token) })
-  duties.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
+  const tasks = await dutiesOver(disk, { persisted: token => persisted.resolve(token) })
+  tasks.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
   const cut = makeZxid(1, 3)
-  duties.persist(
+  tasks.persist(
     7,
     [
-      { step: 'setAside', why: 'the leader has another history' },
+      { step: 'setAside', reason: 'the leader has another history' },
       { step: 'truncate', log: cut, tree: cut },
       { step: 'append', entries: entries(4, 4) },
     ],
@@ -424,12 +424,12 @@ test('transactions are set aside before a truncation, and later ones go to anoth
 test('a member without disk space to set data aside stops before the truncation', async () => {
   const disk = new MemoryDisk()
   const failed = Promise.withResolvers<StorageError>()
-  const duties = await dutiesOver(disk, { failed: failed.resolve })
-  duties.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
-  duties.flush()
+  const tasks = await dutiesOver(disk, { failed: failed.resolve })
+  tasks.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
+  tasks.flush()
   await settle()
   disk.capacityBytes = 0
-  duties.persist(7, [{ step: 'setAside', why: 'a test' }, { step: 'reset' }], [])
+  tasks.persist(7, [{ step: 'setAside', reason: 'a test' }, { step: 'reset' }], [])
   assert.match((await failed.promise).message, /ENOSPC.*set-aside/)
   disk.capacityBytes = Number.MAX_SAFE_INTEGER
   assert.equal((await recover(recoveryOptions(disk))).lastZxid, makeZxid(1, 5))
@@ -443,12 +443,12 @@ for (const step of ['append', 'currentEpoch'] as const) {
     const lost = await DiskRecords.load(disk, '/data/version-2', new RecordingLog())
     await lost.lose('a hole')
     const done = [0, 1].map(() => Promise.withResolvers<void>())
-    const duties = await dutiesOver(disk, { persisted: token => done[token]?.resolve() })
-    duties.persist(0, [{ step: 'acceptedEpoch', epoch: 2 }], [])
+    const tasks = await dutiesOver(disk, { persisted: token => done[token]?.resolve() })
+    tasks.persist(0, [{ step: 'acceptedEpoch', epoch: 2 }], [])
     await done[0]?.promise
     assert.equal(await isIncomplete(), true)
     const level = step === 'append' ? { step, entries: entries(1, 2) } : { step, epoch: 1 }
-    duties.persist(1, [level], [])
+    tasks.persist(1, [level], [])
     await done[1]?.promise
     assert.equal(await isIncomplete(), false)
   })

@@ -12,12 +12,15 @@ const SNAPSHOTS = 2
 const LOG_LEAST_BYTES = 2 * 64 * 2 ** 20
 
 /** Describes the missing disk space; undefined: the member has enough, or does not report it. */
-export function lackOfRoom(observed: Observed, { name, answer }: ObservedPod): string | undefined {
-  if (answer?.room === undefined) return undefined
+export function spaceShortage(
+  observed: Observed,
+  { name, answer }: ObservedPod,
+): string | undefined {
+  if (answer?.space === undefined) return undefined
   // A joining member may have no snapshot yet, but will get one as large as the others'.
-  const sizes = voterPods(observed).map(pod => pod.answer?.room?.snapshotBytes ?? 0)
+  const sizes = voterPods(observed).map(pod => pod.answer?.space?.snapshotBytes ?? 0)
   const needed = SNAPSHOTS * Math.max(...sizes)
-  const { freeBytes, logFreeBytes = LOG_LEAST_BYTES } = answer.room
+  const { freeBytes, logFreeBytes = LOG_LEAST_BYTES } = answer.space
   if (logFreeBytes < LOG_LEAST_BYTES) {
     const [free, least] = [inBinaryUnits(logFreeBytes), inBinaryUnits(LOG_LEAST_BYTES)]
     return `${name} has ${free} left for transaction logs, which need ${least}`
@@ -30,7 +33,7 @@ export function lackOfRoom(observed: Observed, { name, answer }: ObservedPod): s
 /** Runs after the rules that may free disk space by growing a claim or restarting a member. */
 export const reportLittleRoom: Rule = ({ observed }) => {
   const joiner = joinerOf(observed)
-  const lack = joiner === undefined ? undefined : lackOfRoom(observed, joiner)
-  if (lack === undefined) return undefined
-  return refused('LittleRoom', `${lack}: it gets no vote before its volume grows`)
+  const shortage = joiner === undefined ? undefined : spaceShortage(observed, joiner)
+  if (shortage === undefined) return undefined
+  return refused('LittleRoom', `${shortage}: it gets no vote before its volume grows`)
 }

@@ -13,7 +13,7 @@ import type {
   ObservedClaim,
   ObservedObject,
   ObservedService,
-  ObservedSet,
+  ObservedStatefulSet,
 } from '../ports/observed.ts'
 import { readSetup } from './pods.ts'
 
@@ -40,7 +40,7 @@ function isEdited(object: LiveObject): boolean | undefined {
   return known === undefined ? undefined : known !== String(object.metadata.generation)
 }
 
-export function readSet(object: LiveObject): ObservedSet {
+export function readStatefulSet(object: LiveObject): ObservedStatefulSet {
   const { metadata } = object
   const isSeen = numberAt(object, 'status', 'observedGeneration') === metadata.generation
   const firstId = Number(annotationOf(object, Annotation.firstId) ?? Number.NaN)

@@ -5,7 +5,7 @@
 import type { Log } from '../../lib/base/ports.ts'
 import type { Disk } from '../storage/disk.ts'
 import type { DataDirs } from '../storage/file-names.ts'
-import { ballastBytes, snapshotReserve, type VolumeRoom, writeReserve } from '../storage/room.ts'
+import { ballastBytes, snapshotReserve, type VolumeSpace, writeReserve } from '../storage/space.ts'
 
 /** Space that returns bit by bit must not switch writes on and off all the time. */
 const RECOVERED_FACTOR = 1.5
@@ -13,35 +13,35 @@ const RECOVERED_FACTOR = 1.5
 /** Epochs and configurations need this much on the volume of the snapshots. */
 const SMALL_FILES_BYTES: number = 64 << 10
 
-export interface RoomWatchOptions {
+export interface SpaceWatchOptions {
   readonly disk: Disk
   readonly dirs: DataDirs
   readonly log: Log
   /** Tried one after the other until there is enough space; none: purge is off. */
-  readonly makeRoom: readonly (() => Promise<void>)[]
+  readonly reclaimSpace: readonly (() => Promise<void>)[]
   /** `isShort` has changed. */
   readonly onChange: () => void
   /** Other voters can serve while this member cannot log, so it needs no ballast. */
   readonly hasOthers: () => boolean
 }
 
-export class RoomWatch {
-  readonly #options: RoomWatchOptions
+export class SpaceWatch {
+  readonly #options: SpaceWatchOptions
   #isShort = false
   #isChecking = false
   #reserveBytes = 0
   #freeBytes: number = Number.POSITIVE_INFINITY
-  #hasComplained = false
+  #hasWarned = false
   #hasBallast = false
   #isStopped = false
   /** Writes that wait for space. */
-  readonly #waiting: ((hasRoom: boolean) => void)[] = []
+  readonly #waiting: ((hasSpace: boolean) => void)[] = []
   /** Size of the volume that holds the log. */
   sizeBytes: number = Number.POSITIVE_INFINITY
   /** Of the volumes with logs and with snapshots, the one with less free space. */
-  scarcest: VolumeRoom | undefined = undefined
+  scarcest: VolumeSpace | undefined = undefined
 
-  constructor(options: RoomWatchOptions) {
+  constructor(options: SpaceWatchOptions) {
     this.#options = options
   }
 
@@ -85,8 +85,8 @@ export class RoomWatch {
     this.#resume(false)
   }
 
-  #resume(hasRoom: boolean): void {
-    for (const resolve of this.#waiting.splice(0)) resolve(hasRoom)
+  #resume(hasSpace: boolean): void {
+    for (const resolve of this.#waiting.splice(0)) resolve(hasSpace)
   }
 
   /** Checks the disk space: at intervals, and when a snapshot has found no space. Never rejects. */
@@ -95,9 +95,9 @@ export class RoomWatch {
     this.#isChecking = true
     try {
       let isTight = await this.#see()
-      for (const make of this.#options.makeRoom) {
+      for (const reclaim of this.#options.reclaimSpace) {
         if (!isTight) break
-        await make()
+        await reclaim()
         isTight = await this.#see()
       }
       this.#judge()
@@ -106,10 +106,10 @@ export class RoomWatch {
       else if (!isTight) await this.#takeBallast()
     } catch (error) {
       this.#resume(false)
-      if (!this.#hasComplained) {
+      if (!this.#hasWarned) {
         this.#options.log.warn('the free disk space cannot be read', { error: String(error) })
       }
-      this.#hasComplained = true
+      this.#hasWarned = true
     } finally {
       this.#isChecking = false
     }
@@ -118,14 +118,14 @@ export class RoomWatch {
   /** Measures the free space. Returns whether it is time to free some. */
   async #see(): Promise<boolean> {
     const { disk, dirs } = this.#options
-    const room = await disk.room(dirs.logs)
-    this.sizeBytes = room.sizeBytes
-    this.#freeBytes = room.freeBytes
-    this.#reserveBytes = writeReserve(room.sizeBytes)
+    const space = await disk.space(dirs.logs)
+    this.sizeBytes = space.sizeBytes
+    this.#freeBytes = space.freeBytes
+    this.#reserveBytes = writeReserve(space.sizeBytes)
     // Snapshots on a volume of their own can fill that one, too.
-    const other = dirs.snapshots === dirs.logs ? room : await disk.room(dirs.snapshots)
-    this.scarcest = other.freeBytes < room.freeBytes ? other : room
-    return isTight(room) || isTight(other)
+    const other = dirs.snapshots === dirs.logs ? space : await disk.space(dirs.snapshots)
+    this.scarcest = other.freeBytes < space.freeBytes ? other : space
+    return isTight(space) || isTight(other)
   }
 
   /** One of the two volumes has no space even for a small file, such as that of an epoch. */
@@ -163,7 +163,7 @@ export class RoomWatch {
   }
 
   #judge(): void {
-    const { log, dirs, makeRoom, onChange } = this.#options
+    const { log, dirs, reclaimSpace, onChange } = this.#options
     const needed = this.#reserveBytes * (this.#isShort ? RECOVERED_FACTOR : 1)
     const isShort = this.#freeBytes < needed
     if (isShort === this.#isShort) return
@@ -173,7 +173,9 @@ export class RoomWatch {
       log.error('the disk is nearly full: writes are refused until there is space', {
         ...facts,
         neededBytes: Math.round(this.#reserveBytes * RECOVERED_FACTOR),
-        ...(makeRoom.length === 0 ? { advice: 'autopurge.purgeInterval=1 removes old files' } : {}),
+        ...(reclaimSpace.length === 0
+          ? { advice: 'autopurge.purgeInterval=1 removes old files' }
+          : {}),
       })
     } else log.info('there is disk space again: writes are accepted', facts)
     onChange()
@@ -181,6 +183,6 @@ export class RoomWatch {
 }
 
 /** The next snapshot would find no space, or soon the log. */
-function isTight({ freeBytes, sizeBytes }: VolumeRoom): boolean {
+function isTight({ freeBytes, sizeBytes }: VolumeSpace): boolean {
   return freeBytes < 1.5 * snapshotReserve(sizeBytes)
 }
