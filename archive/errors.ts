@@ -32,7 +32,3 @@ export function unlessDamage(error: unknown): undefined {
   if (isDamage(error)) return undefined
   throw error
 }
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
-}

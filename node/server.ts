@@ -35,7 +35,7 @@ import type { TreeLimitStore } from './member/voter-limits.ts'
 import { deliver } from './pipeline/commit.ts'
 import type { Connection, Listener, Remote, Transport } from './pipeline/connection.ts'
 import { Drain } from './pipeline/drain.ts'
-import { adoptSessions, RoleDuties } from './pipeline/expiry.ts'
+import { adoptSessions, RoleTasks } from './pipeline/expiry.ts'
 import { Pipeline } from './pipeline/pipeline.ts'
 import type { Proposals } from './pipeline/ports.ts'
 import { Shedding } from './pipeline/shed.ts'
@@ -94,7 +94,7 @@ export class Server {
   readonly #ports: ServerPorts
   readonly #dirs: DataDirs
   #whitelist!: ReadonlySet<string>
-  readonly #roleTasks: RoleDuties
+  readonly #roleTasks: RoleTasks
   readonly #housekeeping: Housekeeping
   /** The present transaction log. A restore or a snapshot starts a new file. */
   #log: LogWriter | undefined = undefined
@@ -187,7 +187,7 @@ export class Server {
       isLooking: () => this.ensemble?.describe().role === 'looking',
       writer: () => this.#log,
     })
-    this.#roleTasks = new RoleDuties(this.pipeline, ports.timers)
+    this.#roleTasks = new RoleTasks(this.pipeline, ports.timers)
     if (member !== undefined) this.#connectEnsemble(recovery, member)
     this.view = new MemberView(
       this.pipeline,
@@ -262,7 +262,7 @@ export class Server {
     this.#housekeeping.stop()
     const { clock } = this.#ports
     const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
-    await this.#until(() => drain.look(clock.monotonicMs()))
+    await this.#until(() => drain.poll(clock.monotonicMs()))
     if (this.ensemble === undefined) await this.#log?.close()
     else await this.ensemble.stop()
     await this.snapshots.stop()

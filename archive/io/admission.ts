@@ -43,7 +43,7 @@ export interface Refusal {
   /** Undefined: another archiver has begun at the same moment. */
   readonly refusal: string | undefined
   /** Only another ensemble or another owner record can change it. */
-  readonly isLasting: boolean
+  readonly isPermanent: boolean
 }
 
 export interface Admitted {
@@ -57,7 +57,7 @@ interface Options extends Claimant {
   readonly intervalMs: number
 }
 
-export const COLLISION: Refusal = { refusal: undefined, isLasting: false }
+export const COLLISION: Refusal = { refusal: undefined, isPermanent: false }
 
 /** For one upload. */
 const UPLOAD_MS = 2000
@@ -73,7 +73,7 @@ export async function admit(options: Options, candidate: Candidate): Promise<Adm
   const starting = catalog.unfinished.filter(({ name }) => name !== candidate.name)
   if (entry.kind === 'refused') {
     const refusal = refusalText(catalog, entry.head, refusalReason(entry.head, options))
-    return { refusal, isLasting: true }
+    return { refusal, isPermanent: true }
   }
   if (!(await areSilent(options, catalog, starting))) return COLLISION
   if (entry.kind === 'successor') return await admitAfter(options, candidate, catalog, entry.parent)
@@ -89,9 +89,9 @@ async function admitAfter(
 ): Promise<Admitted | Refusal> {
   const { store } = options
   const { tree, former, contradicts } = candidate
-  const refused = (reason: string, isLasting: boolean): Refusal => ({
+  const refused = (reason: string, isPermanent: boolean): Refusal => ({
     refusal: refusalText(catalog, parent, reason),
-    isLasting,
+    isPermanent,
   })
   const line = lineOf(catalog.timelines, parent)
   const isSame = hasIdentity(parent, candidate)

@@ -3,8 +3,9 @@ import { randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, readdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, resolve, sep } from 'node:path'
+import { messageOf } from '../../lib/base/error-message.ts'
 import { syncDir } from '../../node/io/disk/sync-dir.ts'
-import { ArchiveError, damaged, messageOf } from '../errors.ts'
+import { ArchiveError, damaged } from '../errors.ts'
 import { type Chunks, type Listed, placeOf, type Store } from '../store.ts'
 
 const UNFINISHED = /\.[0-9a-f]{8}\.unfinished$/

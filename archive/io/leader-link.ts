@@ -46,7 +46,7 @@ export class Link {
   /** Resolves with the reason when the connection has ended. */
   readonly ended: Promise<Error>
   /** Ends it. No event follows. */
-  readonly close: (why: Error) => void
+  readonly close: (cause: Error) => void
 
   constructor(
     address: HostPort,
@@ -86,8 +86,8 @@ export class Link {
       follower.open(serverId)
     })
     let reason: Error | undefined
-    this.close = why => {
-      reason ??= why
+    this.close = cause => {
+      reason ??= cause
       socket.destroy()
     }
     socket.setTimeout(silentMs, () => this.close(new Error(`silent for ${silentMs} ms`)))

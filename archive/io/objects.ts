@@ -3,10 +3,11 @@ import { createHash } from 'node:crypto'
 import { pipeline, Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { createGunzip, createGzip, gunzip, gzipSync } from 'node:zlib'
+import { messageOf } from '../../lib/base/error-message.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { SnapshotParser } from '../../node/storage/snapshot-format.ts'
 import type { Database } from '../../node/tree/database.ts'
-import { ArchiveError, damaged, messageOf } from '../errors.ts'
+import { ArchiveError, damaged } from '../errors.ts'
 import { type Copy, dataOf, type Header, keyOf, type OwnerRecord, type Segment } from '../names.ts'
 import {
   type CopyFields,

@@ -1,7 +1,9 @@
 /** Writes to the store, one after the other. Each is repeated until it succeeds. */
+
+import { Backoff } from '../../lib/base/backoff.ts'
+import { messageOf } from '../../lib/base/error-message.ts'
 import type { Log } from '../../lib/base/ports.ts'
-import { messageOf } from '../errors.ts'
-import { Backoff, pause } from './pauses.ts'
+import { pause } from './pauses.ts'
 
 export class Outbox {
   #bytes = 0

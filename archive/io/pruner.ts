@@ -1,12 +1,14 @@
 /** Deletes what retention.ts has decided, after it has restored what stays. */
+
+import { Backoff } from '../../lib/base/backoff.ts'
+import { messageOf } from '../../lib/base/error-message.ts'
 import type { Log } from '../../lib/base/ports.ts'
 import { type Catalog, type Timeline } from '../catalog.ts'
-import { isDamage, messageOf } from '../errors.ts'
+import { isDamage } from '../errors.ts'
 import { keyOf } from '../names.ts'
 import { type Base, type Expiry, expiryOf, promisedMs } from '../retention.ts'
 import type { Store } from '../store.ts'
 import { verifyChain } from './archive-history.ts'
-import { Backoff } from './pauses.ts'
 import { inGroups } from './read-catalog.ts'
 import { RemoteClock } from './remote-clock.ts'
 

@@ -3,11 +3,13 @@
  * Members never wait for it: if the store falls behind, the recorder ends its link.
  */
 import { randomInt } from 'node:crypto'
+import { Backoff } from '../../lib/base/backoff.ts'
+import { messageOf } from '../../lib/base/error-message.ts'
 import type { Log } from '../../lib/base/ports.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { counterOf, hex } from '../../lib/wire/ids.ts'
 import { timelineIn } from '../catalog.ts'
-import { messageOf, unlessDamage } from '../errors.ts'
+import { unlessDamage } from '../errors.ts'
 import { HistoryBreak, type Taken } from '../follower.ts'
 import { keyOf, OWNERS, timelineName } from '../names.ts'
 import {
@@ -33,7 +35,7 @@ import {
   treeOf,
 } from './leader-link.ts'
 import type { Outbox } from './outbox.ts'
-import { Backoff, pause } from './pauses.ts'
+import { pause } from './pauses.ts'
 import { ownersVersion, readCatalog } from './read-catalog.ts'
 import { RemoteClock } from './remote-clock.ts'
 import { TimelineWriter } from './timeline-writer.ts'
@@ -300,7 +302,7 @@ export class Recorder {
   }
 
   /** The link stays open meanwhile: its end shows that another ensemble may have come. */
-  async #retryLater(link: Link, { isLasting }: Refusal): Promise<void> {
+  async #retryLater(link: Link, { isPermanent }: Refusal): Promise<void> {
     const { store, checkMs } = this.#options
     const ending = new AbortController()
     const { signal } = ending
@@ -308,8 +310,8 @@ export class Recorder {
     const version = (): Promise<string> => store.list(OWNERS).then(ownersVersion, () => '')
     const before = await version()
     // Two archivers that have collided must not try again together.
-    if (!isLasting) await pause(this.#refusalBackoff.nextMs() + randomInt(500), signal)
-    for (let left = isLasting ? REFUSED_CHECKS : 0; left > 0; left--) {
+    if (!isPermanent) await pause(this.#refusalBackoff.nextMs() + randomInt(500), signal)
+    for (let left = isPermanent ? REFUSED_CHECKS : 0; left > 0; left--) {
       await pause(checkMs, signal)
       if (signal.aborted || (await version()) !== before) break
     }

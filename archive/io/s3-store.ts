@@ -12,7 +12,8 @@ import {
   S3Client,
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
-import { ArchiveError, damaged, inColdStorage, messageOf } from '../errors.ts'
+import { messageOf } from '../../lib/base/error-message.ts'
+import { ArchiveError, damaged, inColdStorage } from '../errors.ts'
 import { type Chunks, type Listed, placeOf, type Store } from '../store.ts'
 import {
   configOf,

@@ -1,9 +1,11 @@
 /** A single snapshot as the source of a restore: a file of a member or of its AdminServer. */
+
+import { messageOf } from '../../lib/base/error-message.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { zlibCompression } from '../../node/io/disk/gzip.ts'
 import { zxidOfName } from '../../node/storage/file-names.ts'
 import { unnamedSource } from '../../node/storage/snapshot.ts'
-import { ArchiveError, damaged, messageOf } from '../errors.ts'
+import { ArchiveError, damaged } from '../errors.ts'
 import type { State } from '../history.ts'
 import { loadSnapshot } from '../replay.ts'
 import { type Scope, WHOLE_TREE } from '../scope.ts'

@@ -1,9 +1,11 @@
 /** The archiver's work beside recording: full copies, checks of the store, and retention. */
 import { Cron } from 'croner'
+import { Backoff } from '../../lib/base/backoff.ts'
+import { messageOf } from '../../lib/base/error-message.ts'
 import type { ArchiverStatus, CopyStatus } from '../../lib/wire/archiver-status.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { type Catalog, CLOCK_SKEW_MS, timelineIn } from '../catalog.ts'
-import { isDamage, messageOf } from '../errors.ts'
+import { isDamage } from '../errors.ts'
 import { type Copy, keyOf } from '../names.ts'
 import { type Claimant, type Fork, forkOf, mustLeave } from '../ownership.ts'
 import { lostBeginning } from '../retention.ts'
@@ -11,7 +13,7 @@ import { hasTerms, RetentionAgreement } from '../retention-agreement.ts'
 import { timeText } from '../target.ts'
 import { type Findings, Health } from './health.ts'
 import { writeCopy } from './objects.ts'
-import { Backoff, pause } from './pauses.ts'
+import { pause } from './pauses.ts'
 import { Pruner, type PrunerOptions } from './pruner.ts'
 import { readCatalog } from './read-catalog.ts'
 import type { Recorder } from './recorder.ts'
@@ -49,7 +51,7 @@ export interface UpkeepReport {
 }
 
 /** What is known about the timeline of one writer. */
-interface Tended {
+interface TimelineState {
   readonly writer: TimelineWriter
   readonly health: Health
   /** The schedule counts from this time. Undefined until the first check. */
@@ -77,7 +79,7 @@ export class Upkeep {
   /** Each attempt may cost the leader a whole tree. */
   readonly #copyBackoff: Backoff = new Backoff(1000, 1_800_000)
   readonly #checkBackoff: Backoff
-  #tended: Tended | undefined = undefined
+  #state: TimelineState | undefined = undefined
   /** By the monotonic clock. */
   readonly #notBeforeMs = { copy: 0, check: 0, listing: 0 }
 
@@ -90,14 +92,14 @@ export class Upkeep {
   }
 
   report(): UpkeepReport {
-    const tended = this.#tended?.writer === this.#recorder.timeline ? this.#tended : undefined
+    const state = this.#state?.writer === this.#recorder.timeline ? this.#state : undefined
     return {
-      findings: tended?.health.findings,
-      failure: tended?.checkFailure ?? tended?.copyFailure,
-      fork: tended?.fork,
-      loss: tended?.loss,
+      findings: state?.health.findings,
+      failure: state?.checkFailure ?? state?.copyFailure,
+      fork: state?.fork,
+      loss: state?.loss,
       warning: this.#pruner.warning ?? this.#retention.warning,
-      nextCopyMs: tended?.copiedMs && this.#options.schedule(tended.copiedMs),
+      nextCopyMs: state?.copiedMs && this.#options.schedule(state.copiedMs),
       requests: Object.fromEntries(this.#requests),
     }
   }
@@ -115,18 +117,18 @@ export class Upkeep {
   async run(signal: AbortSignal): Promise<void> {
     for (; !signal.aborted; await pause(POLL_MS, signal)) {
       const writer = this.#recorder.timeline
-      if (writer !== this.#tended?.writer) {
-        this.#tended = writer && { writer, health: new Health(this.#options, writer.name) }
+      if (writer !== this.#state?.writer) {
+        this.#state = writer && { writer, health: new Health(this.#options, writer.name) }
         Object.assign(this.#notBeforeMs, { copy: 0, check: 0, listing: 0 })
       }
-      const tended = this.#tended
+      const state = this.#state
       if (performance.now() >= this.#notBeforeMs.check) {
-        await (tended === undefined ? this.#prunePredecessor() : this.#check(tended))
-      } else if (tended !== undefined && this.#isCopyDue(tended)) await this.#copy(tended)
+        await (state === undefined ? this.#prunePredecessor() : this.#check(state))
+      } else if (state !== undefined && this.#isCopyDue(state)) await this.#copy(state)
     }
   }
 
-  #isCopyDue({ copiedMs, checkFailure }: Tended): boolean {
+  #isCopyDue({ copiedMs, checkFailure }: TimelineState): boolean {
     if (!this.#recorder.canCopy || performance.now() < this.#notBeforeMs.copy) return false
     if (checkFailure?.reason === 'VerificationFailed') return true
     if (copiedMs === undefined) return false
@@ -136,48 +138,48 @@ export class Upkeep {
     return isAsked || isInFuture || Date.now() >= this.#options.schedule(copiedMs)
   }
 
-  async #copy(tended: Tended): Promise<void> {
+  async #copy(state: TimelineState): Promise<void> {
     const asked = [...this.#requests].flatMap(([name, copy]) => (copy === null ? [name] : []))
     try {
-      const status = await this.#storeCopy(tended)
+      const status = await this.#storeCopy(state)
       // A lifecycle rule must not take the records of a timeline that still grows.
-      Object.assign(tended, { copyFailure: undefined, hasRecords: false })
+      Object.assign(state, { copyFailure: undefined, hasRecords: false })
       this.#pruner.retry()
       this.#notBeforeMs.listing = 0
-      await this.#check(tended)
-      if (tended.checkFailure === undefined && tended.writer === this.#recorder.timeline) {
+      await this.#check(state)
+      if (state.checkFailure === undefined && state.writer === this.#recorder.timeline) {
         for (const name of asked) this.#requests.set(name, status)
         return this.#copyBackoff.reset()
       }
     } catch (error) {
-      tended.copyFailure = { reason: 'CopyFailed', message: messageOf(error) }
+      state.copyFailure = { reason: 'CopyFailed', message: messageOf(error) }
       this.#options.log.error('a full copy failed', { error: messageOf(error) })
     }
     this.#notBeforeMs.copy = performance.now() + this.#copyBackoff.nextMs()
   }
 
-  async #storeCopy(tended: Tended): Promise<CopyStatus> {
+  async #storeCopy(state: TimelineState): Promise<CopyStatus> {
     const { store, log } = this.#options
-    const { name: timeline } = tended.writer
-    const { database, timeMs } = await this.#recorder.takeTree(tended.writer)
+    const { name: timeline } = state.writer
+    const { database, timeMs } = await this.#recorder.takeTree(state.writer)
     const copy: Copy = { kind: 'copy', timeline, zxid: database.lastZxid, timeMs }
     const takenMs = Date.now()
     const { znodes, bytes } = await writeCopy(store, copy, database)
-    tended.copiedMs = takenMs
+    state.copiedMs = takenMs
     const status = { timeline, zxid: hex(copy.zxid), time: timeText(timeMs), znodes, bytes }
     log.info('a full copy is stored', status)
     return status
   }
 
-  async #check(tended: Tended): Promise<void> {
+  async #check(state: TimelineState): Promise<void> {
     const { checkMs, log } = this.#options
     const notBeforeMs = this.#notBeforeMs
     try {
-      const isBrief = tended.checkFailure === undefined && performance.now() < notBeforeMs.listing
-      if (!isBrief || !(await tended.health.isUnchanged(tended.writer.storedZxid))) {
-        await this.#examine(tended)
+      const isBrief = state.checkFailure === undefined && performance.now() < notBeforeMs.listing
+      if (!isBrief || !(await state.health.isUnchanged(state.writer.storedZxid))) {
+        await this.#examine(state)
       }
-      tended.checkFailure = undefined
+      state.checkFailure = undefined
       this.#checkBackoff.reset()
       notBeforeMs.check = performance.now() + checkMs
     } catch (error) {
@@ -185,38 +187,38 @@ export class Upkeep {
         isDamage(error) ? 'VerificationFailed' : 'StoreFails',
         messageOf(error),
       ] as const
-      if (message !== tended.checkFailure?.message)
+      if (message !== state.checkFailure?.message)
         log.error('a verification failed', { error: message })
-      tended.checkFailure = { reason, message }
+      state.checkFailure = { reason, message }
       notBeforeMs.check = performance.now() + this.#checkBackoff.nextMs()
     }
   }
 
   /** Lists the whole archive. */
-  async #examine(tended: Tended): Promise<void> {
+  async #examine(state: TimelineState): Promise<void> {
     const { store, checkMs } = this.#options
-    const { writer, health } = tended
+    const { writer, health } = state
     const confirmed = writer.storedZxid
     const catalog = await readCatalog(store)
     const requests = catalog.listed.size / KEYS_PER_REQUEST + catalog.timelines.length
     this.#notBeforeMs.listing = performance.now() + (checkMs * requests) / LISTING_REQUESTS
     const own = timelineIn(catalog, writer.name)
     if (mustLeave(catalog, writer.name, this.#options)) return this.#recorder.leave(writer)
-    tended.fork = own && forkOf(catalog, own)
+    state.fork = own && forkOf(catalog, own)
     const isRecorded = hasRecords(catalog, writer.name)
     const record = isRecorded ? own?.header : writer.stored?.header
     const terms = this.#retention.update(record, own, performance.now())
     if (this.#retention.isProposing) this.#notBeforeMs.listing = 0
     writer.setTerms(terms)
-    tended.loss = own && lostBeginning(own, writer.stored?.header, Date.now())
+    state.loss = own && lostBeginning(own, writer.stored?.header, Date.now())
     try {
-      if (tended.hasRecords !== true || !isRecorded || !hasTerms(record, terms)) {
+      if (state.hasRecords !== true || !isRecorded || !hasTerms(record, terms)) {
         await writer.writeRecords()
         this.#retention.onWritten()
       }
-      tended.hasRecords = true
+      state.hasRecords = true
       await health.examine(catalog, confirmed)
-      tended.copiedMs ??= health.findings?.newest.timeMs
+      state.copiedMs ??= health.findings?.newest.timeMs
     } finally {
       // Also after a failure: a full store takes nothing until expired objects are gone.
       if (own) await this.#pruner.run(catalog, own, { ...terms, history: own.history })

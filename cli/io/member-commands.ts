@@ -2,7 +2,7 @@
 
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { DEFAULT_AUTH, handOver } from '../../node/io/process/hand-over-command.ts'
-import { memberArguments, whyUnhealthy } from '../../node/io/process/health-check.ts'
+import { healthProblem, memberArguments } from '../../node/io/process/health-check.ts'
 import { environmentOf } from '../../node/io/process/member-config.ts'
 import type { Given, Result } from '../command.ts'
 import { integerOf } from '../given.ts'
@@ -20,7 +20,7 @@ export async function health({ words: [zooCfg] }: Given, { settings }: ToolWorld
     return healthResult(reason, members.length)
   }
   const args = zooCfg === undefined ? await memberArguments('main.js') : [zooCfg]
-  return healthResult(await whyUnhealthy(args, environmentOf(process.env)), 1)
+  return healthResult(await healthProblem(args, environmentOf(process.env)), 1)
 }
 
 function healthResult(reason: string | undefined, members: number): Result {

@@ -45,10 +45,10 @@ const { values, positionals } = parseOrExplain()
 
 // Each kind of start loads only the modules that it needs.
 if (values.health) {
-  const { memberArguments, whyUnhealthy } = await import('./process/health-check.ts')
+  const { memberArguments, healthProblem } = await import('./process/health-check.ts')
   const args =
     positionals.length > 0 ? argumentsOf(positionals) : await memberArguments(process.argv[1] ?? '')
-  const reason = await whyUnhealthy(args, environmentOf(process.env))
+  const reason = await healthProblem(args, environmentOf(process.env))
   if (reason !== undefined) {
     process.stdout.write(`${reason}\n`)
     process.exitCode = 1

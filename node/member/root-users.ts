@@ -13,9 +13,9 @@ export function giveRootToUsers(pipeline: Pipeline): void {
   const users = pipeline.config.auth.sasl.rootUsers
   const { changes } = pipeline.checks
   if (users.length === 0) return
-  const root = changes.look('/')
+  const root = changes.lookup('/')
   if (root === undefined || root.cversion > 0 || root.childCount > 1) return
-  const paths = PATHS.filter(path => changes.look(path)?.aversion === 0)
+  const paths = PATHS.filter(path => changes.lookup(path)?.aversion === 0)
   if (paths.length === 0) return
   const acl = users.map(id => ({ perms: Perms.all, scheme: 'sasl', id }))
   pipeline.ports.log.info('giving the new tree to its SASL users', { users: users.join() })

@@ -16,15 +16,15 @@ import {
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
 
-/** Starts a drain; `look` takes the milliseconds since its start. */
-function drain(member: TestMember): { readonly look: (afterMs: number) => boolean } {
+/** Starts a drain; `poll` takes the milliseconds since its start. */
+function drain(member: TestMember): { readonly poll: (afterMs: number) => boolean } {
   const { clock } = member
   const startedMs = clock.nowMs
   const drained = new Drain(member.pipeline, 'the member stops', startedMs)
   return {
-    look: afterMs => {
+    poll: afterMs => {
       clock.nowMs = startedMs + afterMs
-      return drained.look(clock.nowMs)
+      return drained.poll(clock.nowMs)
     },
   }
 }
@@ -38,15 +38,15 @@ test('at shutdown, idle clients are disconnected, and others after their replies
   const [busy, idle] = [member.connect(), member.connect()]
   busy.create('/a')
   busy.read(OpCode.exists, '/a')
-  const { look } = drain(member)
-  assert.ok(!look(0))
+  const { poll } = drain(member)
+  assert.ok(!poll(0))
   assert.ok(idle.isOpen, 'it may be about to ask')
-  assert.ok(!look(DRAIN_IDLE_MS))
+  assert.ok(!poll(DRAIN_IDLE_MS))
   assert.ok(!idle.isOpen)
   assert.ok(busy.isOpen)
   member.settle()
-  assert.ok(!look(DRAIN_IDLE_MS + 1), 'who was just answered may ask again')
-  assert.ok(look(DRAIN_IDLE_MS * 2))
+  assert.ok(!poll(DRAIN_IDLE_MS + 1), 'who was just answered may ask again')
+  assert.ok(poll(DRAIN_IDLE_MS * 2))
   assert.deepEqual(errorsOf(busy), [ErrorCode.ok, ErrorCode.ok])
   assert.ok(!busy.isOpen)
   const late = member.open()
@@ -59,33 +59,33 @@ test('at shutdown, a client that was idle for long is disconnected at once', () 
   const member = new TestMember()
   member.connect()
   member.clock.nowMs += DRAIN_IDLE_MS
-  assert.ok(drain(member).look(0))
+  assert.ok(drain(member).poll(0))
 })
 
 test('at shutdown, many idle clients are disconnected in slices', () => {
   const member = new TestMember()
   const clients = Array.from({ length: DRAIN_CROWD * 5 }, () => member.connect())
   member.clock.nowMs += DRAIN_IDLE_MS
-  const { look } = drain(member)
+  const { poll } = drain(member)
   const open = (): number => clients.filter(client => client.isOpen).length
-  assert.ok(!look(0))
+  assert.ok(!poll(0))
   assert.equal(open(), DRAIN_CROWD * 4)
-  assert.ok(!look(DRAIN_SPREAD_MS / 2))
+  assert.ok(!poll(DRAIN_SPREAD_MS / 2))
   assert.equal(open(), DRAIN_CROWD * 1.5)
-  assert.ok(look(DRAIN_SPREAD_MS))
+  assert.ok(poll(DRAIN_SPREAD_MS))
   assert.equal(open(), 0)
 })
 
 test('at shutdown, a client with rare requests is disconnected after a reply', () => {
   const member = new TestMember()
   const client = member.connect()
-  const { look } = drain(member)
+  const { poll } = drain(member)
   for (const ms of [0, DRAIN_PAUSE_MS - 1]) {
-    assert.ok(!look(ms))
+    assert.ok(!poll(ms))
     client.read(OpCode.exists, '/')
     assert.ok(client.isOpen, 'how long it thinks is not known, or is not long')
   }
-  assert.ok(!look(DRAIN_PAUSE_MS * 2))
+  assert.ok(!poll(DRAIN_PAUSE_MS * 2))
   client.read(OpCode.exists, '/')
   assert.ok(!client.isOpen)
   assert.deepEqual(errorsOf(client), [0, 0, 0])
@@ -94,15 +94,15 @@ test('at shutdown, a client with rare requests is disconnected after a reply', (
 test('at shutdown, a client whose reply was late may send further requests', () => {
   const member = new TestMember()
   const client = member.connect()
-  const { look } = drain(member)
+  const { poll } = drain(member)
   client.create('/a')
   member.settle()
-  assert.ok(!look(DRAIN_PAUSE_MS * 2))
+  assert.ok(!poll(DRAIN_PAUSE_MS * 2))
   client.create('/b')
-  assert.ok(!look(DRAIN_PAUSE_MS * 4))
+  assert.ok(!poll(DRAIN_PAUSE_MS * 4))
   member.settle()
   assert.ok(client.isOpen)
-  assert.ok(!look(DRAIN_PAUSE_MS * 6))
+  assert.ok(!poll(DRAIN_PAUSE_MS * 6))
   client.create('/c')
   member.settle()
   assert.ok(!client.isOpen)
@@ -113,12 +113,12 @@ test('at shutdown, a watch event does not count as a reply', () => {
   const member = new TestMember()
   const [watcher, writer] = [member.connect(), member.connect()]
   watcher.read(OpCode.exists, '/a', true)
-  const { look } = drain(member)
-  assert.ok(!look(0))
+  const { poll } = drain(member)
+  assert.ok(!poll(0))
   for (let ms = 0; ms <= DRAIN_PAUSE_WAIT_MS; ms += DRAIN_PAUSE_MS / 2) {
     watcher.read(OpCode.exists, '/a', true)
     writer.read(OpCode.exists, '/a')
-    assert.equal(look(ms), false)
+    assert.equal(poll(ms), false)
   }
   writer.create('/a')
   member.settle()
@@ -133,33 +133,33 @@ test('at shutdown, the member waits for the rest of a request, with a limit', ()
   const frame = slow.requestFrame(slow.takeXid(), OpCode.sync, writer => writer.string('/'))
   slow.push(frame.subarray(0, 9))
   stuck.push(frame.subarray(0, 9))
-  const { look } = drain(member)
-  assert.ok(!look(0))
-  assert.ok(!look(100))
+  const { poll } = drain(member)
+  assert.ok(!poll(0))
+  assert.ok(!poll(100))
   slow.push(frame.subarray(9))
   assert.equal(slow.last.err, ErrorCode.ok)
-  assert.ok(!look(101))
-  assert.ok(!look(101 + DRAIN_IDLE_MS))
+  assert.ok(!poll(101))
+  assert.ok(!poll(101 + DRAIN_IDLE_MS))
   assert.ok(!slow.isOpen)
   assert.ok(stuck.isOpen)
-  assert.ok(look(DRAIN_READING_MS))
+  assert.ok(poll(DRAIN_READING_MS))
 })
 
 test('at shutdown, a client with constant requests gets its replies, and no more of it is read', () => {
   const member = new TestMember()
   const client = member.connect()
-  const { look } = drain(member)
+  const { poll } = drain(member)
   client.create('/first')
   for (let ms = 0; ms < DRAIN_READING_MS; ms += 100) {
     client.create(`/${ms}`)
-    assert.ok(!look(ms))
+    assert.ok(!poll(ms))
     member.durable(1)
   }
   assert.ok(!client.isPaused)
-  assert.ok(!look(DRAIN_READING_MS))
+  assert.ok(!poll(DRAIN_READING_MS))
   assert.ok(client.isPaused)
   member.settle()
-  assert.ok(look(DRAIN_READING_MS + 1))
+  assert.ok(poll(DRAIN_READING_MS + 1))
   assert.equal(client.replies.length, DRAIN_READING_MS / 100 + 1)
   assert.ok(errorsOf(client).every(err => err === ErrorCode.ok))
   member.checkQuiet()
@@ -169,10 +169,10 @@ test('a reply that never comes ends with the connection', () => {
   const member = new TestMember()
   const client = member.connect()
   client.create('/a')
-  const { look } = drain(member)
-  assert.ok(!look(DRAIN_MAX_MS - 1))
+  const { poll } = drain(member)
+  assert.ok(!poll(DRAIN_MAX_MS - 1))
   assert.ok(client.isOpen)
-  assert.ok(look(DRAIN_MAX_MS))
+  assert.ok(poll(DRAIN_MAX_MS))
   assert.ok(!client.isOpen)
 })
 
@@ -180,12 +180,12 @@ test('at shutdown, throttled requests are answered', () => {
   const member = new TestMember({ config: { request_throttle_max_requests: 1 } })
   const clients = [member.connect(), member.connect(), member.connect()]
   clients.forEach((client, i) => client.create(`/${i}`))
-  const { look } = drain(member)
+  const { poll } = drain(member)
   for (let ms = 0; ms < clients.length; ms++) {
-    assert.ok(!look(ms))
+    assert.ok(!poll(ms))
     member.durable(1)
   }
-  assert.ok(!look(clients.length))
-  assert.ok(look(clients.length + DRAIN_IDLE_MS))
+  assert.ok(!poll(clients.length))
+  assert.ok(poll(clients.length + DRAIN_IDLE_MS))
   for (const client of clients) assert.deepEqual(errorsOf(client), [ErrorCode.ok])
 })

@@ -47,7 +47,7 @@ export class Drain {
   }
 
   /** True when no connection is left. Call it right after the sockets were read. */
-  look(nowMs: number): boolean {
+  poll(nowMs: number): boolean {
     const { connections } = this.#pipeline
     const tookMs = nowMs - this.#startedMs
     if (tookMs >= DRAIN_READING_MS) this.#closer.stopReading()
@@ -148,13 +148,13 @@ export class IdleCloser {
     // Events and pings do not show when the client will send its next request.
     if (!connection.isOpen || connection.stats.lastResponseAtMs !== nowMs) return
     const { heardAtMs } = connection
-    const thoughtMs = heardAtMs - (this.#answeredMs.get(connection) ?? nowMs)
+    const thinkTimeMs = heardAtMs - (this.#answeredMs.get(connection) ?? nowMs)
     // If the reply took longer than the client usually pauses, the next request may follow at
     // once.
-    const restsForMs = thoughtMs - (nowMs - heardAtMs)
+    const idleForMs = thinkTimeMs - (nowMs - heardAtMs)
     this.#answeredMs.set(connection, nowMs)
     if (!this.#isOwedNothing(connection) || connection.unreadBytes > 0) return
-    if (restsForMs >= DRAIN_PAUSE_MS || nowMs - this.#startedMs >= DRAIN_PAUSE_WAIT_MS) {
+    if (idleForMs >= DRAIN_PAUSE_MS || nowMs - this.#startedMs >= DRAIN_PAUSE_WAIT_MS) {
       connection.endAfterFlush(this.#reason)
       this.#closedWithReply++
     }

@@ -8,8 +8,8 @@ import { encodeTouches } from '../../lib/wire/records/quorum.ts'
 import { firstSessionId } from '../sessions/ids.ts'
 import { newDatabase, txnOf } from '../storage/testing/world.ts'
 import { Database } from '../tree/database.ts'
-import { TREE_OPTIONS } from '../tree/testing/twin.ts'
-import { adoptSessions, expireSessions, RoleDuties } from './expiry.ts'
+import { TREE_OPTIONS } from '../tree/testing/model.ts'
+import { adoptSessions, expireSessions, RoleTasks } from './expiry.ts'
 import { onTouches } from './leader.ts'
 import { assume, loseRole } from './role-change.ts'
 import { TestMember } from './testing/member.ts'
@@ -126,11 +126,11 @@ function pausedMember() {
   const member = new TestMember()
   const [spoke, silent] = [member.connect(4000), member.connect(4000)]
   const timers = new HandTimers()
-  const duties = new RoleDuties(member.pipeline, timers)
-  duties.begin('standalone')
+  const tasks = new RoleTasks(member.pipeline, timers)
+  tasks.begin('standalone')
   member.clock.nowMs += 60_000
   timers.alarm?.()
-  return { member, spoke, silent, timers, duties }
+  return { member, spoke, silent, timers, tasks }
 }
 
 test('after a pause of the process, sessions that were active meanwhile do not expire', () => {
@@ -151,7 +151,7 @@ test('a leader that has paused reads from its learners before it expires session
   assume(pipeline, 'leader')
   adoptSessions(pipeline)
   const timers = new HandTimers()
-  new RoleDuties(pipeline, timers).begin('leader')
+  new RoleTasks(pipeline, timers).begin('leader')
   member.clock.nowMs += 60_000
   timers.alarm?.()
   timers.readSockets()
@@ -168,8 +168,8 @@ test('a leader that has paused reads from its learners before it expires session
 })
 
 test('a role that has ended expires no sessions', () => {
-  const { member, silent, timers, duties } = pausedMember()
-  duties.end()
+  const { member, silent, timers, tasks } = pausedMember()
+  tasks.end()
   timers.readSockets()
   member.settle()
   assert.ok(silent.isOpen)

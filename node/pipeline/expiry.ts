@@ -13,7 +13,7 @@ import { SessionCloser } from './session-closer.ts'
 const CHECKS_PER_MARGIN = 4
 
 /** Regular work while a role lasts: expiring sessions and reaping containers. */
-export class RoleDuties {
+export class RoleTasks {
   readonly #pipeline: Pipeline
   readonly #timers: Timers
   #expiry: Alarm | undefined = undefined
@@ -39,7 +39,7 @@ export class RoleDuties {
     let dueMs = 0
     const expireAfter = (ms: number): void => {
       dueMs = clock.monotonicMs() + ms
-      this.#expiry = this.#timers.after(ms, look)
+      this.#expiry = this.#timers.after(ms, check)
     }
     const expire = (): void => {
       if (generation === this.#generation) expireAfter(expireSessions(this.#pipeline))
@@ -47,7 +47,7 @@ export class RoleDuties {
     // After a pause of the whole process, sessions look silent although their clients have sent
     // data long ago: read what the sockets hold first. Learners report their sessions when they are
     // pinged, twice a tick.
-    const look = (): void => {
+    const check = (): void => {
       const isLate = clock.monotonicMs() - dueMs > tickTimeMs / 2
       if (isLate && role === 'leader') expireAfter(tickTimeMs)
       else this.#timers.soon(expire)

@@ -11,7 +11,7 @@ import { ARGUMENT_MISSING } from './ports.ts'
 
 const TLS_HANDSHAKE = 0x16
 
-function whyNotRead(pipeline: Pipeline, length: number, bytes: Uint8Array): string {
+function refusalReason(pipeline: Pipeline, length: number, bytes: Uint8Array): string {
   const isTls = bytes[0] === TLS_HANDSHAKE && bytes[1] === 3
   if (isTls) return 'it speaks TLS, and this port does not'
   return `a message of ${length} bytes, jute.maxbuffer is ${pipeline.config.limits.maxBufferBytes}`
@@ -30,7 +30,7 @@ export function onBadLength(
   bytes: Uint8Array,
 ): boolean {
   if (connection.phase !== Phase.fresh || length === TELNET_BREAK) {
-    connection.refuse(whyNotRead(pipeline, length, bytes))
+    connection.refuse(refusalReason(pipeline, length, bytes))
     return false
   }
   const word = decodeUtf8(bytes, 0, WORD_BYTES)
@@ -42,7 +42,7 @@ export function onBadLength(
     // Browsers, probes and scanners send text. As a length it would look like a limit to raise.
     const isText = /^[ -~]+$/.test(word)
     const what = `it begins with "${word}", which is neither a request nor a four-letter word`
-    connection.refuse(isText ? what : whyNotRead(pipeline, length, bytes))
+    connection.refuse(isText ? what : refusalReason(pipeline, length, bytes))
     return false
   }
   answerWord(pipeline, connection, word, answer)

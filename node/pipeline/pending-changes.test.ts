@@ -13,7 +13,7 @@ import * as proto from '../../lib/wire/records/proto.ts'
 import { Field } from '../tree/columns.ts'
 import { DataTree, ROOT } from '../tree/data-tree.ts'
 import { Database } from '../tree/database.ts'
-import { TREE_OPTIONS } from '../tree/testing/twin.ts'
+import { TREE_OPTIONS } from '../tree/testing/model.ts'
 import { PendingChanges } from './pending-changes.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
@@ -124,7 +124,7 @@ test('a znode that a multi changes repeatedly is digested once', () => {
   const changes = new PendingChanges(tree)
   const before = looks
   changes.begin(zxid(1n), 0)
-  for (let i = 0; i < 100; i++) changes.childChanged(changes.look('/a')!, 1)
+  for (let i = 0; i < 100; i++) changes.childChanged(changes.lookup('/a')!, 1)
   changes.keep()
   assert.equal(looks - before, 1)
 })

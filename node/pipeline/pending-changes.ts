@@ -167,13 +167,13 @@ export class PendingChanges {
    * through the methods of this class. If nothing was pending for the path, they change this very
    * object.
    */
-  look(path: string): PendingNode | undefined {
+  lookup(path: string): PendingNode | undefined {
     const { view, pathStart, pathLength } = pathAndData(path, null)
-    return this.lookBytes(view, pathStart, pathLength)
+    return this.lookupBytes(view, pathStart, pathLength)
   }
 
-  /** As `look`, for a path in bytes that must not change any more. */
-  lookBytes(view: DataView, start: number, pathLength: number): PendingNode | undefined {
+  /** As `lookup`, for a path in bytes that must not change any more. */
+  lookupBytes(view: DataView, start: number, pathLength: number): PendingNode | undefined {
     const length = pathLength === 1 && view.getUint8(start) === SLASH ? 0 : pathLength
     const hash = this.#tree.hashOf(view, start, length)
     const pending = this.#nodes.get(hash, view, start, length)
@@ -183,7 +183,7 @@ export class PendingChanges {
   }
 
   /**
-   * Pending changes of a session's ephemeral znodes, deletions included; `look` has the last
+   * Pending changes of a session's ephemeral znodes, deletions included; `lookup` has the last
    * state.
    */
   ephemeralsOf(owner: SessionId): Iterable<PendingNode> {

@@ -9,7 +9,7 @@ import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import { Database } from '../tree/database.ts'
-import { TREE_OPTIONS } from '../tree/testing/twin.ts'
+import { TREE_OPTIONS } from '../tree/testing/model.ts'
 import { Reaper, reapable } from './reaper.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
@@ -41,7 +41,7 @@ class HandTimers implements Timers {
     callback()
   }
 
-  look(): void {
+  lookup(): void {
     for (const callback of this.periodic) callback()
   }
 }
@@ -78,7 +78,7 @@ test('196, 197, 199: an emptied container is deleted with an event, an unused on
   createContainer(client, '/unused')
   client.read(OpCode.exists, '/used', true)
   member.settle()
-  timers.look()
+  timers.lookup()
   assert.notEqual(member.database.tree.find('/used'), -1)
   member.settle()
   assert.equal(member.database.tree.find('/used'), -1)
@@ -91,7 +91,7 @@ test('196, 197, 199: an emptied container is deleted with an event, an unused on
 test('deletions of long paths wait for those that are in flight', () => {
   const { member, client, timers } = world(10_000)
   for (let i = 0; i < 4; i++) used(client, `/${i}`.padEnd(300_000, 'x'))
-  timers.look()
+  timers.lookup()
   for (const left of [2, 0]) {
     timers.later.shift()!.callback()
     member.settle()
@@ -110,8 +110,8 @@ function createTtl(client: TestClient, path: string): void {
 test('198: a TTL znode is deleted when it was not written for its TTL', () => {
   const { member, client, timers } = world(10_000)
   createTtl(client, '/t')
-  const look = (): boolean => {
-    timers.look()
+  const lookup = (): boolean => {
+    timers.lookup()
     member.settle()
     return member.database.tree.find('/t') >= 0
   }
@@ -119,9 +119,9 @@ test('198: a TTL znode is deleted when it was not written for its TTL', () => {
   client.setData('/t', null)
   member.settle()
   member.clock.nowMs += 900
-  assert.ok(look())
+  assert.ok(lookup())
   member.clock.nowMs += 101
-  assert.ok(!look())
+  assert.ok(!lookup())
 })
 
 test('a write restarts the TTL of a znode that is due', () => {
@@ -129,7 +129,7 @@ test('a write restarts the TTL of a znode that is due', () => {
   createTtl(client, '/t1')
   createTtl(client, '/t2')
   member.clock.nowMs += 1001
-  timers.look()
+  timers.lookup()
   client.setData('/t2', null)
   member.settle()
   timers.later.shift()?.callback()
@@ -142,7 +142,7 @@ test('a due znode is checked again before it is deleted', () => {
   const { member, client, timers } = world(10_000)
   used(client, '/c')
   client.create('/c/again')
-  timers.look()
+  timers.lookup()
   client.create('/c/more')
   member.settle()
   assert.equal(client.last.err, 0)
@@ -153,7 +153,7 @@ test('a due znode is checked again before it is deleted', () => {
 test('deletions are spread over time, and end with the reaper', () => {
   const { member, client, timers, reaper } = world(600)
   for (let i = 0; i < 5; i++) used(client, `/c${i}`)
-  timers.look()
+  timers.lookup()
   member.settle()
   const left = (): number =>
     member.database.tree.childNames(0).filter(name => name.startsWith('c')).length
@@ -165,7 +165,7 @@ test('deletions are spread over time, and end with the reaper', () => {
   assert.equal(left(), 3)
   reaper.stop()
   assert.equal(timers.later.length, 0)
-  timers.look()
+  timers.lookup()
   member.settle()
   assert.equal(left(), 3)
 })

@@ -29,7 +29,7 @@ export class Reaper {
     this.#pipeline = pipeline
     this.#timers = timers
     this.#options = pipeline.config.limits.containers
-    this.#check = timers.every(this.#options.checkIntervalMs, () => this.#look())
+    this.#check = timers.every(this.#options.checkIntervalMs, () => this.#scan())
   }
 
   stop(): void {
@@ -38,7 +38,7 @@ export class Reaper {
     this.#due = []
   }
 
-  #look(): void {
+  #scan(): void {
     if (this.#due.length > 0) return
     this.#due = reapable(this.#pipeline.database.tree, this.#rules()).reverse()
     if (this.#due.length > 0) this.#reapSome()

@@ -77,7 +77,7 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   }
   const { limits, reader } = pipeline
   const sizeBytes = reader.remaining + REQUEST_HEADER_BYTES
-  if (!limits.hasRoomFor(sizeBytes)) {
+  if (!limits.hasCapacityFor(sizeBytes)) {
     pipeline.metrics.large_requests_rejected.value++
     connection.refuse(`a request of ${sizeBytes} bytes while many large ones are on their way`)
     return false

@@ -97,8 +97,8 @@ export function assume(pipeline: Pipeline, role: RoleName, established?: Establi
   for (const connection of connections) {
     // These connections have sent no request yet.
     if (connection.phase === Phase.fresh || connection.wanted !== undefined) continue
-    const trouble = troubleOf(pipeline, connection, established, nowMs)
-    if (trouble !== undefined) connection.close(trouble)
+    const reason = closeReason(pipeline, connection, established, nowMs)
+    if (reason !== undefined) connection.close(reason)
     else if (connection.session !== undefined) {
       keep(pipeline, connection.session, nowMs)
       // The leader does not know yet that the session is here.
@@ -124,7 +124,7 @@ export function startServing(pipeline: Pipeline): void {
   })
 }
 
-function troubleOf(
+function closeReason(
   { database, sentToLeader, lastRole, role }: Pipeline,
   connection: Connection,
   established: EstablishedEpoch | undefined,

@@ -10,7 +10,7 @@ import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { TxnBody } from '../../lib/wire/records/txn.ts'
 import type { DataTree } from './data-tree.ts'
 import { Database } from './database.ts'
-import { Model, RandomTxns, TREE_OPTIONS } from './testing/twin.ts'
+import { Model, RandomTxns, TREE_OPTIONS } from './testing/model.ts'
 import { WatchMode } from './watch-table.ts'
 
 const MIB = 1 << 20

@@ -11,7 +11,7 @@ import { Field } from './columns.ts'
 import { Comparison, type Continuation } from './continuation.ts'
 import { NOT_FOUND, ROOT } from './data-tree.ts'
 import { Database } from './database.ts'
-import { Model, RandomTxns, TREE_OPTIONS } from './testing/twin.ts'
+import { Model, RandomTxns, TREE_OPTIONS } from './testing/model.ts'
 
 function history(seed: number, count: number): readonly Txn[] {
   const source = new RandomTxns(new Model(), new TestRandom(seed))

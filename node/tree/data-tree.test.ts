@@ -18,7 +18,7 @@ import { DataTree, NOT_FOUND, ROOT } from './data-tree.ts'
 import { Database } from './database.ts'
 import { countDescendants, writeChildNames, writeNodeData, writeNodeStat } from './replies.ts'
 import { readSnapshotNode, writeSnapshotNode } from './snapshot-node.ts'
-import { Model, type ModelNode, RandomTxns, TREE_OPTIONS } from './testing/twin.ts'
+import { Model, type ModelNode, RandomTxns, TREE_OPTIONS } from './testing/model.ts'
 
 const SESSION = sessionId(0x100000f7d6f0000n)
 

@@ -5,7 +5,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { DIGEST_VERSION } from '../../lib/wire/records/txn.ts'
 import { Database } from './database.ts'
 import { DigestCheck, type ExactPoint } from './digest-check.ts'
-import { TREE_OPTIONS } from './testing/twin.ts'
+import { TREE_OPTIONS } from './testing/model.ts'
 
 const NO_LOG = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
 

@@ -12,7 +12,7 @@ import type { SingleTxn } from '../../lib/wire/records/txn.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { NOT_FOUND } from './data-tree.ts'
 import { Database } from './database.ts'
-import { TREE_OPTIONS } from './testing/twin.ts'
+import { TREE_OPTIONS } from './testing/model.ts'
 
 function numbers(count: number, bytes: number, countHard: number, byteHard: number): QuotaNumbers {
   return { count, bytes, countHardLimit: countHard, byteHardLimit: byteHard }

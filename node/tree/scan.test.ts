@@ -6,7 +6,7 @@ import type { Txn } from '../../lib/wire/records/txn.ts'
 import { Columns, Field } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
 import { Database } from './database.ts'
-import { Model, RandomTxns, TREE_OPTIONS } from './testing/twin.ts'
+import { Model, RandomTxns, TREE_OPTIONS } from './testing/model.ts'
 
 /** A value that a znode keeps for life and that no other znode has. */
 function identities(tree: DataTree, model: Model): Map<number, string> {

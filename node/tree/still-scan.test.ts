@@ -6,7 +6,7 @@ import { Writer } from '../../lib/wire/writer.ts'
 import { DataTree, ROOT } from './data-tree.ts'
 import { writeSnapshotNode } from './snapshot-node.ts'
 import { StillScan } from './still-scan.ts'
-import { TREE_OPTIONS } from './testing/twin.ts'
+import { TREE_OPTIONS } from './testing/model.ts'
 
 /**
  * Changes that only quotas and replay make; storage/snapshot.test.ts covers those of

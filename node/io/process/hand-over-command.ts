@@ -2,7 +2,7 @@
  * `main.js --hand-over` and `zk hand-over`: ask the leader of a running ensemble to hand over its
  * leadership.
  */
-import { askHttp } from '../../../lib/base/io/ask.ts'
+import { askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
 import { NOT_LEADING } from '../../admin/own-commands.ts'
 
 /** Sufficient if the ACL of the root znode lets every user change it. */
@@ -43,15 +43,15 @@ export async function handOver({ admins, to, auth, say }: HandOverRequest): Prom
     return 0
   }
   const query = to === undefined ? '' : `?to=${encodeURIComponent(to)}`
-  let trouble = 'its AdminServer was not reached'
+  let problem = 'its AdminServer was not reached'
   for (const admin of admins) {
     const answer = await ask(admin, `hand_over${query}`, auth)
     if (answer?.status === 200) return awaitChange(admins, before, say)
     // Followers refuse. The leader may be a later entry of the list.
     const refusal = answer === undefined ? NOT_LEADING : String(answer.body['error'])
-    if (refusal !== NOT_LEADING) trouble = refusal
+    if (refusal !== NOT_LEADING) problem = refusal
   }
-  say(`member ${before} is still the leader: ${trouble}`)
+  say(`member ${before} is still the leader: ${problem}`)
   return 1
 }
 
@@ -87,9 +87,8 @@ interface Answer {
 }
 
 async function ask(admin: string, command: string, auth?: string): Promise<Answer | undefined> {
-  const server = admin.includes('://') ? admin : `http://${admin}`
   try {
-    const { status, text } = await askHttp(`${server}/commands/${command}`, ANSWER_MS, auth)
+    const { status, text } = await askHttp(commandUrl(admin, command), ANSWER_MS, auth)
     return { status, body: JSON.parse(text) as Answer['body'] }
   } catch {
     return undefined

@@ -6,7 +6,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { containerArguments, whyUnhealthy } from './health-check.ts'
+import { containerArguments, healthProblem } from './health-check.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'health-'))
 const servers: Server[] = []
@@ -23,7 +23,7 @@ async function portOf(server: Server): Promise<number> {
 
 function check(cfg: string): Promise<string | undefined> {
   writeFileSync(join(folder, 'zoo.cfg'), `dataDir=${folder}\n${cfg}`)
-  return whyUnhealthy([], new Map([['ZOO_CONF_DIR', folder]]))
+  return healthProblem([], new Map([['ZOO_CONF_DIR', folder]]))
 }
 
 test('the health check asks the AdminServer at its configured address', async () => {
@@ -60,7 +60,7 @@ test('the health check uses the configuration of the running member', async () =
     return containerArguments('/app/dist/node/main.js', commandLine)
   }
   const args = startedAs('node', '/app/dist/node/main.js', other)
-  equal(await whyUnhealthy(args, new Map([['ZOO_CONF_DIR', '/nowhere']])), undefined)
+  equal(await healthProblem(args, new Map([['ZOO_CONF_DIR', '/nowhere']])), undefined)
   deepEqual(startedAs('/sbin/docker-init', '--', 'node', 'main.js', 'sh', '-c', 'start'), [])
   deepEqual(startedAs('/sbin/docker-init', '--', 'node', 'dist/node/main.js', '1', '/d'), [
     '1',

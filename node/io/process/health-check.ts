@@ -18,7 +18,7 @@ const TIMEOUT_MS = 3000
  * keeps running when another program uses its AdminServer's port. If the port demands client
  * certificates, a running process counts as healthy.
  */
-export async function whyUnhealthy(
+export async function healthProblem(
   args: readonly string[],
   environment: ReadonlyMap<string, string>,
 ): Promise<string | undefined> {

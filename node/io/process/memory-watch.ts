@@ -14,7 +14,7 @@ const PERIOD_MS = 1000
  * below the second.
  */
 const FULL = 0.9
-const ROOMY = 0.8
+const LOW_USAGE = 0.8
 
 interface Memory {
   readonly name: 'process' | 'heap'
@@ -43,8 +43,8 @@ export function watchMemory(memory: Memory, timers: Pick<Timers, 'every'>, log: 
   timers.every(PERIOD_MS, () => {
     const used = memory.usedBytes()
     // The limit may have been raised.
-    if (used >= limitBytes * ROOMY) limitBytes = memory.limitBytes()
-    if (used < limitBytes * ROOMY) isReported = false
+    if (used >= limitBytes * LOW_USAGE) limitBytes = memory.limitBytes()
+    if (used < limitBytes * LOW_USAGE) isReported = false
     if (used < limitBytes * FULL || isReported) return
     isReported = true
     log.warn('memory is nearly full: the kernel may kill the member', {

@@ -21,9 +21,9 @@ test('users are added to and removed from the JAAS file while the member runs', 
   writeFileSync(cfg, `dataDir=${folder}\nclientPort=2181\nfips-mode=false\n`)
   const flags = `-Djava.security.auth.login.config=${users}`
   const loaded = loadMemberConfig([cfg], new Map([['SERVER_JVMFLAGS', flags]]))
-  let trouble: Error | undefined
+  let problem: Error | undefined
   const readAgain = (): typeof loaded.config => {
-    if (trouble !== undefined) throw trouble
+    if (problem !== undefined) throw problem
     return loaded.readAgain()
   }
   const settings = { ...loaded, readAgain }
@@ -58,14 +58,14 @@ test('users are added to and removed from the JAAS file while the member runs', 
     match(told.pop() ?? '', /cannot be used/)
     equal(told.length, 0, 'it is logged once')
   }
-  trouble = new Error('EACCES: permission denied')
+  problem = new Error('EACCES: permission denied')
   writeFileSync(users, jaas({ bob: 'five' }))
   look()
   equal(passwordOf?.('bob'), 'three')
   match(told.pop() ?? '', /cannot be used.*EACCES/)
   look()
   equal(told.length, 0, 'it is logged once')
-  trouble = undefined
+  problem = undefined
   look()
   equal(passwordOf?.('bob'), 'five', 'another file was unreadable for a moment')
   match(told.pop() ?? '', /SASL users changed/)

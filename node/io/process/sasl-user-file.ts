@@ -1,3 +1,4 @@
+import { messageOf } from '../../../lib/base/error-message.ts'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
 import { textHash } from '../../../lib/base/text-hash.ts'
 import type { PasswordOf } from '../../auth/sasl.ts'
@@ -86,7 +87,7 @@ function watchFile(
       isFirst = false
       lastFailure = undefined
     } catch (error) {
-      const text = error instanceof Error ? error.message : String(error)
+      const text = messageOf(error)
       const failure = `${hash} ${text}`
       if (failure === lastFailure) return
       lastFailure = failure

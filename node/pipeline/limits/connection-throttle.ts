@@ -39,7 +39,7 @@ export class ConnectionThrottle {
     const weight = weightEnabled ? this.#weightOf(wanted) : 1
     this.#refill(nowMs)
     this.#adjust(nowMs)
-    if (this.#random.int(DICE) < this.#dropProbability * DICE) return false
+    if (this.#random.int(RANDOM_RANGE) < this.#dropProbability * RANDOM_RANGE) return false
     if (this.#tokens < weight) return false
     this.#tokens -= weight
     return true
@@ -71,4 +71,4 @@ export class ConnectionThrottle {
   }
 }
 
-const DICE = 1_000_000
+const RANDOM_RANGE = 1_000_000

@@ -244,7 +244,7 @@ export class Limits {
   // ----------------------------------------------------------------------------- large requests
 
   /** Whether a request of this size fits beside the large ones in flight. */
-  hasRoomFor(sizeBytes: number): boolean {
+  hasCapacityFor(sizeBytes: number): boolean {
     if (sizeBytes <= this.#largeAboveBytes) return true
     return this.largeBytes + sizeBytes <= this.#largeMaxBytes
   }

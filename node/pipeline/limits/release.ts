@@ -14,14 +14,14 @@ import type { Limits, ThrottledRequest } from './limits.ts'
  * Up to this many connections held back are checked every turn, more of them only every few
  * milliseconds.
  */
-const LOOKED_AT_ALWAYS = 100
-const LOOK_EVERY_MS = 5
+const ALWAYS_SCANNED = 100
+const SCAN_EVERY_MS = 5
 
 /** A turn ends: resumes connections that need not be held back any more. */
 export function release(pipeline: Pipeline): void {
   const { limits } = pipeline
   releaseThrottled(pipeline)
-  if (mayLookLater(limits, pipeline.time.nowMs)) return
+  if (mayDeferScan(limits, pipeline.time.nowMs)) return
   limits.heldBackSeenAtMs = pipeline.time.nowMs
   for (const connection of limits.heldBack) {
     // Without a role no request is taken. The connection is checked again when there is one.
@@ -38,10 +38,10 @@ export function release(pipeline: Pipeline): void {
  * Checking thousands of connections costs more than a request, so not every turn does it. While
  * more requests are in flight than allowed, another turn will come.
  */
-function mayLookLater(limits: Limits, nowMs: number): boolean {
+function mayDeferScan(limits: Limits, nowMs: number): boolean {
   const { heldBack, heldBackSeenAtMs, outstanding, outstandingLimit } = limits
-  if (heldBack.size <= LOOKED_AT_ALWAYS || outstanding <= outstandingLimit) return false
-  return nowMs - heldBackSeenAtMs < LOOK_EVERY_MS
+  if (heldBack.size <= ALWAYS_SCANNED || outstanding <= outstandingLimit) return false
+  return nowMs - heldBackSeenAtMs < SCAN_EVERY_MS
 }
 
 /** Takes waiting requests until the limit is reached or a request took long. */

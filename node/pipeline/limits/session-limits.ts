@@ -187,7 +187,7 @@ function pendingEphemerals({ changes, tree }: WriteChecks, session: SessionId): 
   for (const { path } of changes.ephemeralsOf(session)) paths.add(path)
   let added = 0
   for (const path of paths) {
-    const [future, now] = [changes.look(path), tree.find(path)]
+    const [future, now] = [changes.lookup(path), tree.find(path)]
     if (future !== undefined && fromWords(future.ownerHigh, future.ownerLow) === session) added++
     if (now !== NOT_FOUND && tree.owner(now) === session) added--
   }

@@ -11,7 +11,7 @@ export const SHARE_MS = 2
 /** However many connections rest, a round has only this many further shares. */
 const WOKEN_PER_ROUND = 2
 /** The clock is read for one of so many cheap requests. A power of two. */
-const REQUESTS_PER_LOOK = 16
+const REQUESTS_PER_CHECK = 16
 /** With this much output, requests are not cheap. */
 const MUCH_OUTPUT_BYTES: number = 64 << 10
 
@@ -33,13 +33,13 @@ export class Shares {
   /** A request of the connection was executed in this turn. */
   charge(connection: Connection, mayTakeLong: boolean, turn: TurnTime): void {
     const isDue =
-      (connection.stats.received & (REQUESTS_PER_LOOK - 1)) === 0 ||
+      (connection.stats.received & (REQUESTS_PER_CHECK - 1)) === 0 ||
       mayTakeLong ||
       (connection.output?.length ?? 0) > MUCH_OUTPUT_BYTES
-    if (isDue) this.#look(connection, turn.nowMs)
+    if (isDue) this.#check(connection, turn.nowMs)
   }
 
-  #look(connection: Connection, turnMs: number): void {
+  #check(connection: Connection, turnMs: number): void {
     const { share, heardAtMs, cameAtMs } = connection
     const nowMs = this.#clock.monotonicMs()
     // The chunks that one round reads from a socket have a turn each, and the same `cameAtMs`.

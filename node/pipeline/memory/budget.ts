@@ -30,7 +30,7 @@ import { TreeLimit } from './tree-limit.ts'
 const REFUSED_PART: number = 5 / 8
 const LASTING_PART: number = 3 / 4
 /** Clients are disconnected until the sum is below this part of its limit. */
-const RELIEVED: number = 7 / 8
+const LOW_WATERMARK: number = 7 / 8
 /** A holder with this part of what the largest one holds counts as one of the largest. */
 const AS_LARGE: number = 7 / 8
 /** The watches of a small session need at most this part of `clientBytes`. */
@@ -278,7 +278,7 @@ export class MemoryBudget {
     for (const payer of payers([...this.#holdings.values()])) {
       this.#drop(payer, allBytes, maxBytes)
       bytes -= bytesOf(payer)
-      if (bytes <= maxBytes * RELIEVED) break
+      if (bytes <= maxBytes * LOW_WATERMARK) break
     }
     return bytes
   }

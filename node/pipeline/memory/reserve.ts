@@ -94,7 +94,7 @@ export class Reserve {
     if (account.unproven.size + nodes.length > UNPROVEN_MAX) return false
     const isCrowded = nodes.some(({ view, start, length }) => {
       if (length === 0) return false
-      const parent = changes.lookBytes(view, start, parentLength(view, start, length))
+      const parent = changes.lookupBytes(view, start, parentLength(view, start, length))
       return (parent?.childCount ?? 0) > CROWD
     })
     return this.#unprovenBytes < this.sizeBytes / (isCrowded ? 4 : 2)

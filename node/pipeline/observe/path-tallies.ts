@@ -1,13 +1,13 @@
 /**
- * The load by path, in bounded memory. A path that finds no room counts for the deepest known znode
+ * The load by path, in bounded memory. A path that finds no slot counts for the deepest known znode
  * above it. So a million different paths still show their subtree, and a busy path has its own row:
- * it almost always comes before the room is used up.
+ * it almost always comes before the slots are used up.
  */
 import { FIGURES, type PathRates } from '../../../lib/wire/top.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import { Tally } from './tally.ts'
 
-/** Znodes of the first two levels have as much room again, so a deep subtree hides no other. */
+/** Znodes of the first two levels have as many slots again, so a deep subtree hides no other. */
 export const BRANCHES_MAX = 4096
 const CHILDREN_MAX = 256
 const PATH_MAX_BYTES = 500
@@ -49,7 +49,7 @@ export class PathTallies {
       if (at === end || bytes[at] === SLASH) {
         const key = hash >> 2
         let child = this.#branches.get(key)
-        if (child === undefined && this.#hasRoom(branch, depth)) {
+        if (child === undefined && this.#hasSpace(branch, depth)) {
           child = new Branch(decodeUtf8(bytes, start, at), branch)
           branch.children++
           this.#branches.set(key, child)
@@ -86,7 +86,7 @@ export class PathTallies {
     return rows
   }
 
-  #hasRoom({ children }: Branch, depth: number): boolean {
+  #hasSpace({ children }: Branch, depth: number): boolean {
     return children < CHILDREN_MAX && this.size < BRANCHES_MAX * (depth <= 2 ? 2 : 1)
   }
 }

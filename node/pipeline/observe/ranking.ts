@@ -159,7 +159,7 @@ export class Counts {
     return tally
   }
 
-  /** `more`: room for further addresses. */
+  /** `more`: space for further addresses. */
   #ofAddress({ remote: { address } }: Client, more: number): Tally {
     const addresses = this.#addresses
     const key =

@@ -25,7 +25,7 @@ function prepare(
   const sessionErr = checks.checkSession(requester)
   if (sessionErr !== ErrorCode.ok) return sessionErr
   if (path === null || pathFault(path) !== undefined) return ErrorCode.badArguments
-  const node = checks.changes.look(path)
+  const node = checks.changes.lookup(path)
   if (node === undefined) return ErrorCode.noNode
   if (!checks.may(requester, node.acl, Perms.read)) return ErrorCode.noAuth
   if (version !== -1 && version !== node.version) return ErrorCode.badVersion

@@ -48,9 +48,9 @@ function prepare(checks: WriteChecks, { sessionId }: Requester): CloseSessionTxn
 
 /** False: the znode has been deleted, or belongs to another session by now. */
 function deleteOwned({ changes }: WriteChecks, sessionId: SessionId, path: string): boolean {
-  const node = changes.look(path)
+  const node = changes.lookup(path)
   if (node === undefined || fromWords(node.ownerHigh, node.ownerLow) !== sessionId) return false
-  const parent = changes.look(parentOf(path))
+  const parent = changes.lookup(parentOf(path))
   if (parent === undefined) return false
   changes.childChanged(parent, -1)
   changes.delete(node)

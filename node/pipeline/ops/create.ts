@@ -122,7 +122,7 @@ function prepare(
   if (acl === INVALID_ACL) return ErrorCode.invalidAcl
   if (acl === UNREADABLE_ACL) return ErrorCode.marshallingError
   const { changes } = checks
-  const parent = changes.lookBytes(asked.view, asked.pathStart, slash)
+  const parent = changes.lookupBytes(asked.view, asked.pathStart, slash)
   if (parent === undefined) return ErrorCode.noNode
   if (!checks.may(requester, parent.acl, Perms.create)) return ErrorCode.noAuth
   const znode = isSequentialMode(flags)
@@ -130,7 +130,7 @@ function prepare(
     : asked
   if (!isPlain && pathFault(znode.path) !== undefined) return ErrorCode.badArguments
   const { view, pathStart, pathLength, dataLength } = znode
-  if (changes.lookBytes(view, pathStart, pathLength) !== undefined) return ErrorCode.nodeExists
+  if (changes.lookupBytes(view, pathStart, pathLength) !== undefined) return ErrorCode.nodeExists
   if (changes.kindOf(parent) === OwnerKind.ephemeral) return ErrorCode.noChildrenForEphemerals
   if (!checks.tree.quotas.isEmpty) {
     const quotaErr = checks.checkQuota(znode.path, 1, Math.max(0, dataLength))

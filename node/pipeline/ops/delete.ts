@@ -44,10 +44,10 @@ function prepare(
   if (sessionErr !== ErrorCode.ok) return sessionErr
   if (path === null) return ErrorCode.marshallingError
   if (!isDeletable(path)) return ErrorCode.badArguments
-  const parent = checks.changes.look(parentOf(path))
+  const parent = checks.changes.lookup(parentOf(path))
   if (parent === undefined) return ErrorCode.noNode
   if (!checks.may(requester, parent.acl, Perms.delete)) return ErrorCode.noAuth
-  const node = checks.changes.look(path)
+  const node = checks.changes.lookup(path)
   if (node === undefined) return ErrorCode.noNode
   if (version !== -1 && version !== node.version) return ErrorCode.badVersion
   if (node.childCount > 0) return ErrorCode.notEmpty
@@ -58,12 +58,12 @@ function prepare(
 
 function prepareDeleteContainer(checks: WriteChecks, path: string): DeleteTxn | ErrorCode {
   if (!isDeletable(path)) return ErrorCode.badArguments
-  const node = checks.changes.look(path)
+  const node = checks.changes.lookup(path)
   if (node === undefined) return ErrorCode.noNode
   if (node.childCount > 0) return ErrorCode.notEmpty
   const kind = checks.changes.kindOf(node)
   if (kind !== OwnerKind.container && kind !== OwnerKind.ttl) return ErrorCode.badVersion
-  const parent = checks.changes.look(parentOf(path))
+  const parent = checks.changes.lookup(parentOf(path))
   if (parent === undefined) return ErrorCode.noNode
   checks.changes.childChanged(parent, -1)
   checks.changes.delete(node)

@@ -74,7 +74,7 @@ function prepare(
   if (!isQuorumOfAll([quorumRule(asked)], id => synced.has(id))) {
     return ErrorCode.newConfigNoQuorum
   }
-  const node = changes.look(CONFIG_PATH)
+  const node = changes.lookup(CONFIG_PATH)
   if (node === undefined) return ErrorCode.noNode
   if (!checks.may(requester, node.acl, Perms.write)) return ErrorCode.noAuth
   const text = printMembership({ ...asked, version: changes.zxid })

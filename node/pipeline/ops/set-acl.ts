@@ -51,7 +51,7 @@ function prepare(
   const acl = fixUpAcl(checks.schemes, request.acl, requester.ids, maxBufferBytes)
   if (acl === INVALID_ACL) return ErrorCode.invalidAcl
   if (acl === UNREADABLE_ACL) return ErrorCode.marshallingError
-  const node = checks.changes.look(path)
+  const node = checks.changes.lookup(path)
   if (node === undefined) return ErrorCode.noNode
   if (!checks.may(requester, node.acl, Perms.admin)) return ErrorCode.noAuth
   if (version !== -1 && version !== node.aversion) return ErrorCode.badVersion

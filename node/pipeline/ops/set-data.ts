@@ -35,7 +35,7 @@ function prepare(
   const { version, znode } = request
   const { view, pathStart, pathLength } = znode
   // The path of an existing znode needs no syntax check.
-  const node = pathLength > 0 ? changes.lookBytes(view, pathStart, pathLength) : undefined
+  const node = pathLength > 0 ? changes.lookupBytes(view, pathStart, pathLength) : undefined
   if (node === undefined) {
     return pathFault(request.path) === undefined ? ErrorCode.noNode : ErrorCode.badArguments
   }

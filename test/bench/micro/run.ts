@@ -83,7 +83,7 @@ const CASES: Readonly<Record<string, () => unknown>> = {
   'propose and undo a setData': () => {
     changes.begin(zxid(pendingZxid++), 1_700_000_000_000)
     const { view, pathStart, pathLength } = written.znode
-    const node = changes.lookBytes(view, pathStart, pathLength)
+    const node = changes.lookupBytes(view, pathStart, pathLength)
     if (node !== undefined) changes.setData(node, written)
     changes.undo()
     return changes.digest
