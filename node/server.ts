@@ -320,6 +320,7 @@ export class Server {
       isExact: () => this.ensemble?.isExact ?? true,
       method: recovery.snapshotMethod,
       random: this.#ports.random,
+      spareBytes: () => this.pipeline.memory.besideTreeBytes,
       turn: this.ensemble?.shared,
       loaded: recovered.snapshot,
       txnsReplayed: recovered.txnsReplayed,

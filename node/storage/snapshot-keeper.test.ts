@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { counterOf } from '../../lib/wire/ids.ts'
 import type { Database } from '../tree/database.ts'
 import { dataDirs, listSnapshots } from './file-names.ts'
 import { MemoryDisk } from './memory-disk.ts'
+import { readSnapshot, snapshotSource } from './snapshot.ts'
 import { SnapshotKeeper, type SnapshotKeeperOptions } from './snapshot-keeper.ts'
 import { at, member } from './testing/members.ts'
 import {
@@ -203,4 +205,27 @@ test('a large snapshot that is due waits for its turn, but not while the log gro
   log()
   assert.equal(keeper.isWriting, true)
   await keeper.stop()
+})
+
+test('no snapshot has more newer values than a start has spare memory', async () => {
+  for (const [spareBytes, expected] of [
+    [600_000, 5],
+    [250_000, 0],
+  ] as const) {
+    const [disk, database] = [new MemoryDisk(), newDatabase()]
+    await disk.makeDir()
+    const keeper = keeperOver(disk, database, { txnsReplayed: 1, spareBytes: () => spareBytes })
+    for (let counter = 0; keeper.last === null; ) {
+      assert.ok(counter < 10, 'the second attempt completes')
+      keeper.appended(ENTRY_BYTES)
+      for (let i = 0; i < 5; i++) {
+        database.apply(createTxn(++counter, `/n${counter}`, new Uint8Array(100_000)))
+      }
+      while (keeper.isWriting) await settle()
+    }
+    const loaded = newDatabase()
+    await readSnapshot(snapshotSource(disk, noCompression, keeper.last), loaded)
+    const created = loaded.tree.nodeCount - newDatabase().tree.nodeCount
+    assert.equal(created - counterOf(keeper.last.zxid), expected)
+  }
 })

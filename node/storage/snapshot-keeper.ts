@@ -5,7 +5,12 @@ import type { Database } from '../tree/database.ts'
 import { SNAPSHOT_NODE_BYTES } from '../tree/snapshot-node.ts'
 import type { Compression, Disk, SnapshotMethod } from './disk.ts'
 import { type DataDirs, listLogs, listSnapshots, type SnapshotFile } from './file-names.ts'
-import { SnapshotCancelled, type SnapshotWrite, startSnapshot } from './snapshot.ts'
+import {
+  SnapshotCancelled,
+  SnapshotTooFuzzy,
+  type SnapshotWrite,
+  startSnapshot,
+} from './snapshot.ts'
 import { SnapshotSchedule } from './snapshot-schedule.ts'
 import { filesFrom } from './txn-log.ts'
 
@@ -64,6 +69,7 @@ export interface SnapshotKeeperOptions extends SnapshotConfig {
   readonly onRoll: () => void
   /** See `SnapshotOptions`. */
   readonly untilLogged: () => Promise<void>
+  readonly spareBytes?: (() => number) | undefined
   /** Absent: there are no other members. */
   readonly turn?: SnapshotTurn | undefined
 }
@@ -85,6 +91,8 @@ export class SnapshotKeeper {
   #isOwed: boolean
   /** Enough has been logged for a snapshot, which may wait for its turn. */
   #isDue = false
+  /** The next snapshot shows one moment, so that it completes under any load. */
+  #wasTooFuzzy = false
   #waitsSinceMs: number | undefined = undefined
   /** The log ended here, and the next entry begins a file that no snapshot has caused. */
   #reopenedAt: Zxid | undefined = undefined
@@ -197,7 +205,10 @@ export class SnapshotKeeper {
     if (!(isDue || this.#isOwed) || this.#running !== undefined || this.#stopped) return
     if (this.#options.database().isStandIn) return
     if (!(isDue || this.#options.isExact()) || !this.#hasTurn()) return
-    this.#start().done.then(isDue ? this.#options.onRoll : undefined, () => undefined)
+    this.#start(this.#wasTooFuzzy).done.then(
+      isDue ? this.#options.onRoll : undefined,
+      () => undefined,
+    )
   }
 
   #hasTurn(): boolean {
@@ -257,7 +268,7 @@ export class SnapshotKeeper {
     await this.abandon()
   }
 
-  #start(isStill: boolean = false): SnapshotWrite {
+  #start(isStill: boolean): SnapshotWrite {
     const { clock, log } = this.#options
     const database = this.#options.database()
     if (this.#stopped || database.isStandIn) throw new SnapshotCancelled()
@@ -296,6 +307,7 @@ export class SnapshotKeeper {
     this.#options.turn?.end()
     this.#last = file
     this.#isOwed = false
+    this.#wasTooFuzzy = false
     onTaken(durationMs)
     log.info('snapshot written', {
       zxid: hex(file.zxid),
@@ -307,6 +319,11 @@ export class SnapshotKeeper {
   #failed(error: unknown): void {
     this.#running = undefined
     this.#options.turn?.end()
+    if (error instanceof SnapshotTooFuzzy) {
+      this.#options.log.info('snapshot begins again, because too many values changed meanwhile')
+      this.#wasTooFuzzy = true
+      this.#isDue = !this.#isQuiet
+    }
     if (error instanceof SnapshotCancelled) return
     this.#isOwed = false
     // The member can continue to serve: snapshots only shorten the next start.

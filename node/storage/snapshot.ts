@@ -53,6 +53,8 @@ interface SnapshotOptions {
    * snapshot has a gap that no older snapshot can bridge. Absent: there is no log to wait for.
    */
   readonly untilLogged?: () => Promise<void>
+  /** The memory that a start would have beside the present tree. Absent: there is no limit. */
+  readonly spareBytes?: (() => number) | undefined
   /** Bytes of one slice of work; the default takes a few milliseconds. */
   readonly chunkBytes?: number
   /** The disk has taken another slice. */
@@ -66,6 +68,12 @@ export class SnapshotCancelled extends Error {
     this.name = 'SnapshotCancelled'
   }
 }
+
+/**
+ * A start holds the newer values of a fuzzy snapshot while it replays the log of older ones. This
+ * snapshot had so many that the member might not fit into its memory.
+ */
+export class SnapshotTooFuzzy extends SnapshotCancelled {}
 
 /**
  * A snapshot being written. Unless `isStill` is set it is fuzzy: it is named after the zxid at the
@@ -146,9 +154,12 @@ async function writeStream(
   let sum = adler32(ADLER_START, head.bytes, 0, head.length)
   await sink.write(head.written())
   const tail = new Writer()
+  let spareBytes = options.spareBytes?.() ?? Number.POSITIVE_INFINITY
   for (;;) {
     const chunk = tree.next()
     if (chunk === null) break
+    spareBytes = Math.min(spareBytes, options.spareBytes?.() ?? spareBytes)
+    if (tree.newerBytes > spareBytes) throw new SnapshotTooFuzzy()
     sum = adler32(sum, chunk, 0, chunk.length)
     // Written in the same turn as the tree's last chunk: from this zxid on the tree is exact.
     if (tree.ended) writeTrailer(tail, sum, trailer())

@@ -4,10 +4,11 @@
  * from chunks of any size.
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
-import { type SessionId, sessionId } from '../../lib/wire/ids.ts'
+import { counterOf, epochOf, type SessionId, sessionId } from '../../lib/wire/ids.ts'
 import { DEFAULT_MAX_FIELD, JuteError, Reader } from '../../lib/wire/reader.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { type AclEntry, writeAclEntry } from '../tree/acl-table.ts'
+import { Field } from '../tree/columns.ts'
 import { ROOT } from '../tree/data-tree.ts'
 import type { Database } from '../tree/database.ts'
 import { readSnapshotNode, writeSnapshotNode } from '../tree/snapshot-node.ts'
@@ -33,6 +34,10 @@ interface TreeWriterOptions {
  * or when giving up, else freed znode ids are never used again.
  */
 export class TreeWriter {
+  /** The memory of the znodes that were written with a value from after the construction. */
+  newerBytes = 0
+  readonly #epoch: number
+  readonly #counter: number
   readonly #database: Database
   readonly #chunkBytes: number
   readonly #still: StillScan | undefined
@@ -44,6 +49,8 @@ export class TreeWriter {
   constructor(database: Database, options: TreeWriterOptions = {}) {
     invariant(!database.isStandIn, 'a stand-in is never written')
     this.#database = database
+    this.#epoch = epochOf(database.lastZxid)
+    this.#counter = counterOf(database.lastZxid)
     this.#chunkBytes = options.chunkBytes ?? TREE_CHUNK_BYTES
     const sessions = database.sessions
     const lists = database.tree.acls.entries()
@@ -92,7 +99,7 @@ export class TreeWriter {
     const still = this.#still
     still?.takeSaved(writer)
     for (let id = ROOT; id !== -1; ) {
-      if (still === undefined) writeSnapshotNode(tree, writer, id)
+      if (still === undefined) this.#writeAsItIs(id)
       else still.visit(writer, id)
       // Choose the next znode now. Later the first child of this one may be new, while the bytes
       // written for this one do not include that child.
@@ -103,6 +110,14 @@ export class TreeWriter {
       if (id !== -1 && tree.columns.isFree(id)) id = tree.nextInScan(id)
     }
     writer.string('/')
+  }
+
+  #writeAsItIs(id: number): void {
+    const { tree } = this.#database
+    writeSnapshotNode(tree, this.#writer, id)
+    const epochs = tree.columns.get(id, Field.mzxid) - this.#epoch
+    const counts = (tree.columns.get(id, Field.mzxid + 1) >>> 0) - this.#counter
+    if ((epochs || counts) > 0) this.newerBytes += tree.footprintOf(id)
   }
 }
 

@@ -71,6 +71,12 @@ export class Znodes {
     return this.#count * (ZNODE_WORDS * 4 + INDEXED_BYTES) + this.slabs.usedBytes
   }
 
+  /** The part of `footprintBytes` that one znode has, without the rounding of its blocks. */
+  footprintOf(id: number): number {
+    const dataBytes = Math.max(0, this.columns.get(id, Field.dataLength))
+    return ZNODE_WORDS * 4 + INDEXED_BYTES + this.columns.get(id, Field.pathLength) + dataBytes
+  }
+
   get isDiscarded(): boolean {
     return this.#isDiscarded
   }

@@ -102,6 +102,12 @@ export class MemoryBudget {
     return this.#maxBytes
   }
 
+  /** What the budget has beside the tree, without any client. */
+  get besideTreeBytes(): number {
+    const { clientBytes, dataBytes } = this.#shares
+    return clientBytes + Math.max(0, dataBytes - this.#owner.database.tree.footprintBytes)
+  }
+
   /** From here on the largest holders get no further watch. */
   get watchesMaxBytes(): number {
     const leastBytes = this.#maxBytes * (LASTING_PART - REFUSED_PART)
