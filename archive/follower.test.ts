@@ -9,7 +9,7 @@ import {
   Feature,
   PacketType,
 } from '../lib/wire/records/quorum.ts'
-import { DIGEST_VERSION, writeTxn } from '../lib/wire/records/txn.ts'
+import { DIGEST_VERSION, type SingleTxn, writeTxn } from '../lib/wire/records/txn.ts'
 import { Writer } from '../lib/wire/writer.ts'
 import { Follower, type Tip } from './follower.ts'
 import { newDatabase } from './replay.ts'
@@ -89,4 +89,22 @@ test('a new session with another digest shows that the tree was replaced', () =>
   send(PacketType.inform, z(5), entry(5))
   send(PacketType.upToDate)
   throws(() => send(PacketType.inform, z(6), entry(6, 1, 7n)), OTHER)
+})
+
+test('a failed multi is the same after Apache has replaced its parts by errors', () => {
+  const failed = (first: SingleTxn, timeMs: number): Uint8Array => {
+    const writer = new Writer()
+    const body = { type: OpCode.multi, txns: [first, { type: OpCode.error, err: -101 }] } as const
+    writeTxn(writer, { clientId: sessionId(1n), cxid: 0, zxid: z(5), timeMs, body, digest: null })
+    return writer.copy()
+  }
+  const last = { entry: failed({ type: OpCode.delete, path: '/a' }, 1), after: z(4) }
+  const repeat = (timeMs: number): void =>
+    link({ ...TIP, last }, 0).send(
+      PacketType.inform,
+      z(5),
+      failed({ type: OpCode.error, err: 0 }, timeMs),
+    )
+  repeat(1)
+  throws(() => repeat(2), OTHER)
 })

@@ -24,7 +24,7 @@ import type { Database } from '../node/tree/database.ts'
 import { NO_ID, proposedId } from '../node/zab/ensemble-id.ts'
 import type { Cause } from './records.ts'
 import { Replay, txnAt } from './replay.ts'
-import { typeOf } from './segment-log.ts'
+import { TXN_HEADER_BYTES, typeOf } from './segment-log.ts'
 import { NEWEST } from './target.ts'
 
 /** The end of a timeline. */
@@ -190,7 +190,7 @@ export class Follower {
     // Apache's leader repeats what it commits while the synchronisation begins.
     if (zxid <= this.#reached) return
     const overlap = this.#overlap
-    if (overlap !== undefined && !isSame(entry, overlap)) {
+    if (overlap !== undefined && !isSame(lastingPart(entry), lastingPart(overlap))) {
       throw new HistoryBreak('other-history', `the leader has another ${hex(zxid)}`)
     }
     if (!follows(this.#reached, zxid)) {
@@ -235,6 +235,14 @@ function showsOtherTree(previous: Uint8Array, entry: Uint8Array): boolean {
     return false
   const before = txnAt(previous, 0, previous.length, LEADER).digest
   return before?.version === digest.version && before.treeDigest !== digest.treeDigest
+}
+
+/** Apache rewrites the parts of a failed multi when it applies it, and may send either form. */
+function lastingPart(entry: Uint8Array): Uint8Array {
+  const { body } = txnAt(entry, 0, entry.length, LEADER)
+  const hasFailed =
+    body.type === OpCode.multi && body.txns.some(({ type }) => type === OpCode.error)
+  return hasFailed ? entry.subarray(0, TXN_HEADER_BYTES) : entry
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {
