@@ -21,6 +21,9 @@ type Admins = ReadonlyMap<number, string>
 /** The fullest member may be slow. */
 const ANSWER_MS = 5000
 const OTHERS = 'name the other members with --members'
+const REACHABLE =
+  'The AdminServer must be on and listen beyond 127.0.0.1: see admin.serverAddress, or in ' +
+  'zkcluster-as-bitnami ZOO_ENABLE_ADMIN_SERVER and ZOO_ADMIN_SERVER_ADDRESS'
 
 export async function rebalanceClients(
   { words: [zooCfg], flags, values }: Given,
@@ -127,7 +130,10 @@ async function countClients(id: number, admin: string): Promise<MemberClients> {
   // On a machine with several members, this may be the AdminServer of another one.
   if (monitor === undefined || zabState === undefined || (zabState['myid'] ?? id) !== id) {
     const message = `The AdminServer of member ${id} does not answer at ${shownName(admin)}`
-    throw new CommandError(message, `see \`zk status\` and --admin-port, or ${OTHERS}`)
+    throw new CommandError(
+      message,
+      `see \`zk status\` and --admin-port, or ${OTHERS}. ${REACHABLE}`,
+    )
   }
   const known = { id, isVoter: zabState['voting'] === true, address: null, admin }
   const member = memberOf(known, { monitor, zabState }, undefined, undefined)
