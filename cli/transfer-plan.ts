@@ -1,6 +1,6 @@
 /** Compares the znodes of a copy with the ensemble, before anything is written. */
 import type { ZkClient } from '../client/client.ts'
-import { hasCode } from '../client/persist.ts'
+import { hasCode, unless } from '../client/persist.ts'
 import type { Znode } from '../client/subtree/export-file.ts'
 import type { Job } from '../client/subtree/job.ts'
 import { isHidden } from '../client/subtree/read.ts'
@@ -135,7 +135,11 @@ async function compare(zk: ZkClient, wanted: Znode): Promise<Found> {
   const sequence = sequenceOf(stat)
   if (!isSame(data, wanted.data)) return [hasAcl ? 'otherData' : 'otherBoth', sequence]
   if (hasAcl) return ['same', sequence]
-  return [acl.some(({ id }) => id === UNFINISHED.id) ? 'unfinished' : 'otherAcl', sequence]
+  return [isUnfinished(acl) ? 'unfinished' : 'otherAcl', sequence]
+}
+
+function isUnfinished(acl: readonly AclEntry[]): boolean {
+  return acl.some(({ id }) => id === UNFINISHED.id)
 }
 
 /** An entry as servers show it to clients that may not change the ACL. */
@@ -161,6 +165,16 @@ export async function missingParents(zk: ZkClient, top: string): Promise<readonl
     path = parentOf(path)
   }
   return missing
+}
+
+/** The highest parent that an interrupted run has left with a temporary ACL. */
+export async function unfinishedParent(zk: ZkClient, top: string): Promise<string | undefined> {
+  let highest: string | undefined
+  for (let path = parentOf(top); path !== ''; path = parentOf(path)) {
+    const found = await unless('noAuth', unlessGone(zk.getAcl(path)))
+    if (isUnfinished(found?.acl ?? [])) highest = path
+  }
+  return highest
 }
 
 /** A znode that may not be read can still permit new children. */

@@ -15,7 +15,7 @@ import { type Deletion, findDeletions, SERIES_PAUSE_MS, type Write } from '../di
 import { znodesBelow } from '../disk/snapshot-znodes.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
-import { isThere, missingParents } from '../transfer-plan.ts'
+import { isThere, missingParents, unfinishedParent } from '../transfer-plan.ts'
 import { type Past, undo } from '../undo.ts'
 import { foreignWarning } from './foreign-history.ts'
 import { locationOf, sourceText, targetOf } from './history-source.ts'
@@ -59,7 +59,8 @@ export async function undoSubtree(given: Given, world: ToolWorld): Promise<Resul
     throw new CommandError(`${shownName(path)} was an ephemeral znode`, advice)
   }
   // The scope holds no other children of the parents.
-  const [highest = path] = await missingParents(job.zk, path)
+  const [missing = path] = await missingParents(job.zk, path)
+  const highest = (await unfinishedParent(job.zk, missing)) ?? missing
   const hints = [...choice.hints]
   if (highest !== path) {
     const what = `${shownName(highest)} was deleted too, and returns without its other children`
@@ -99,13 +100,17 @@ const LISTED_MAX = 10
 
 /** The last lines of a list. */
 function lastLines(lines: readonly string[]): readonly string[] {
-  const more = lines.length > LISTED_MAX ? [`  ${lines.length - LISTED_MAX} earlier ones`] : []
+  const more =
+    lines.length > LISTED_MAX
+      ? [`  ${lines.length - LISTED_MAX} earlier ones, which \`blame\` shows`]
+      : []
   return [...more, ...lines.slice(-LISTED_MAX)]
 }
 
 function writesText(writes: readonly Write[], chroot: string): readonly string[] {
   if (writes.length === 0) return []
-  const lines = writes.map(each => `  ${hex(each.zxid)}  ${shownName(belowTop(each.path, chroot))}`)
+  const lastOfEach = new Map(writes.map(each => [belowTop(each.path, chroot), each.zxid]))
+  const lines = Array.from(lastOfEach, ([path, last]) => `  ${hex(last)}  ${shownName(path)}`)
   const title =
     'These writes came while the deletion ran, and do NOT return. `get --at` has their data:'
   return [[title, ...lastLines(lines)].join('\n')]
@@ -131,7 +136,9 @@ async function lastDeletion(
     const [oldest] = series
     if (oldest === undefined) return []
     const lines = lastLines(series.map(line))
-    return [[title, ...lines, `To undo all of them: ${undoing(oldest)}`].join('\n')]
+    const cost =
+      'That is the state before the first one, without the later writes that `blame` shows.'
+    return [[title, ...lines, `To undo all of them: ${undoing(oldest)}`, cost].join('\n')]
   }
   const known = ofTop && `To undo the one of ${timeText(ofTop.firstMs)}: ${undoing(ofTop)}`
   if (end.zxid < needed) {
@@ -143,7 +150,7 @@ async function lastDeletion(
   const later = listed('Znodes below it were deleted:', since)
   const gap = gaps.findLast(each => each < needed)
   if (gap !== undefined) {
-    const beforeGap = `For the state before the gap: ${command('--at', hex(gap), path)}`
+    const beforeGap = `For the last state before it, which a restore may have discarded: ${command('--at', hex(gap), path)}`
     throw new CommandError(
       `The history has a gap or a restore after ${hex(gap)}: it may lack the last deletion of ${shownName(path)}`,
       [beforeGap, ...(known ? [known] : []), ...later].join('\n'),

@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Stage } from '../../archive/io/testing/stage.ts'
 import { op } from '../../client/multi.ts'
+import { UNFINISHED } from '../transfer-plan.ts'
 import { typed } from './testing/run.ts'
 
 async function scene(stage: Stage, intervalMs: number = 20) {
@@ -78,7 +79,7 @@ test('undo takes no older deletion if the last one may lie in a gap', async () =
   match((await past('undo /b/c')).out, /1 created/)
   const { err } = await past('undo /app')
   match(err, /has a gap .* may lack the last deletion of \/app/)
-  await live(/before the gap: (.*)/.exec(err)?.[1] ?? '')
+  await live(/last state before it[^:]*: (.*)/.exec(err)?.[1] ?? '')
   equal((await client.getData('/app')).text, 'new')
 
   // Like one that was restored to a moment before all deletions.
@@ -92,7 +93,7 @@ test('undo names writes during the deletion, and a deletion of the top just befo
   const { client, live, past } = await scene(stage)
   await live('create -p /app/first', 'deleteall /app', 'create -p /app/a', 'create /app/b')
   await client.delete('/app/a')
-  await live('set /app/b late', 'create /app/c')
+  await live('set /app/b early', 'set /app/b late', 'create /app/c')
   for (const path of ['/app/b', '/app/c', '/app']) await client.delete(path)
   const { out } = await past('undo /app')
   match(out, /NOT undone:\n.* \/app and 1 more\n/)
@@ -142,6 +143,15 @@ test('parents return with their data, ACLs, counters and quotas', async () => {
   )
   equal((await asAda('export /vault')).out, before)
   match((await live('get /vault')).err, /Insufficient permission/)
+})
+
+test('a repeated undo gives its ACL to a parent that the first run has left unfinished', async () => {
+  await using stage = new Stage()
+  const { client, live, past } = await scene(stage)
+  await live('create -p /p/app', 'setAcl /p world:anyone:rd', 'deleteall /p', 'create /p')
+  await client.setAcl('/p', [{ scheme: 'world', id: 'anyone', perms: 31 }, UNFINISHED])
+  await past('undo /p/app')
+  deepEqual((await client.getAcl('/p')).acl, [{ scheme: 'world', id: 'anyone', perms: 9 }])
 })
 
 test('ephemeral znodes of then and of now are named, and stop nothing', async () => {
