@@ -37,7 +37,13 @@ import { useConfig } from './config-in-force.ts'
 import type { Ack, DiskTaskEvents, DiskTasks } from './disk-tasks.ts'
 import { InputQueue, packetsFrom } from './input-queue.ts'
 import { concernsLeases, Leases } from './leases.ts'
-import type { ConfigFiles, Network, NetworkEvents, ObserverLink } from './ports.ts'
+import {
+  BACKLOG_FULL,
+  type ConfigFiles,
+  type Network,
+  type NetworkEvents,
+  type ObserverLink,
+} from './ports.ts'
 import { QuorumMetrics } from './quorum-metrics.ts'
 import { SharedResources } from './shared-resources.ts'
 import { type TreeLimitStore, VoterLimits } from './voter-limits.ts'
@@ -113,6 +119,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DiskTas
       describe: () => this.#peer.describe(),
       me: zab.me,
       tree: () => this.#pipeline.memory.tree,
+      pace: () => this.#pipeline.limits.pace,
       limits: new VoterLimits(options.treeLimits),
       onTurn: options.onSnapshotTurn,
     })
@@ -371,6 +378,7 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DiskTas
 
   onProgress(link: LinkId, incoming?: Database): void {
     if (incoming !== undefined && this.#comparison === undefined) this.#makeWayFor(incoming)
+    this.#pipeline.limits.pace.renew()
     this.#input({ on: 'progress', link })
   }
 
@@ -389,7 +397,16 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DiskTas
   }
 
   onLinkDown(link: LinkId, reason: string): void {
-    this.#options.log.info('quorum link down', { member: this.#memberOn(link), reason })
+    const [{ log }, { limits, memory }] = [this.#options, this.#pipeline]
+    const member = this.#memberOn(link)
+    log.info('quorum link down', { member, reason })
+    if (reason === BACKLOG_FULL && this.shared.onBacklogFull(link, memory.backlogMaxBytes)) {
+      const { bytesPerSecond } = limits.pace
+      log.warn('heavy writers are slowed down until a voter has caught up', {
+        member,
+        bytesPerSecond,
+      })
+    }
     this.onChange()
     this.shared.onLinkClosed(link)
     this.#leases.onLinkClosed(link)

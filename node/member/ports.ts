@@ -25,6 +25,9 @@ export interface NetworkEvents {
   onLinkDown(link: LinkId, reason: string): void
 }
 
+/** The reason of `onLinkDown` if more than `backlogBytes` have waited behind a snapshot. */
+export const BACKLOG_FULL = 'clients write too much while the learner catches up'
+
 /** Traffic of one link since it was opened, or since its counters were reset. */
 export interface LinkTraffic {
   readonly address: string

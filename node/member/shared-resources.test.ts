@@ -18,12 +18,14 @@ function ensembleOf(voters: number, limitsMb: readonly number[], disks: TreeLimi
   const learners = limitsMb.slice(1).map((_, i) => ({ id: i + 2, link: i + 2 }))
   const members = limitsMb.map((memoryLimitInMb, i) => {
     const role = i === 0 ? 'leading' : i < voters ? 'following' : 'observing'
-    const { tree } = new TestMember({ config: { memoryLimitInMb } }).pipeline.memory
-    const member = { id: i + 1, tree, isWaiting: false, isWriting: false, written: 0 }
+    const { limits, memory } = new TestMember({ config: { memoryLimitInMb } }).pipeline
+    const [{ pace }, { tree }] = [limits, memory]
+    const member = { id: i + 1, tree, pace, isWaiting: false, isWriting: false, written: 0 }
     const shared = new SharedResources({
       describe: () => ({ role, learners, committedConfig }) as unknown as PeerDescription,
       me: i + 1,
       tree: () => tree,
+      pace: () => pace,
       limits: new VoterLimits({ load: () => disks[i] ?? new Map(), save: all => (disks[i] = all) }),
       onTurn: () => Object.assign(member, { isWaiting: false, isWriting: true }),
     })
@@ -111,4 +113,18 @@ test('a majority never writes at once and all get turns, however late pings are'
     }),
     { numRuns: 10, endOnFailure: true },
   )
+})
+
+test('all members slow their writers down for a voter that falls behind, not for an observer', () => {
+  const { members, leader, pingAll } = ensembleOf(3, [256, 256, 256, 256])
+  const rates = (): number[] => {
+    pingAll()
+    return [...new Set(members.map(({ pace }) => pace.bytesPerSecond))]
+  }
+  leader.shared.onBacklogFull(4, 20_000_000)
+  assert.deepEqual(rates(), [0])
+  leader.shared.onBacklogFull(3, 20_000_000)
+  assert.deepEqual(rates(), [1_000_000])
+  leader.pace.set(0)
+  assert.deepEqual(rates(), [0])
 })

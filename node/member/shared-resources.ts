@@ -1,10 +1,11 @@
 /**
- * What members agree on beside consensus, in notes on their pings: how large the tree may grow, and
- * whose turn it is to write a large snapshot. The leader decides both.
+ * What members agree on beside consensus, in notes on their pings: how large the tree may grow, how
+ * fast clients may write, and whose turn it is to write a large snapshot. The leader decides all.
  */
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
+import type { WritePace } from '../pipeline/limits/write-pace.ts'
 import type { TreeLimit } from '../pipeline/memory/tree-limit.ts'
 import type { SnapshotTurn } from '../storage/snapshot-keeper.ts'
 import type { LinkId } from '../zab/inputs.ts'
@@ -18,6 +19,7 @@ interface SharedResourcesOptions {
   readonly describe: () => Pick<PeerDescription, 'role' | 'learners' | 'committedConfig'>
   readonly me: PeerId
   readonly tree: () => TreeLimit
+  readonly pace: () => WritePace
   readonly limits: VoterLimits
   /** `ask` now returns true. */
   readonly onTurn: () => void
@@ -76,6 +78,18 @@ export class SharedResources implements SnapshotTurn {
     this.#queue(link, 0)
   }
 
+  /**
+   * Too many writes have waited behind a snapshot on this link. Returns whether writers are slowed
+   * down for the next attempt. An observer on a slow link must not slow the ensemble down.
+   */
+  onBacklogFull(link: LinkId, backlogBytes: number): boolean {
+    const { committedConfig, learners } = this.#options.describe()
+    const learner = learners.find(each => each.link === link)
+    if (!votersOf(committedConfig).some(({ id }) => id === learner?.id)) return false
+    this.#options.pace().lower(backlogBytes)
+    return true
+  }
+
   /** The smallest voter counts. An observer that is too small must not stop the ensemble. */
   chooseTreeLimit(): void {
     if (this.#role === 'leading') this.#options.tree().ofOthers = this.#smallestOfOthers()
@@ -92,11 +106,13 @@ export class SharedResources implements SnapshotTurn {
     const { limits, me, tree } = this.#options
     limits.set(me, tree().ownBytes)
     const { all } = limits
+    const { bytesPerSecond } = this.#options.pace()
     // A learner that is still being synchronised answers no ping, and so reads none.
     const isKnown = this.#told.get(link) === all
     if (this.#heard.has(link)) this.#told.set(link, all)
     return {
       ...(isKnown ? {} : { 'tree-rooms': [...all].flat() }),
+      ...(bytesPerSecond === 0 ? {} : { 'write-rate': bytesPerSecond }),
       'tree-limit': tree().bytes,
       'snapshot-turn': this.#hasTurn(link) ? this.#tickets.get(link)! : 0,
     }
@@ -114,6 +130,7 @@ export class SharedResources implements SnapshotTurn {
       tree.ofOthers =
         bytes === undefined ? undefined : smallest?.bytes === bytes ? smallest : { bytes }
     }
+    this.#options.pace().set(notes['write-rate'] ?? 0)
     this.#isLeaderMute = turn === undefined
     if (this.#isLeaderMute || turn === this.#ticket) this.#grant()
     if (this.#isLeaderMute) return {}

@@ -190,6 +190,7 @@ function dispatch(
   if (operation.route === 'write') {
     const { bytes, position, end } = reader
     pipeline.ranking.counts?.request(connection, type, true, bytes, position, end, 0)
+    limits.pace.charge(connection, sizeBytes, pipeline.time.nowMs)
     const err = refusalOf(pipeline, connection, operation, type)
     if (err !== ErrorCode.ok) answerInTurn(pipeline, connection, xid, err)
     else if (connection.session?.isLocal === true)

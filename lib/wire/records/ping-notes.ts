@@ -16,6 +16,8 @@ export interface PingNotes {
   readonly 'tree-rooms'?: readonly number[]
   /** Leader: this ticket of the learner may write its snapshot now; 0: none may. */
   readonly 'snapshot-turn'?: number
+  /** Leader, while a voter catches up: the bytes that a connection may write in a second. */
+  readonly 'write-rate'?: number
   /** Learner: the size of the tree that it can hold, in bytes. */
   readonly 'tree-room'?: number
   /** Learner: it waits for its turn to write a snapshot, or writes one; 0: neither. */
@@ -35,7 +37,7 @@ export interface PingNotes {
 }
 
 const NOTE =
-  /^(tree-limit|snapshot-turn|tree-rooms?|snapshot-ticket|lease-end|clock|unlisted-lease|observer-lag|lost-lease|joined)=(\d{1,15})$/
+  /^(tree-limit|snapshot-turn|write-rate|tree-rooms?|snapshot-ticket|lease-end|clock|unlisted-lease|observer-lag|lost-lease|joined)=(\d{1,15})$/
 
 export function encodePingNotes(notes: PingNotes): Id[] {
   const ids: Id[] = []

@@ -14,6 +14,7 @@ import {
   writeQuorumPacket,
 } from '../../../lib/wire/records/quorum.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
+import { BACKLOG_FULL } from '../../member/ports.ts'
 import type { TreeWriter } from '../../storage/tree-stream.ts'
 import type { Entry } from '../../zab/inputs.ts'
 import { LinkSpeed } from './link-speed.ts'
@@ -152,7 +153,7 @@ export class QuorumOutput {
     behind.push(next)
     this.#behindBytes += bytesOf(next)
     if (this.#behindBytes > Math.min(BEHIND_MAX_BYTES, this.#backlogBytes())) {
-      this.#events.onStuck('more is written than it can be sent behind a snapshot')
+      this.#events.onStuck(BACKLOG_FULL)
     }
   }
 

@@ -15,6 +15,7 @@ import { Lanes, UNWEIGHED_BYTES } from './lanes.ts'
 import { SessionLimits } from './session-limits.ts'
 import { Shares } from './shares.ts'
 import { isUnread } from './unread-replies.ts'
+import { WritePace } from './write-pace.ts'
 
 /** A request that waits to be taken; a connection has at most one. */
 export type ThrottledRequest =
@@ -61,6 +62,7 @@ export class Limits {
   readonly lanes: Lanes = new Lanes()
   readonly sessions: SessionLimits
   readonly shares: Shares
+  readonly pace: WritePace
   /** Requests taken and not answered yet. */
   outstanding = 0
   /** The write that has left `outstanding` last: the one whose reply is being written. */
@@ -118,6 +120,7 @@ export class Limits {
     this.connectRequests = new ConnectionThrottle(throttle.connections, random, clock.monotonicMs())
     const ports = { clock, log, timers }
     this.sessions = new SessionLimits(limits.perSession, memory, metrics, ports, onNextRound)
+    this.pace = new WritePace(clock, timers, onNextRound)
     this.shares = new Shares(clock, timers, onNextRound)
   }
 
