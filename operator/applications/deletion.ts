@@ -32,12 +32,12 @@ export async function reconcileFinalizer(
   return now?.meta.uid === node.meta.uid && !now.meta.isDeleting ? now : undefined
 }
 
-/** Lets the object go. `whyKept` says why its data stays, although the spec asks otherwise. */
-export async function release(kube: KubeApi, node: ZkNode, whyKept?: string): Promise<void> {
+/** Lets the object go. `problem` says why its data stays, although the spec asks otherwise. */
+export async function release(kube: KubeApi, node: ZkNode, problem?: string): Promise<void> {
   if (!node.finalizers.includes(FINALIZER)) return
-  if (whyKept !== undefined) {
+  if (problem !== undefined) {
     const about = { ...keyOf(node), uid: node.meta.uid }
-    const message = `data may be left in ${node.spec.path}: ${whyKept}`
+    const message = `data may be left in ${node.spec.path}: ${problem}`
     await kube.record({ about, type: 'Warning', reason: 'DataNotDeleted', message })
   }
   await setFinalizer(kube, node, false)
