@@ -65,6 +65,16 @@ test('an old deletion of the top is not taken for a new one below it', async t =
   equal((await live('ls -R /app')).out, '/app\n/app/new\n')
 })
 
+test('undo asks if a znode has returned and was deleted again, but not beside locks', async () => {
+  await using stage = new Stage()
+  const { client, live, past } = await scene(stage)
+  await live('create -p /app/a old', 'deleteall /app', 'create -p /app/lock', 'delete /app/lock')
+  equal((await past('undo /app')).exitCode, 0)
+  await live('set /app/a new', 'delete /app/a')
+  match((await past('undo /app')).err, /below it again since then/)
+  equal(await client.exists('/app/a'), undefined)
+})
+
 test('undo takes no older deletion if the last one may lie in a gap', async () => {
   await using stage = new Stage()
   const { client, running, live, past } = await scene(stage)
