@@ -150,12 +150,13 @@ export function placeAfter({ timelines }: Catalog, parent: Timeline, isGap: bool
   }
 }
 
-/** Of a timeline that ends all lines. Only that of its own ensemble still expires. */
-export function placeInstead(catalog: Catalog, head: Timeline, identity: Identity): Placement {
+/** Of a timeline that ends all lines. Only that of `own`, which its ensemble wrote, still expires. */
+export function placeInstead(
+  catalog: Catalog,
+  head: Timeline,
+  own: Timeline | undefined,
+): Placement {
   const { timelines } = catalog
-  const own = timelines.findLast(
-    each => hasIdentity(each, identity) && !isElsewhere(each, identity.members),
-  )
   const placement = placeAfter(catalog, own ?? head, false)
   const replaces = timelines.map(({ name }) => name)
   return { ...placement, follows: own && placement.follows, replaces }

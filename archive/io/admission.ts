@@ -78,7 +78,24 @@ export async function admit(options: Options, candidate: Candidate): Promise<Adm
   if (!(await areSilent(options, catalog, starting))) return COLLISION
   if (entry.kind === 'successor') return await admitAfter(options, candidate, catalog, entry.parent)
   if (entry.kind === 'first') return { catalog, placement: { cause: 'first', generation: 0 } }
-  return { catalog, placement: placeInstead(catalog, entry.head, candidate) }
+  const own = await lastWrittenBy(options.store, catalog, candidate)
+  return { catalog, placement: placeInstead(catalog, entry.head, own) }
+}
+
+/** Apache's ensembles have no identity, so their tree must confirm it. */
+async function lastWrittenBy(
+  store: Store,
+  { timelines }: Catalog,
+  candidate: Candidate,
+): Promise<Timeline | undefined> {
+  const likely = timelines.filter(
+    each => seemsWrittenBy(each, candidate) && !isElsewhere(each, candidate.members),
+  )
+  for (const timeline of likely.toReversed()) {
+    if (hasIdentity(timeline, candidate)) return timeline
+    if (await holdsWitness(store, [timeline], witnessOf(candidate.tree.database))) return timeline
+  }
+  return undefined
 }
 
 async function admitAfter(
