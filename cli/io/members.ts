@@ -63,8 +63,7 @@ export async function ensembleStatus(
   if (serving.every(({ srvr }) => isStandalone(srvr))) return judge(first)
   let membership: Membership
   try {
-    const text = await configOf(serving.map(({ server }) => server).join(','), options)
-    membership = parseMembership(text, true)
+    membership = await membershipAt(serving.map(({ server }) => server).join(','), options)
   } catch (error) {
     const gap = `these members do not list the others: ${(error as Error).message}`
     return judge(first, { gap, isRefusing: (error as Partial<ZkError>).code === 'connectionLoss' })
@@ -97,9 +96,7 @@ async function statusByFile(
     filed.members.filter(({ id, role }) => id !== undefined && role === mode),
   )
   if (source === undefined || filed.split !== undefined) return filed
-  const stated = await configOf(source.server, options)
-    .then(text => parseMembership(text, true))
-    .catch(() => undefined)
+  const stated = await membershipAt(source.server, options).catch(() => undefined)
   if (stated === undefined || stated.members.length === 0) return filed
   const present = membersOf(stated, ensemble.members[0]?.place.port)
   const added = present.filter(({ id }) => !members.some(member => member.id === id))
@@ -142,7 +139,7 @@ export async function namedMembers({
     members.map(async member => {
       if (!member.role.startsWith('serving')) return member
       // A member that does not allow `srvr` says so even while it does not serve.
-      const request = configOf(member.server, { ...options, readOnly: false })
+      const request = membershipAt(member.server, { ...options, readOnly: false })
       const failure = await request.then(
         () => undefined,
         (error: unknown) => (error as Error).message,
@@ -164,7 +161,7 @@ export async function findEnsemble(
   const given = namedIn(server)
   const unnamed = { members: given, hasGroups: false, adminPort: ADMIN_PORT }
   try {
-    const { members, groups } = parseMembership(await configOf(server, options), true)
+    const { members, groups } = await membershipAt(server, options)
     const named = membersOf({ members }, given[0]?.place.port)
     const [only] = given.length === 1 && named.length > 0 ? given : []
     const isAlone =
@@ -184,13 +181,24 @@ export function tlsOf({ tls }: ConnectOptions): TlsOptions | undefined {
   return typeof tls === 'object' ? tls : undefined
 }
 
-async function configOf(addresses: string, options: ConnectOptions): Promise<string> {
+async function membershipAt(addresses: string, options: ConnectOptions): Promise<Membership> {
   const zk = await connect(addresses, { ...options, connectTimeoutMs: CONNECT_MS })
   try {
-    return (await zk.getConfig()).text
+    const { text } = await zk.getConfig()
+    const { host } = parseAddresses(zk.server ?? addresses).servers[0]!
+    return withOwnHost(parseMembership(text, true), host)
   } finally {
     await zk.close()
   }
+}
+
+/** In containers, a member often has 0.0.0.0 in its own server line. It has answered at `host`. */
+export function withOwnHost(membership: Membership, host: string): Membership {
+  const members = membership.members.map(member => ({
+    ...member,
+    addresses: member.addresses.map(each => (isAnyHost(each.host) ? { ...each, host } : each)),
+  }))
+  return { ...membership, members }
 }
 
 /** `port`: the client port for lines that have none. */
