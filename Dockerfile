@@ -82,7 +82,7 @@ USER 1000:1000
 FROM member AS stand-in
 USER 0
 RUN apt-get update -qq \
- && apt-get install -qq -y --no-install-recommends curl netcat-openbsd openssl \
+ && apt-get install -qq -y --no-install-recommends curl netcat-openbsd openssl procps wget \
  && rm -rf /var/lib/apt/lists/* \
  && if id node; then userdel node; fi \
  && groupadd --non-unique --gid 1000 zookeeper \
