@@ -352,7 +352,6 @@ export function parseMembership(text: string, multiAddress: boolean): Membership
   return completeMembership(draft)
 }
 
-/** A host as it is printed: IPv6 in brackets. */
 /** Undefined if the text is invalid, or names no member. */
 export function membershipIn(text: string | undefined): Membership | undefined {
   try {
@@ -364,6 +363,7 @@ export function membershipIn(text: string | undefined): Membership | undefined {
   }
 }
 
+/** A host as it is printed: IPv6 in brackets. */
 function printHost(host: string): string {
   return host.includes(':') ? `[${host}]` : host
 }
