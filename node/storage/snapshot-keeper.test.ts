@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { counterOf } from '../../lib/wire/ids.ts'
+import { OpCode } from '../../lib/wire/opcodes.ts'
 import type { Database } from '../tree/database.ts'
 import { dataDirs, listSnapshots } from './file-names.ts'
 import { MemoryDisk } from './memory-disk.ts'
@@ -227,5 +228,22 @@ test('no snapshot has more newer values than a start has spare memory', async ()
     await readSnapshot(snapshotSource(disk, noCompression, keeper.last), loaded)
     const created = loaded.tree.nodeCount - newDatabase().tree.nodeCount
     assert.equal(created - counterOf(keeper.last.zxid), expected)
+  }
+})
+
+test('a snapshot on request begins again rather than copy a large deletion', async () => {
+  for (const [spareBytes, expected] of [
+    [3_000_000, 5],
+    [600_000, 10],
+  ] as const) {
+    const [disk, database] = [new MemoryDisk(), newDatabase()]
+    await disk.makeDir()
+    for (let i = 1; i <= 5; i++) database.apply(createTxn(i, `/n${i}`, new Uint8Array(100_000)))
+    const taking = keeperOver(disk, database, { spareBytes: () => spareBytes }).take()
+    for (let i = 1; i <= 5; i++) {
+      const body = { type: OpCode.delete, path: `/n${i}` } as const
+      database.apply({ ...createTxn(5 + i, body.path), body })
+    }
+    assert.equal(counterOf((await taking).zxid), expected)
   }
 })

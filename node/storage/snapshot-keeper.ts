@@ -5,12 +5,7 @@ import type { Database } from '../tree/database.ts'
 import { SNAPSHOT_NODE_BYTES } from '../tree/snapshot-node.ts'
 import type { Compression, Disk, SnapshotMethod } from './disk.ts'
 import { type DataDirs, listLogs, listSnapshots, type SnapshotFile } from './file-names.ts'
-import {
-  SnapshotCancelled,
-  SnapshotTooFuzzy,
-  type SnapshotWrite,
-  startSnapshot,
-} from './snapshot.ts'
+import { SnapshotCancelled, type SnapshotWrite, startSnapshot, TooManyChanges } from './snapshot.ts'
 import { SnapshotSchedule } from './snapshot-schedule.ts'
 import { filesFrom } from './txn-log.ts'
 
@@ -24,6 +19,9 @@ const LOGS_PER_SNAPSHOT_MAX = 2
 const TURN_FROM_BYTES: number = 8 << 20
 /** A member whose snapshot hangs must not keep the others from theirs. */
 const TURN_WAIT_MAX_MS = 600_000
+
+/** For a snapshot on request, while much data changes. */
+const ATTEMPTS_MAX = 3
 
 /** Keeps a majority of the voters from writing snapshots at the same time. */
 export interface SnapshotTurn {
@@ -91,8 +89,8 @@ export class SnapshotKeeper {
   #isOwed: boolean
   /** Enough has been logged for a snapshot, which may wait for its turn. */
   #isDue = false
-  /** The next snapshot shows one moment, so that it completes under any load. */
-  #wasTooFuzzy = false
+  /** The two kinds fail under different loads, so they alternate after `TooManyChanges`. */
+  #isNextStill = false
   #waitsSinceMs: number | undefined = undefined
   /** The log ended here, and the next entry begins a file that no snapshot has caused. */
   #reopenedAt: Zxid | undefined = undefined
@@ -205,7 +203,7 @@ export class SnapshotKeeper {
     if (!(isDue || this.#isOwed) || this.#running !== undefined || this.#stopped) return
     if (this.#options.database().isStandIn) return
     if (!(isDue || this.#options.isExact()) || !this.#hasTurn()) return
-    this.#start(this.#wasTooFuzzy).done.then(
+    this.#start(this.#isNextStill).done.then(
       isDue ? this.#options.onRoll : undefined,
       () => undefined,
     )
@@ -225,8 +223,14 @@ export class SnapshotKeeper {
    * the log. Waits for a snapshot that is being written already.
    */
   async take(): Promise<SnapshotFile> {
-    while (this.#running !== undefined) await this.#running.done.catch(() => undefined)
-    return this.#start(true).done
+    for (let attempt = 1; ; attempt++) {
+      while (this.#running !== undefined) await this.#running.done.catch(() => undefined)
+      try {
+        return await this.#start(true).done
+      } catch (error) {
+        if (!(error instanceof TooManyChanges) || attempt === ATTEMPTS_MAX) throw error
+      }
+    }
   }
 
   /**
@@ -307,7 +311,7 @@ export class SnapshotKeeper {
     this.#options.turn?.end()
     this.#last = file
     this.#isOwed = false
-    this.#wasTooFuzzy = false
+    this.#isNextStill = false
     onTaken(durationMs)
     log.info('snapshot written', {
       zxid: hex(file.zxid),
@@ -319,9 +323,9 @@ export class SnapshotKeeper {
   #failed(error: unknown): void {
     this.#running = undefined
     this.#options.turn?.end()
-    if (error instanceof SnapshotTooFuzzy) {
+    if (error instanceof TooManyChanges) {
       this.#options.log.info('snapshot begins again, because too many values changed meanwhile')
-      this.#wasTooFuzzy = true
+      this.#isNextStill = !this.#isNextStill
       this.#isDue = !this.#isQuiet
     }
     if (error instanceof SnapshotCancelled) return

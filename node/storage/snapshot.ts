@@ -53,7 +53,7 @@ interface SnapshotOptions {
    * snapshot has a gap that no older snapshot can bridge. Absent: there is no log to wait for.
    */
   readonly untilLogged?: () => Promise<void>
-  /** The memory that a start would have beside the present tree. Absent: there is no limit. */
+  /** The memory that the member has beside the present tree. Absent: there is no limit. */
   readonly spareBytes?: (() => number) | undefined
   /** Bytes of one slice of work; the default takes a few milliseconds. */
   readonly chunkBytes?: number
@@ -70,10 +70,13 @@ export class SnapshotCancelled extends Error {
 }
 
 /**
- * A start holds the newer values of a fuzzy snapshot while it replays the log of older ones. This
- * snapshot had so many that the member might not fit into its memory.
+ * The changes during a snapshot would not fit into memory. A still snapshot holds their old values
+ * now. A start holds the newer values of a fuzzy one while it replays the log of older ones.
  */
-export class SnapshotTooFuzzy extends SnapshotCancelled {}
+export class TooManyChanges extends SnapshotCancelled {
+  override readonly message =
+    'too much data changed during the snapshot for the memory of this member'
+}
 
 /**
  * A snapshot being written. Unless `isStill` is set it is fuzzy: it is named after the zxid at the
@@ -99,7 +102,9 @@ export interface SnapshotWrite {
 export function startSnapshot(options: SnapshotOptions): SnapshotWrite {
   const { database, chunkBytes, isStill } = options
   const zxid = database.lastZxid
-  const tree = new TreeWriter(database, { chunkBytes, isStill })
+  // Saved records are in a buffer that doubles, and then in a chunk.
+  const savedMaxBytes = options.spareBytes && options.spareBytes() / 3
+  const tree = new TreeWriter(database, { chunkBytes, isStill, savedMaxBytes })
   const ofNow = isStill === true ? trailerOf(options) : undefined
   const trailer = (): SnapshotTrailer => ofNow ?? trailerOf(options)
   const control = { cancelled: false }
@@ -159,7 +164,7 @@ async function writeStream(
     const chunk = tree.next()
     if (chunk === null) break
     spareBytes = Math.min(spareBytes, options.spareBytes?.() ?? spareBytes)
-    if (tree.newerBytes > spareBytes) throw new SnapshotTooFuzzy()
+    if (tree.newerBytes > spareBytes || tree.hasOverflowed) throw new TooManyChanges()
     sum = adler32(sum, chunk, 0, chunk.length)
     // Written in the same turn as the tree's last chunk: from this zxid on the tree is exact.
     if (tree.ended) writeTrailer(tail, sum, trailer())

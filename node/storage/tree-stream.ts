@@ -26,6 +26,8 @@ interface TreeWriterOptions {
   readonly chunkBytes?: number | undefined
   /** Znodes as they were at construction; each one that changes meanwhile must be copied. */
   readonly isStill?: boolean | undefined
+  /** For those copies; see `hasOverflowed`. */
+  readonly savedMaxBytes?: number | undefined
 }
 
 /**
@@ -55,13 +57,19 @@ export class TreeWriter {
     const sessions = database.sessions
     const lists = database.tree.acls.entries()
     this.#chunks = this.#write([...sessions.keys()], [...sessions.values()], lists)
-    this.#still = options.isStill === true ? new StillScan(database.tree) : undefined
+    this.#still =
+      options.isStill === true ? new StillScan(database.tree, options.savedMaxBytes) : undefined
     database.tree.beginScan(this.#still)
   }
 
   /** The last chunk has been made, or the writer was closed. */
   get ended(): boolean {
     return !this.#isOpen
+  }
+
+  /** The chunks no longer show one moment, because the copies would need too much memory. */
+  get hasOverflowed(): boolean {
+    return this.#still?.hasOverflowed === true
   }
 
   /** The next bytes, null after the last. They are valid until the next call. */

@@ -10,13 +10,17 @@ const SAVED_START_BYTES = 4096
  * before the scan has reached it, its old record is saved first.
  */
 export class StillScan {
+  /** Too much has changed between two calls of `takeSaved`. The scan is of no use any more. */
+  hasOverflowed = false
   readonly #znodes: Znodes
+  readonly #savedMaxBytes: number
   /** Znodes whose record is written or saved, and newer znodes. */
   readonly #done = new Marks()
   /** Saved records, parents before their children. */
   readonly #saved = new Writer(SAVED_START_BYTES)
 
-  constructor(znodes: Znodes) {
+  constructor(znodes: Znodes, savedMaxBytes: number = Number.POSITIVE_INFINITY) {
+    this.#savedMaxBytes = savedMaxBytes
     this.#znodes = znodes
   }
 
@@ -27,13 +31,17 @@ export class StillScan {
 
   /** Call this right before a znode is changed or deleted. */
   before(id: number): void {
-    if (this.#done.has(id)) return
+    if (this.hasOverflowed || this.#done.has(id)) return
     const line = [id]
     for (let at = this.#znodes.parent(id); at >= 0 && !this.#done.has(at); ) {
       line.push(at)
       at = this.#znodes.parent(at)
     }
-    for (let i = line.length - 1; i >= 0; i--) this.#write(this.#saved, line[i]!)
+    for (let i = line.length - 1; i >= 0; i--) {
+      this.hasOverflowed = this.#saved.length > this.#savedMaxBytes
+      if (this.hasOverflowed) return
+      this.#write(this.#saved, line[i]!)
+    }
   }
 
   /**
