@@ -153,8 +153,10 @@ const SERVER = /^([^=]+:\d+:\d+(?::observer|:participant)?)(?:::(\d+))?$/
 /** A single entry means a standalone server, which has no line. */
 function serverLines(variables: BitnamiVariables, findings: Findings): readonly Line[] {
   const port = variables.text('ZOO_PORT_NUMBER', CLIENT_PORT)
+  const servers = variables.list('ZOO_SERVERS')
+  if (servers.length < 2) return []
   const lines = new Map<string, string>()
-  for (const [i, entry] of variables.list('ZOO_SERVERS').entries()) {
+  for (const [i, entry] of servers.entries()) {
     const [, address, id = i + 1] = SERVER.exec(entry) ?? []
     const key = `server.${id}`
     if (address === undefined) {
@@ -165,5 +167,5 @@ function serverLines(variables: BitnamiVariables, findings: Findings): readonly 
       lines.set(key, `${address};${port}`)
     }
   }
-  return lines.size > 1 ? [...lines] : []
+  return [...lines]
 }

@@ -119,7 +119,7 @@ for (const [variables, reason] of [
   [{ ...BITNAMI, ...AUTH, ZOO_SERVER_PASSWORDS: 'one' }, /one password for each/],
   [{ ...BITNAMI, ...AUTH, ZOO_FIPS_MODE: 'yes' }, /expected ZOO_FIPS_MODE=no/],
   [{ ...BITNAMI, ZOO_SERVERS_FILE: '/gone' }, /expected a file that exists/],
-  [{ ...BITNAMI, ZOO_SERVERS: 'server.1=a:1:2' }, /expected host:port:port/],
+  [{ ...BITNAMI, ZOO_SERVERS: 'server.1=a:1:2 server.2=b:1:2' }, /expected host:port:port/],
   [{ ...BITNAMI, ZOO_SERVERS: 'a:1:2::1 b:1:2::1' }, /two servers with the id 1/],
   [{ ...BITNAMI, ZOO_TLS_CLIENT_ENABLE: 'yes' }, /secureClientPort with a key store/],
   [AUTH, /ZOO_ENABLE_AUTH would have no effect.*as-bitnami/],
@@ -128,12 +128,19 @@ for (const [variables, reason] of [
   test(`the start stops: ${reason.source}`, () => throws(() => start(variables), reason))
 }
 
+test('a single entry of ZOO_SERVERS is dropped, whatever its form', () => {
+  equal(start({ ...BITNAMI, ZOO_SERVERS: 'server.1=a:1:2' }).quorum, start(BITNAMI).quorum)
+})
+
 test('a member starts neither empty nor without its log beside known data', () => {
   const file = (folder: string, name: string): Texts => ({ [`${folder}/version-2/${name}`]: '' })
   const unused = file('/data', 'snapshot.0')
   throws(() => start({}, { ...unused, ...file(DATA, 'log.1') }), /would start empty in \/data/)
   throws(() => start({}, file('/data/data', 'log.1')), /would start empty/)
   throws(() => start(BITNAMI, file('/datalog', 'log.1')), /would start empty in \/bitnami/)
+  for (const folder of ['/bitnami/data', '/bitnami/zookeeper/zookeeper/data']) {
+    throws(() => start(BITNAMI, file(folder, 'log.1')), /would start empty/)
+  }
   const logs = '/bitnami/zookeeper/dataLog'
   const apart = { ...file(DATA, 'snapshot.5'), ...file(logs, 'log.1') }
   throws(() => start(BITNAMI, apart), /without a transaction log/)

@@ -57,8 +57,8 @@ export function checkKnownPlaces(
 
 function placesBeside(dataDir: string, environment: Environment): readonly string[] {
   const volume = bitnamiVolumeOf(environment)
-  // A volume of Bitnami's may be mounted at the data directory.
-  const volumes = [volume, dataDir, `${dataDir}/zookeeper`]
+  // A volume of Bitnami's may be mounted one folder higher or lower, or at the data directory.
+  const volumes = [volume, '/bitnami', `${volume}/zookeeper`, dataDir, `${dataDir}/zookeeper`]
   return [
     ...volumes.map(each => dataDirOn(each, 'Bitnami')),
     volume,
