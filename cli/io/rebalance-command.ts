@@ -21,6 +21,9 @@ type Admins = ReadonlyMap<number, string>
 /** The fullest member may be slow. */
 const ANSWER_MS = 5000
 const OTHERS = 'name the other members with --members'
+const SUPER_USER =
+  "set ZK_ADMIN_AUTH='digest super:password'. If the members have no super user, start them with " +
+  '-Dzookeeper.DigestAuthenticationProvider.superDigest in JVMFLAGS'
 const REACHABLE =
   'The AdminServer must be on and listen beyond 127.0.0.1: see admin.serverAddress, or in ' +
   'zkcluster-as-bitnami ZOO_ENABLE_ADMIN_SERVER and ZOO_ADMIN_SERVER_ADDRESS'
@@ -57,7 +60,7 @@ export async function rebalanceClients(
 }
 
 function adviceFor(refusal: string): string {
-  if (refusal.startsWith('Not auth')) return "set ZK_ADMIN_AUTH='digest super:password'"
+  if (refusal.startsWith('Not auth')) return SUPER_USER
   if (refusal.startsWith('Unknown command')) return 'its version lacks the command: upgrade it'
   return 'check that no other rebalancing runs, and try again'
 }

@@ -33,7 +33,7 @@ export interface Progress {
 export type Outcome = 'Balanced' | 'NoEffect' | 'ClientsMissing' | 'TooManyRounds'
 
 export const OUTCOME_TEXTS: Readonly<Record<Outcome, string>> = {
-  Balanced: 'The clients are spread evenly.',
+  Balanced: 'The clients are spread evenly enough: no member is far above the mean.',
   NoEffect:
     'The clients do not move. Check that their connect strings or their load balancer include all members, and that their sessions are not local.',
   ClientsMissing: 'Many clients have not reconnected. Read their logs before you try again.',
