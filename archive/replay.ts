@@ -49,6 +49,7 @@ export class Replay {
   timeMs = 0
   /** The first transaction beyond the target, once it was seen. */
   next: Zxid | undefined = undefined
+  nextMs = 0
   readonly #target: Target
   readonly #scope: Scope
   #expected: TxnDigest | null = null
@@ -80,6 +81,7 @@ export class Replay {
     }
     if (isBeyond(this.#target, zxid, timeMs)) {
       this.next = zxid
+      this.nextMs = timeMs
       return false
     }
     this.#scope.apply(database, txn)

@@ -63,7 +63,8 @@ export class Scope {
       this.#uncheckedBytes += RECORD_BYTES
       if (!('znode' in body)) return
       this.#uncheckedBytes += body.znode.dataLength
-      if (this.isWhole || err !== ErrorCode.ok || !CREATES.has(body.type)) return
+      // The first parts of a failed multi have no error, and no znode either.
+      if (this.isWhole || err !== ErrorCode.ok || node < 0 || !CREATES.has(body.type)) return
       // The creation has counted in the parent, which the scope holds.
       if (!this.#holds(body.path)) database.tree.delete(node)
     })

@@ -11,14 +11,14 @@ import {
 } from '../catalog.ts'
 import { type Choice, newestOf, ownerText, timelinesOf, windowOf } from '../choice.ts'
 import { lineOf, succeeds } from '../descent.ts'
-import { type ArchiveError, damaged, isDamage, unlessDamage } from '../errors.ts'
+import { ArchiveError, damaged, isDamage, unlessDamage } from '../errors.ts'
 import type { End, History, Origin, Reader, State } from '../history.ts'
 import { type Copy, keyOf, type Segment } from '../names.ts'
 import { Replay, txnAt } from '../replay.ts'
 import { type Scope, WHOLE_TREE } from '../scope.ts'
 import { visitEntries } from '../segment-log.ts'
 import { placeOf, type Store } from '../store.ts'
-import { NEWEST, type Target } from '../target.ts'
+import { NEWEST, type Target, timeText } from '../target.ts'
 import {
   fetchSegment,
   type ReadSegment,
@@ -120,6 +120,21 @@ export async function verifyChain(store: Store, window: Window, copy: Copy): Pro
   throw damaged(placeOf(store, keyOf(next)), what)
 }
 
+/** Between the clocks of two leaders. */
+const STEP_BACK_TOLERATED_MS = 5000
+
+/** A transaction with a time in the future would end each replay, long before the wanted moment. */
+function checkClock({ segments }: Chain, { next, nextMs }: Replay): void {
+  if (next === undefined) return
+  const later = segments.filter(({ after }) => after >= next)
+  if (later.every(({ timeMs }) => timeMs >= nextMs - STEP_BACK_TOLERATED_MS)) return
+  const what = `the leader's clock went back after ${hex(next)} (${timeText(nextMs)})`
+  throw new ArchiveError(
+    'target',
+    `${what}; expected a zxid in place of a time, as \`blame\` shows it`,
+  )
+}
+
 function originOf(catalog: Catalog, name: string): Origin | undefined {
   const timeline = timelineIn(catalog, name)
   if (timeline === undefined) return undefined
@@ -156,6 +171,7 @@ export class ArchiveHistory implements History {
       try {
         const replay = await replayChain(store, chain, target, scope)
         replay.checkTarget()
+        if (target.kind === 'time') checkClock(chain, replay)
         if (first !== undefined) this.#warn(`${first.message}; an older full copy was used`)
         const { database, timeMs } = replay
         return { database, timeMs: timeMs || chain.copy.timeMs, timeline: window.timeline, origin }

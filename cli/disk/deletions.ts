@@ -29,6 +29,8 @@ export interface Deletions {
   readonly before: readonly Deletion[]
   /** The last series of deletions below the top since then. */
   readonly since: readonly Deletion[]
+  /** Paths that were deleted after `ofTop`; of very many, only some. */
+  readonly deletedSince: ReadonlySet<string>
   /** What other sessions wrote into the subtree while `ofTop` ran. */
   readonly writes: readonly Write[]
   /** For each gap after `ofTop`, the last transaction before it. */
@@ -68,6 +70,7 @@ class DeletionFinder implements Deletions {
   since: Deletion[] = []
   writes: readonly Write[] = []
   gaps: Zxid[] = []
+  readonly deletedSince = new Set<string>()
   readonly #top: string
   readonly #running = new Map<SessionId, Deletion>()
   #recentWrites: Write[] = []
@@ -90,6 +93,7 @@ class DeletionFinder implements Deletions {
     this.#running.clear()
     this.#recentWrites = []
     this.since = []
+    this.deletedSince.clear()
   }
 
   take(txn: Txn): void {
@@ -107,6 +111,7 @@ class DeletionFinder implements Deletions {
     deletion.lastMs = this.#lastMs = txn.timeMs
     deletion.path = path
     deletion.count += paths.length
+    if (this.deletedSince.size < SERIES_MAX) for (const each of paths) this.deletedSince.add(each)
     if (!hasTop) return
     // An application may have created the top again between two deletions.
     const earlier = this.gaps.length === 0 && this.ofTop !== undefined ? [this.ofTop] : []

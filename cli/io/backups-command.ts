@@ -1,5 +1,5 @@
 /** `zk backups` shows what an archive can restore, and fails if that is not its newest state. */
-import { type Catalog, type Timeline, windowText } from '../../archive/catalog.ts'
+import { type Catalog, CLOCK_SKEW_MS, type Timeline, windowText } from '../../archive/catalog.ts'
 import { type Choice, newestOf, ownerText, timelinesOf } from '../../archive/choice.ts'
 import { headsOf, replacementOf, succeeds } from '../../archive/descent.ts'
 import { ArchiveError, isDamage } from '../../archive/errors.ts'
@@ -54,7 +54,10 @@ async function checkNewest(
     if (choice.timeline === undefined && owner !== (head.header?.owner ?? owner)) {
       throw new ArchiveError('target', `the archive belongs to ${ownerText(head)}, not to ${owner}`)
     }
-    const { timeline, untilMs } = await new ChainCheck(store).run(catalog, head)
+    const { timeline, untilMs: namedMs } = await new ChainCheck(store).run(catalog, head)
+    // A leader whose clock was ahead must not hide that the uploads have stopped.
+    const writtenMs = head.writtenMs || namedMs
+    const untilMs = namedMs > writtenMs + CLOCK_SKEW_MS ? writtenMs : namedMs
     const state = `newest state is that of ${timeText(untilMs)}, in timeline ${timeline}`
     if (untilMs >= sinceMs) return { healthy: true, message: `The ${state}` }
     return {

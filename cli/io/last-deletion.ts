@@ -1,4 +1,5 @@
 /** The moment to which `zk undo` goes back if the user names none. When unsure, it asks. */
+import { RESTORED_EPOCH_MIN } from '../../archive/descent.ts'
 import type { History, State } from '../../archive/history.ts'
 import { type Target, timeText } from '../../archive/target.ts'
 import type { ZkClient } from '../../client/client.ts'
@@ -6,7 +7,7 @@ import { unless } from '../../client/persist.ts'
 import { belowTop } from '../../client/subtree/export-file.ts'
 import type { Job } from '../../client/subtree/job.ts'
 import { shownName } from '../../lib/base/shown.ts'
-import { counterOf, hex, zxid } from '../../lib/wire/ids.ts'
+import { counterOf, epochOf, hex, zxid } from '../../lib/wire/ids.ts'
 import { parentOf } from '../../lib/wire/paths.ts'
 import { type Deletion, findDeletions, SERIES_PAUSE_MS, type Write } from '../disk/deletions.ts'
 import { CommandError } from '../errors.ts'
@@ -51,7 +52,8 @@ export async function lastDeletion(
 ): Promise<Choice> {
   const needed = await lastPossibleDeletion(zk, path)
   const end = await waitForEnd(history, each => each.zxid >= needed, waitMs, note)
-  const { ofTop, before, since, writes, gaps } = await findDeletions(history, full, Date.now())
+  const found = await findDeletions(history, full, Date.now())
+  const { ofTop, before, since, deletedSince, writes, gaps } = found
   const undoing = ({ first }: Deletion): string => command('--before', hex(first), path)
   const line = ({ firstMs, first, count, path: last }: Deletion): string => {
     const others = count === 1 ? '' : ` and ${count - 1} more`
@@ -81,9 +83,10 @@ export async function lastDeletion(
       [beforeGap, ...(known ? [known] : []), ...later].join('\n'),
     )
   }
-  if (gaps.length > 0 && ofTop !== undefined && ofTop.first > needed) {
+  const hasRestore = gaps.length > 0 || epochOf(end.zxid) > RESTORED_EPOCH_MIN
+  if (hasRestore && ofTop !== undefined && ofTop.first > needed) {
     throw new CommandError(
-      `The last deletion of ${shownName(path)} is in a part of the history that a restore has discarded`,
+      `The last deletion of ${shownName(path)} is in a part of the history that this ensemble lacks since a restore`,
       `${known}\n\`blame\` shows earlier ones`,
     )
   }
@@ -98,7 +101,7 @@ export async function lastDeletion(
     )
   if ((since[0]?.firstMs ?? 0) - ofTop.lastMs >= SERIES_PAUSE_MS) throw question('much later')
   const check = (state: State): void => {
-    if (since.some(each => wouldReturn(state, each.path))) throw question('again since then')
+    if ([...deletedSince].some(each => wouldReturn(state, each))) throw question('again since then')
   }
   const hints = [
     ...listed('These deletions came just before, and are NOT undone:', before),

@@ -1,5 +1,5 @@
 /** `undo` after the usual accidents, and beside clients that go on. */
-import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -65,12 +65,36 @@ test('an old deletion of the top is not taken for a new one below it', async t =
   equal((await live('ls -R /app')).out, '/app\n/app/new\n')
 })
 
+test('a failed multi outside the subtree does not disturb undo', async () => {
+  await using stage = new Stage()
+  const { client, live, past } = await scene(stage)
+  await rejects(client.multi([op.create('/other'), op.delete('/none')]))
+  await live('create /app', 'delete /app')
+  match((await past('undo /app')).out, /1 created/)
+})
+
+test("after the leader's clock has gone back, a time is refused and the age is true", async t => {
+  await using stage = new Stage()
+  const { client, running, live, past } = await scene(stage)
+  await live('create /app early')
+  const { now } = Date
+  const ahead = t.mock.method(Date, 'now', () => now() + 30 * 60_000)
+  const { mzxid } = await client.setData('/', '')
+  ahead.mock.restore()
+  await running.reaches(mzxid)
+  await running.reaches((await client.setData('/app', 'late')).mzxid)
+  await running.stop()
+  match((await past('get /app --at now')).err, /clock went back after 0x.*expected a zxid/)
+  t.mock.method(Date, 'now', () => now() + 120_000)
+  match((await live(`backups ${stage.folder} --max-age 1m`)).out, /TOO OLD/)
+})
+
 test('undo asks if a znode has returned and was deleted again, but not beside locks', async () => {
   await using stage = new Stage()
   const { client, live, past } = await scene(stage)
   await live('create -p /app/a old', 'deleteall /app', 'create -p /app/lock', 'delete /app/lock')
   equal((await past('undo /app')).exitCode, 0)
-  await live('set /app/a new', 'delete /app/a')
+  await live('set /app/a new', 'create /app/b', 'delete /app/a', 'delete /app/b')
   match((await past('undo /app')).err, /below it again since then/)
   equal(await client.exists('/app/a'), undefined)
 })
@@ -95,7 +119,7 @@ test('undo takes no older deletion if the last one may lie in a gap', async () =
   // Like one that was restored to a moment before all deletions.
   const { ensemble } = await stage.serve()
   const restored = await typed(ensemble.connectString, [`undo /app --from ${stage.folder}`])
-  match(restored.err, /a restore has discarded/)
+  match(restored.err, /this ensemble lacks since a restore/)
 })
 
 test('undo names writes during the deletion, and a deletion of the top just before', async () => {
