@@ -150,3 +150,17 @@ test('a refusal names a timeline that can be taken over, also if it is about an 
   const identity = { members: '', ensemble: undefined, epoch: 1 }
   equal(entryOf(all, { takeOver }, identity).kind, 'take-over')
 })
+
+test('a copy from a clock that was behind neither expires nor replaces the chain before it', () => {
+  const all = catalog(OLD, segment(5, 6, 10), copy(6, 11), segment(6, 7, 300), copy(7, 310))
+  const expired = (sinceMs: number) =>
+    expiryOf(
+      all,
+      all.timelines[0]!,
+      () => sinceMs,
+      () => true,
+    ).rounds.flat()
+  deepEqual([expired(50).length, expired(150).length, expired(250).length], [0, 0, 4])
+  const target: Target = { kind: 'time', timeMs: 150 }
+  equal(chainsTo(windowOf(all, target), target)[0]?.copy.zxid, 1n)
+})

@@ -11,6 +11,8 @@ export interface Window {
   readonly timeline: string
   /** Oldest first. */
   readonly copies: readonly [Copy, ...Copy[]]
+  /** See `momentsOf`. */
+  readonly momentMs: (copy: Copy) => number
   /** By `after`. They may overlap, because two archivers may write at the same time. */
   readonly segments: readonly Segment[]
   readonly last: Zxid
@@ -114,23 +116,47 @@ function reachMs(named: Named, found: Found): number {
   return isAhead ? writtenMs : named.timeMs
 }
 
+/**
+ * The time for which each copy stands. Its name may have that of a clock that was behind. But it is
+ * not older than a segment before it, by both the leader's clock and the store's.
+ */
+function momentsOf(
+  copies: readonly Copy[],
+  segments: readonly Segment[],
+  found: Found,
+): Window['momentMs'] {
+  const earliest = new Map<Zxid, number>()
+  let [next, latestMs] = [0, 0]
+  for (const copy of copies) {
+    for (let each = segments[next]; each && each.last <= copy.zxid; each = segments[++next]) {
+      latestMs = Math.max(
+        latestMs,
+        Math.min(each.timeMs, found.get(each)?.writtenMs || each.timeMs),
+      )
+    }
+    earliest.set(copy.zxid, latestMs)
+  }
+  return copy => Math.max(copy.timeMs, earliest.get(copy.zxid) ?? 0)
+}
+
 function windowsOf(timeline: string, found: Found): readonly Window[] {
   const objects = [...found.keys()]
   const segments = objects.filter(each => each.kind === 'segment')
   const copies = objects
     .filter(each => each.kind === 'copy')
     .sort((a, b) => Number(a.zxid - b.zxid) || reachMs(a, found) - reachMs(b, found))
+  const momentMs = momentsOf(copies, segments, found)
   const windows: Growing[] = []
   let next = 0
   for (const copy of copies) {
     let window = windows.at(-1)
     if (window !== undefined && copy.zxid <= window.last) window.copies.push(copy)
     else {
-      const times = { fromMs: copy.timeMs, untilMs: 0 }
+      const times = { momentMs, fromMs: momentMs(copy), untilMs: 0 }
       window = { timeline, copies: [copy], segments: [], last: copy.zxid, ...times }
       windows.push(window)
     }
-    window.fromMs = Math.min(window.fromMs, copy.timeMs)
+    window.fromMs = Math.min(window.fromMs, momentMs(copy))
     window.untilMs = Math.max(window.untilMs, reachMs(copy, found))
     for (let each = segments[next]; each && each.after <= window.last; each = segments[++next]) {
       if (each.last <= window.copies[0].zxid) continue
@@ -196,7 +222,7 @@ export function windowText({ copies: [first], last, fromMs, untilMs }: Window): 
 
 /** The chains that lead to the target, the shortest first. */
 export function chainsTo(window: Window, target: Target): readonly Chain[] {
-  const copies = window.copies.filter(copy => !isBeyond(target, copy.zxid, copy.timeMs))
+  const copies = window.copies.filter(copy => !isBeyond(target, copy.zxid, window.momentMs(copy)))
   return copies.toReversed().map(copy => chainFrom(window, copy))
 }
 

@@ -73,8 +73,8 @@ export function newestOf(catalog: Catalog, choice: Choice): Timeline {
   throw question(`the archive was taken over from ${ownerText(head)}`, [head, ...ofAll])
 }
 
-function holds({ copies, last, untilMs }: Window, target: Target): boolean {
-  if (copies.every(({ zxid, timeMs }) => isBeyond(target, zxid, timeMs))) return false
+function holds({ copies, last, momentMs, untilMs }: Window, target: Target): boolean {
+  if (copies.every(copy => isBeyond(target, copy.zxid, momentMs(copy)))) return false
   if (target.kind === 'newest') return true
   return target.kind === 'time' ? target.timeMs <= untilMs : target.zxid <= last
 }

@@ -127,7 +127,7 @@ function baseOf(
 ): Base | undefined {
   return timeline.windows
     .flatMap(window => window.copies.map(copy => ({ timeline, window, copy })))
-    .findLast(({ copy }) => copy.timeMs <= sinceMs && isSound(copy))
+    .findLast(({ window, copy }) => window.momentMs(copy) <= sinceMs && isSound(copy))
 }
 
 function objectsBefore({ timeline: { objects }, copy }: Base, sinceMs: number): readonly Named[] {

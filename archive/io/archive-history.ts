@@ -124,10 +124,11 @@ export async function verifyChain(store: Store, window: Window, copy: Copy): Pro
 const STEP_BACK_TOLERATED_MS = 5000
 
 /** A transaction with a time in the future would end each replay, long before the wanted moment. */
-function checkClock({ segments }: Chain, { next, nextMs }: Replay): void {
+function checkClock({ copy, segments }: Chain, { next, nextMs, timeMs }: Replay): void {
   if (next === undefined) return
+  const [fromMs, untilMs] = [timeMs || copy.timeMs, nextMs - STEP_BACK_TOLERATED_MS]
   const later = segments.filter(({ after }) => after >= next)
-  if (later.every(({ timeMs }) => timeMs >= nextMs - STEP_BACK_TOLERATED_MS)) return
+  if (!later.some(each => fromMs <= each.timeMs && each.timeMs < untilMs)) return
   const what = `the leader's clock went back after ${hex(next)} (${timeText(nextMs)})`
   throw new ArchiveError(
     'target',
