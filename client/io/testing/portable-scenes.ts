@@ -24,8 +24,8 @@ async function namesOf(zk: ZkClient, path: string): Promise<readonly string[]> {
 
 /** The paths below `root` at which the server has a data watch, after the client's requests. */
 async function watched(zk: ZkClient, root: string): Promise<readonly string[]> {
-  // The first answer may cause more requests.
-  for (let i = 0; i < 2; i++) await zk.sync()
+  // The first answer may cause more requests, which may leave just after the second sync.
+  for (let i = 0; i < 3; i++) await zk.sync()
   const [host = '', port] = (zk.server ?? '').split(':')
   const place = { host, address: host, port: Number(port), name: host }
   const { text } = await askWord(place, 'wchp', undefined)
