@@ -81,12 +81,13 @@ test('passwords come from files, and a restart finds the same settings', () => {
 
 test('a mounted zoo.cfg wins over variables, but turns no protection off', () => {
   const text = `dataDir=${DATA}\nclientPort=2\ninitLimit=5\nsyncLimit=2\nserver.1=a:3:4\nserver.2=b:3:4`
-  const mounted = (more: Texts): Config =>
-    start({ ...BITNAMI, ...more }, { [`${CONF}/zoo.cfg`]: text })
+  const mounted = (more: Texts, line = ''): Config =>
+    start({ ...BITNAMI, ...more }, { [`${CONF}/zoo.cfg`]: `${text}\n${line}` })
   const { client, auth, warnings } = mounted({ ...AUTH, ZOO_PORT_NUMBER: '5' })
   deepEqual([client.plain?.port, auth.sasl.users?.size, auth.sasl.isInAcls], [2, 2, true])
   match(warnings.join('\n'), /not looked at: ZOO_PORT_NUMBER$/m)
   throws(() => mounted(QUORUM_AUTH), /ZOO_ENABLE_QUORUM_AUTH would have no effect/)
+  throws(() => mounted(QUORUM_AUTH, 'quorum.auth.enableSasl=true'), /serverRequireSasl=true/)
   throws(() => mounted({ ZOO_TLS_QUORUM_ENABLE: '1' }), /expected sslQuorum=true/)
 })
 
@@ -122,6 +123,19 @@ for (const [variables, reason] of [
   [{ ...BITNAMI, ZOO_SERVERS: 'server.1=a:1:2 server.2=b:1:2' }, /expected host:port:port/],
   [{ ...BITNAMI, ZOO_SERVERS: 'a:1:2::1 b:1:2::1' }, /two servers with the id 1/],
   [{ ...BITNAMI, ZOO_TLS_CLIENT_ENABLE: 'yes' }, /secureClientPort with a key store/],
+  [
+    { ...BITNAMI, ZOO_CFG_EXTRA: 'a=1 sessionRequireClientSASLAuth=true' },
+    /EXTRA would have no effect/,
+  ],
+  [
+    {
+      ...BITNAMI,
+      ZOO_TLS_QUORUM_ENABLE: 'yes',
+      ZOO_TLS_QUORUM_CLIENT_AUTH: 'need',
+      ZOO_CFG_ssl_quorum_clientAuth: 'none',
+    },
+    /CLIENT_AUTH would have no effect/,
+  ],
   [AUTH, /ZOO_ENABLE_AUTH would have no effect.*as-bitnami/],
   [{ ZOO_CFG_enforce_auth_enabled: 'true' }, /expected enforce.auth.enabled in zoo.cfg/],
 ] as const) {

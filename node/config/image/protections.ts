@@ -12,6 +12,9 @@ import { standsInFor } from './layout.ts'
 
 type Protection = readonly [variable: string, needs: string, isInForce: (config: Config) => boolean]
 
+/** They may be `false` while an ensemble turns SASL on, but not by omission. */
+const QUORUM_SASL_STEPS = ['quorum.auth.learnerRequireSasl', 'quorum.auth.serverRequireSasl']
+
 const PROTECTIONS: readonly Protection[] = [
   [
     'ZOO_ENABLE_AUTH',
@@ -20,8 +23,10 @@ const PROTECTIONS: readonly Protection[] = [
   ],
   [
     'ZOO_ENABLE_QUORUM_AUTH',
-    'quorum.auth.enableSasl=true',
-    ({ quorum }) => quorum?.sasl.enabled ?? true,
+    ['quorum.auth.enableSasl', ...QUORUM_SASL_STEPS].map(key => `${key}=true`).join(', '),
+    config =>
+      config.quorum === undefined ||
+      (config.quorum.sasl.enabled && QUORUM_SASL_STEPS.every(key => isSet(config, key))),
   ],
   [
     'ZOO_TLS_CLIENT_ENABLE',
@@ -48,11 +53,25 @@ export function checkProtections(
   for (const [variable, needs, isInForce] of PROTECTIONS) {
     if (variables.flag(variable) && !isInForce(config)) refuse(variable, needs)
   }
-  for (const [variable, value] of variables.environment) {
-    const key = keyOfVariable(variable)
-    if (key && value && protectsAccess(key) && !isSet(config, key))
-      refuse(variable, `${key} in zoo.cfg`)
+  for (const [prefix, variable, { clientAuth }] of [
+    ['ZOO_TLS_CLIENT', 'ZOO_TLS_CLIENT_AUTH', config.tls.client],
+    ['ZOO_TLS_QUORUM', 'ZOO_TLS_QUORUM_CLIENT_AUTH', config.tls.quorum],
+  ] as const) {
+    const isNeeded =
+      variables.flag(`${prefix}_ENABLE`) && variables.text(variable).toLowerCase() === 'need'
+    if (isNeeded && clientAuth !== 'need') refuse(variable, 'no other clientAuth in zoo.cfg')
   }
+  for (const [variable, value] of variables.environment) {
+    for (const key of keysSetBy(variable, value)) {
+      if (protectsAccess(key) && !isSet(config, key)) refuse(variable, `${key} in zoo.cfg`)
+    }
+  }
+}
+
+function keysSetBy(variable: string, value: string): readonly string[] {
+  if (variable === 'ZOO_CFG_EXTRA') return value.split(/\s+/).map(line => line.split('=')[0]!)
+  const key = keyOfVariable(variable)
+  return key && value ? [key] : []
 }
 
 /** The name of the variable promises more than Bitnami's older images do. */
