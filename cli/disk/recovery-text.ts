@@ -211,6 +211,7 @@ export function votersText(
   const there = voters.filter(id => reached.includes(id))
   if (there.length * 2 <= voters.length) {
     lines.push(
+      'Members may run although their AdminServers do not answer here. Then they need no --voters.',
       `Too few of them answer for a quorum. To serve without the others: --voters ${there.join(',')}`,
     )
   }

@@ -182,7 +182,7 @@ async function viewOf(
   if (answers.length > 0) return { answers, disks: disksOf(answers), servers }
   throw new CommandError(
     `no member of an ensemble shows its disk at ${admins.join(', ')}`,
-    'name the AdminServers: zk recover host:port,host:port. Without one, a file `recover` in dataDir decides',
+    'name the AdminServers: zk recover host:port,host:port, or localhost:8080 beside a member. Without one, a file `recover` in dataDir decides',
   )
 }
 
