@@ -164,3 +164,21 @@ test('a copy from a clock that was behind neither expires nor replaces the chain
   const target: Target = { kind: 'time', timeMs: 150 }
   equal(chainsTo(windowOf(all, target), target)[0]?.copy.zxid, 1n)
 })
+
+test('a clock that was behind hides neither an idle chain nor the timeline before a gap', () => {
+  const target: Target = { kind: 'time', timeMs: 150 }
+  const idle = catalog(copy(1, 100), copy(1, 200), segment(1, 2, 10), copy(2, 11))
+  equal(chainsTo(windowOf(idle, target), target)[0]?.copy.zxid, 1n)
+  deepEqual(
+    expiryOf(
+      idle,
+      idle.timelines[0]!,
+      () => 50,
+      () => true,
+    ).rounds.flat(),
+    [],
+  )
+  const header = { cause: 'first', began: '', ensemble: '0x10' } as const
+  const gap = described({ [A]: header, [B]: header }, OLD, copy(9, 10, B), segment(9, 10, 300, B))
+  throws(() => windowOf(gap, target), /several timelines hold/)
+})

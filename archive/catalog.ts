@@ -118,7 +118,7 @@ function reachMs(named: Named, found: Found): number {
 
 /**
  * The time for which each copy stands. Its name may have that of a clock that was behind. But it is
- * not older than a segment before it, by both the leader's clock and the store's.
+ * not older than a segment or a copy before it, by both that one's name and the store's clock.
  */
 function momentsOf(
   copies: readonly Copy[],
@@ -127,14 +127,15 @@ function momentsOf(
 ): Window['momentMs'] {
   const earliest = new Map<Zxid, number>()
   let [next, latestMs] = [0, 0]
+  const pass = (each: Copy | Segment): void => {
+    latestMs = Math.max(latestMs, Math.min(each.timeMs, found.get(each)?.writtenMs || each.timeMs))
+  }
   for (const copy of copies) {
     for (let each = segments[next]; each && each.last <= copy.zxid; each = segments[++next]) {
-      latestMs = Math.max(
-        latestMs,
-        Math.min(each.timeMs, found.get(each)?.writtenMs || each.timeMs),
-      )
+      pass(each)
     }
-    earliest.set(copy.zxid, latestMs)
+    if (!earliest.has(copy.zxid)) earliest.set(copy.zxid, latestMs)
+    pass(copy)
   }
   return copy => Math.max(copy.timeMs, earliest.get(copy.zxid) ?? 0)
 }

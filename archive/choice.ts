@@ -89,7 +89,10 @@ export function windowOf(catalog: Catalog, target: Target, choice: Choice = {}):
     ({ history, windows }) => history === (named ?? history) && windows.some(isHolding),
   )
   const what = targetText(target)
-  if (new Set(holders.map(({ history }) => history)).size > 1) {
+  // Both sides of a gap hold one time only if a clock was wrong.
+  const isAcrossGap =
+    target.kind === 'time' && holders.some(a => holders.some(b => a.end < b.start))
+  if (isAcrossGap || new Set(holders.map(({ history }) => history)).size > 1) {
     throw question(`several timelines hold ${what}`, holders)
   }
   const found = holders.at(-1)?.windows.findLast(isHolding)

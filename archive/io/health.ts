@@ -128,13 +128,13 @@ export class Health {
     return { verifiedMs: Date.now(), olderDamage }
   }
 
-  #soundMs(catalog: Catalog, { copies, segments }: Window): readonly number[] {
+  #soundMs(catalog: Catalog, { copies, momentMs, segments }: Window): readonly number[] {
     const isFaulty = (named: Named): boolean => listedFault(catalog, named) !== undefined
     const soundFrom = segments.findLast(isFaulty)?.last ?? 0n
     const isDamaged = (copy: Copy): boolean =>
       copy.zxid < soundFrom || this.#damaged.has(keyOf(copy)) || [copy, dataOf(copy)].some(isFaulty)
     const sound = copies.slice(copies.slice(0, -1).findLastIndex(isDamaged) + 1)
-    return sound.map(({ timeMs }) => timeMs)
+    return sound.map(momentMs)
   }
 }
 
