@@ -393,7 +393,7 @@ export class Server {
       network: network(quorum, {
         newDatabase: recovery.newDatabase,
         backlogBytes: () => this.pipeline.memory.backlogMaxBytes,
-        isLogBehind: () => (this.#log?.pendingBytes ?? 0) > this.pipeline.memory.unwrittenMaxBytes,
+        isLogBehind: () => this.#isLogBehind(),
       }),
       metrics: this.metrics,
       onServe: role => {
@@ -413,6 +413,12 @@ export class Server {
       isLowOnSpace: () => this.#housekeeping.space.isShort,
       onSnapshotTurn: () => timers.soon(() => this.snapshots.startIfOwed()),
     })
+  }
+
+  #isLogBehind(): boolean {
+    const { backlogMaxBytes, unwrittenMaxBytes } = this.pipeline.memory
+    if ((this.ensemble?.waitingBytes ?? 0) > backlogMaxBytes) return true
+    return (this.#log?.pendingBytes ?? 0) > unwrittenMaxBytes
   }
 
   #connectEnsemble(recovery: RecoveryOptions, member: MemberDisk): void {

@@ -38,13 +38,14 @@ function entries(from: number, to: number): Entry[] {
 /**
  * Duties over an empty disk. Events that `changes` does not replace must not happen, or do nothing.
  */
-async function dutiesOver(
+async function tasksOver(
   disk: MemoryDisk,
   changes: Partial<DiskTaskEvents>,
   options: {
     database?: Database
     timers?: Timers
     writeNextConfig?: () => Promise<void>
+    bufferBytes?: number
     reclaimSpace?: () => Promise<boolean>
   } = {},
 ): Promise<DiskTasks> {
@@ -105,7 +106,7 @@ async function dutiesOver(
       writeNextConfig: options.writeNextConfig ?? (() => Promise.resolve()),
       ...(options.reclaimSpace === undefined ? {} : { reclaimSpace: options.reclaimSpace }),
       events,
-      bufferBytes: 64 << 20,
+      bufferBytes: options.bufferBytes ?? 64 << 20,
       storage: { commitLogCount: 500, snapshotSizeFactor: 0.33 },
     },
     {
@@ -142,7 +143,7 @@ async function behindHistory(isRun: boolean): Promise<void> {
     persisted: token => seen.push(`persisted ${token} at ${durable & 0xffffn}`),
     failed: error => finished.reject(error),
   }
-  const tasks = await dutiesOver(disk, events, { timers: { ...promptTimers, soon } })
+  const tasks = await tasksOver(disk, events, { timers: { ...promptTimers, soon } })
   const history = { step: 'append', entries: entries(1, 4500) } as const
   tasks.persist(7, [history, { step: 'currentEpoch', epoch: 1 }], [])
   tasks.append({ do: 'append', entries: entries(4501, 4503), ackTo: 3, isRun })
@@ -157,11 +158,29 @@ async function behindHistory(isRun: boolean): Promise<void> {
   assert.equal((await recover(recoveryOptions(disk))).lastZxid, makeZxid(1, 4503))
 }
 
+test('a history and the entries behind it go to the log in bounded batches', async () => {
+  const batches: number[] = []
+  let last = makeZxid(1, 0)
+  const durable = (upTo: Zxid): void => {
+    batches.push(Number(upTo - last))
+    last = upTo
+  }
+  const timers = { ...promptTimers, soon: (callback: () => void) => void setImmediate(callback) }
+  const tasks = await tasksOver(new MemoryDisk(), { durable }, { timers, bufferBytes: 2000 })
+  tasks.persist(7, [{ step: 'append', entries: entries(1, 200) }], [])
+  for (const entry of entries(201, 400))
+    tasks.append({ do: 'append', entries: [entry], ackTo: 3, isRun: false })
+  assert.ok(tasks.waitingBytes > 200 * 32)
+  await tasks.stop()
+  assert.deepEqual([last, tasks.waitingBytes], [makeZxid(1, 400), 0])
+  assert.ok(Math.max(...batches) < 30, batches.join())
+})
+
 test('after a refused truncation, nothing is written until the role ends', async () => {
   const disk = new MemoryDisk()
   const seen: string[] = []
   const finished = Promise.withResolvers<DurableState>()
-  const tasks = await dutiesOver(disk, {
+  const tasks = await tasksOver(disk, {
     notTruncated: token => seen.push(`refused ${token}`),
     persisted: token => seen.push(`persisted ${token}`),
     durable: upTo => seen.push(`durable ${hex(upTo)}`),
@@ -192,7 +211,7 @@ test('after a refused truncation, nothing is written until the role ends', async
 test('a snapshot waits for transactions that are queued behind another disk duty', async () => {
   const held = Promise.withResolvers<void>()
   const seen: string[] = []
-  const tasks = await dutiesOver(
+  const tasks = await tasksOver(
     new MemoryDisk(),
     { durable: upTo => seen.push(`durable ${hex(upTo)}`) },
     { writeNextConfig: () => held.promise },
@@ -223,7 +242,7 @@ test('entries that are committed already are written without haste', async () =>
   const durable = (_: Zxid, acks: readonly Ack[]): void =>
     void acked.push(...acks.map(at => at.zxid))
   const timers = { ...promptTimers, after }
-  const tasks = await dutiesOver(disk, { durable }, { database, timers })
+  const tasks = await tasksOver(disk, { durable }, { database, timers })
   const append = async (counter: number, isCommitted: boolean): Promise<void> => {
     tasks.append({ do: 'append', entries: entries(counter, counter), ackTo: 3, isRun: false })
     if (isCommitted) database.lastZxid = makeZxid(1, counter)
@@ -244,7 +263,7 @@ const THREE = parseMembership(
 
 test('a reconfig whose configuration cannot be stored is not logged, and the member stops', async () => {
   const failed = Promise.withResolvers<StorageError>()
-  const tasks = await dutiesOver(
+  const tasks = await tasksOver(
     new MemoryDisk(),
     {
       persisted: () => assert.fail('nothing is acknowledged'),
@@ -261,7 +280,7 @@ test('a reconfig whose configuration cannot be stored is not logged, and the mem
 test('a configuration that finds no disk space waits for it, as the log does', async () => {
   const persisted = Promise.withResolvers<number>()
   let isFull = true
-  const tasks = await dutiesOver(
+  const tasks = await tasksOver(
     new MemoryDisk(),
     { persisted: persisted.resolve },
     {
@@ -283,7 +302,7 @@ test('an epoch that cannot be written is a storage failure, and nothing is writt
   const disk = new MemoryDisk()
   disk.broken.add('/data/version-2/acceptedEpoch.tmp')
   const failed = Promise.withResolvers<StorageError>()
-  const tasks = await dutiesOver(disk, {
+  const tasks = await tasksOver(disk, {
     persisted: () => assert.fail('nothing is acknowledged'),
     failed: failed.resolve,
   })
@@ -315,7 +334,7 @@ for (const isHistory of [false, true]) {
   test(`an epoch is written, and reported as persisted, once ${what} is on disk`, async () => {
     const disk = new MemoryDisk()
     const persisted = Promise.withResolvers<number>()
-    const tasks = await dutiesOver(disk, { persisted: token => persisted.resolve(token) })
+    const tasks = await tasksOver(disk, { persisted: token => persisted.resolve(token) })
     let isPersisted = false
     void persisted.promise.then(() => {
       isPersisted = true
@@ -340,7 +359,7 @@ for (const isHistory of [false, true]) {
 test('a received snapshot replaces a longer log', async () => {
   const disk = new MemoryDisk()
   const persisted = Promise.withResolvers<number>()
-  const tasks = await dutiesOver(disk, { persisted: token => persisted.resolve(token) })
+  const tasks = await tasksOver(disk, { persisted: token => persisted.resolve(token) })
   tasks.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
   const staged = newDatabase()
   for (let i = 1; i <= 3; i++) staged.apply(createTxn(i, `/leaders${i}`))
@@ -356,7 +375,7 @@ test('a received snapshot replaces a longer log', async () => {
 test('the last commit is recorded once it is durable, and reported when the role ends', async () => {
   const disk = new MemoryDisk()
   const settled = Promise.withResolvers<DurableState>()
-  const tasks = await dutiesOver(disk, { settled: (_, state) => settled.resolve(state) })
+  const tasks = await tasksOver(disk, { settled: (_, state) => settled.resolve(state) })
   tasks.persist(1, [{ step: 'ensembleId', id: 0xabcn }], [])
   await settle()
   disk.hold()
@@ -385,7 +404,7 @@ test('the last commit is recorded once it is durable, and reported when the role
 test('the recorded commit is never after the end of a truncated log', async () => {
   const disk = new MemoryDisk()
   const done: PromiseWithResolvers<void>[] = [1, 2, 3].map(() => Promise.withResolvers())
-  const tasks = await dutiesOver(disk, { persisted: token => done[token]?.resolve() })
+  const tasks = await tasksOver(disk, { persisted: token => done[token]?.resolve() })
   const noted = async (): Promise<bigint | undefined> =>
     (await DiskRecords.load(disk, '/data/version-2', new RecordingLog())).committed
   tasks.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
@@ -402,7 +421,7 @@ test('the recorded commit is never after the end of a truncated log', async () =
 test('transactions are set aside before a truncation, and later ones go to another file', async () => {
   const disk = new MemoryDisk()
   const persisted = Promise.withResolvers<number>()
-  const tasks = await dutiesOver(disk, { persisted: token => persisted.resolve(token) })
+  const tasks = await tasksOver(disk, { persisted: token => persisted.resolve(token) })
   tasks.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
   const cut = makeZxid(1, 3)
   tasks.persist(
@@ -424,7 +443,7 @@ test('transactions are set aside before a truncation, and later ones go to anoth
 test('a member without disk space to set data aside stops before the truncation', async () => {
   const disk = new MemoryDisk()
   const failed = Promise.withResolvers<StorageError>()
-  const tasks = await dutiesOver(disk, { failed: failed.resolve })
+  const tasks = await tasksOver(disk, { failed: failed.resolve })
   tasks.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
   tasks.flush()
   await settle()
@@ -443,7 +462,7 @@ for (const step of ['append', 'currentEpoch'] as const) {
     const lost = await DiskRecords.load(disk, '/data/version-2', new RecordingLog())
     await lost.lose('a hole')
     const done = [0, 1].map(() => Promise.withResolvers<void>())
-    const tasks = await dutiesOver(disk, { persisted: token => done[token]?.resolve() })
+    const tasks = await tasksOver(disk, { persisted: token => done[token]?.resolve() })
     tasks.persist(0, [{ step: 'acceptedEpoch', epoch: 2 }], [])
     await done[0]?.promise
     assert.equal(await isIncomplete(), true)

@@ -109,6 +109,7 @@ export class DiskTasks {
   readonly #acks: Ring<Ack> = new Ring()
   readonly #tasks: Ring<Task> = new Ring()
   #isBusy = false
+  #waitingBytes = 0
   #whenDurable: (() => void) | undefined = undefined
   /** Snapshots that wait for the log to become durable. */
   #awaited: Awaited[] = []
@@ -141,9 +142,25 @@ export class DiskTasks {
     })
   }
 
+  /** Of the entries that wait behind other tasks, such as the installation of a snapshot. */
+  get waitingBytes(): number {
+    return this.#waitingBytes
+  }
+
+  /** The log copies entries into a buffer that doubles, so a backlog must go there in parts. */
+  get #isBatchFull(): boolean {
+    return (this.#log?.pendingBytes ?? 0) > this.#options.bufferBytes / 2
+  }
+
   append({ entries, ackTo, isRun }: Extract<Effect, { do: 'append' }>): void {
     if (this.#isBusy) {
-      this.#enqueue(async () => this.#appendNow(entries, ackTo, isRun))
+      const sizeBytes = entries.reduce((sum, { bytes }) => sum + bytes.length, 0)
+      this.#waitingBytes += sizeBytes
+      this.#enqueue(async () => {
+        this.#waitingBytes -= sizeBytes
+        this.#appendNow(entries, ackTo, isRun)
+        if (this.#isBatchFull) await this.#allDurable()
+      })
       return
     }
     this.#appendNow(entries, ackTo, isRun)
@@ -409,8 +426,9 @@ export class DiskTasks {
 
   /** Appends a long history in slices, so that other work gets its turn in between. */
   async #appendMany(entries: readonly Entry[]): Promise<void> {
-    for (let at = 0; at < entries.length; at += APPEND_SLICE_COUNT) {
-      this.#appendNow(entries.slice(at, at + APPEND_SLICE_COUNT), undefined, false)
+    for (const slice of slicesOf(entries, this.#options.bufferBytes / 4)) {
+      this.#appendNow(slice, undefined, false)
+      if (this.#isBatchFull) await this.#allDurable()
       this.#options.events.persisting()
       const { timers } = this.#options.recovery
       await new Promise<void>(resolve => timers.soon(resolve))
@@ -480,5 +498,16 @@ export class DiskTasks {
     if (database === this.#database) return
     this.#database = database
     this.#options.events.useDatabase(database)
+  }
+}
+
+function* slicesOf(entries: readonly Entry[], mostBytes: number): Generator<readonly Entry[]> {
+  let [start, sizeBytes] = [0, 0]
+  for (let end = 1; end <= entries.length; end++) {
+    sizeBytes += entries[end - 1]!.bytes.length
+    if (end < entries.length && end - start < APPEND_SLICE_COUNT && sizeBytes < mostBytes) continue
+    yield entries.slice(start, end)
+    start = end
+    sizeBytes = 0
   }
 }

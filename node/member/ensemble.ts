@@ -434,6 +434,11 @@ export class Ensemble implements Proposals, EnsemblePort, NetworkEvents, DiskTas
     this.#input({ on: 'logRead', token, slice })
   }
 
+  /** See `DiskTasks.waitingBytes`. */
+  get waitingBytes(): number {
+    return this.#disk.waitingBytes
+  }
+
   queuedBytes(link: LinkId): number | undefined {
     return this.#options.network.traffic(link)?.queuedBytes
   }
