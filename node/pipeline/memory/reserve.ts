@@ -8,7 +8,7 @@
  */
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import { parentLength } from '../../../lib/wire/path-bytes.ts'
-import { isWithin, QUOTA_PATH } from '../../../lib/wire/paths.ts'
+import { isWithin, parentOf, QUOTA_PATH } from '../../../lib/wire/paths.ts'
 import { OwnerKind } from '../../tree/owner.ts'
 import type { PendingChanges } from '../pending-changes.ts'
 import type { PendingNode } from '../pending-nodes.ts'
@@ -91,7 +91,14 @@ export class Reserve {
     nodes: readonly PendingNode[],
   ): boolean {
     if (nodes.length === 0) return true
-    if (account.unproven.size + nodes.length > UNPROVEN_MAX) return false
+    const isTooMany = account.unproven.size + nodes.length > UNPROVEN_MAX
+    // Otherwise many locks at once would each create half of their path, and none its ephemeral.
+    const continuesPath = ({ path }: PendingNode): boolean => {
+      const grant = this.#grants.get(parentOf(path))
+      if (grant === undefined || !account.unproven.has(grant)) return false
+      return changes.lookup(parentOf(path))?.childCount === 1
+    }
+    if (isTooMany && !nodes.every(continuesPath)) return false
     const isCrowded = nodes.some(({ view, start, length }) => {
       if (length === 0) return false
       const parent = changes.lookupBytes(view, start, parentLength(view, start, length))

@@ -56,6 +56,21 @@ test('a full tree refuses data, and nothing else', () => {
   member.checkRecovery()
 })
 
+test('locks that have each created half of their path can complete it', () => {
+  const { client } = fullMember()
+  const empty = new Uint8Array(0)
+  assert.equal(
+    successes(client, i => client.create(`/x${i}`, empty)),
+    16,
+  )
+  assert.equal(
+    successes(client, i => client.create(`/x0/lock${i}`, empty)),
+    1,
+  )
+  assert.equal(errorOf(client, client.create('/x0/lock0/n', empty, ephemeralSequential)), ok)
+  assert.equal(errorOf(client, client.create('/x16', empty)), ok)
+})
+
 test('writes in flight count before they are applied', () => {
   const member = new TestMember({ config: SMALL })
   const client = member.connect()
