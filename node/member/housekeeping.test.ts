@@ -35,7 +35,10 @@ class Scene {
       this.#every.push({ ms, callback })
       return { cancel: () => undefined }
     }
-    const snapshots = { remove: (work: () => unknown) => work() } as unknown as SnapshotKeeper
+    const snapshots = {
+      checkSize: () => {},
+      remove: (work: () => unknown) => work(),
+    } as unknown as SnapshotKeeper
     this.housekeeping = new Housekeeping(
       this.member.pipeline,
       snapshots,

@@ -157,6 +157,7 @@ export class Housekeeping {
 
   #checkMemory(): void {
     this.memory.check()
+    this.#snapshots.checkSize()
     // A snapshot may have kept the last turn from compacting.
     this.#pipeline.compactIfDue()
   }

@@ -247,3 +247,22 @@ test('a snapshot on request begins again rather than copy a large deletion', asy
     assert.equal(counterOf((await taking).zxid), expected)
   }
 })
+
+test('one snapshot follows a large deletion when it has ended', async () => {
+  const [disk, database] = [new MemoryDisk(), newDatabase()]
+  await disk.makeDir()
+  const keeper = keeperOver(disk, database)
+  const begins = (): boolean => {
+    keeper.checkSize()
+    return keeper.isWriting
+  }
+  for (let i = 1; i <= 40; i++) database.apply(createTxn(i, `/n${i}`, new Uint8Array(1_000_000)))
+  for (let i = 1; i <= 40; i++) {
+    assert.equal(begins(), false)
+    const body = { type: OpCode.delete, path: `/n${i}` } as const
+    database.apply({ ...createTxn(40 + i, body.path), body })
+  }
+  assert.deepEqual([begins(), begins()], [false, true])
+  while (keeper.isWriting) await settle()
+  assert.equal(begins(), false)
+})

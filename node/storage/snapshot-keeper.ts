@@ -20,6 +20,10 @@ const TURN_FROM_BYTES: number = 8 << 20
 /** A member whose snapshot hangs must not keep the others from theirs. */
 const TURN_WAIT_MAX_MS = 600_000
 
+/** A snapshot is owed when the tree has lost this part of its size, and at least these bytes. */
+const SHRUNK_PART: number = 1 / 4
+const SHRUNK_BYTES: number = 32 << 20
+
 /** For a snapshot on request, while much data changes. */
 const ATTEMPTS_MAX = 3
 
@@ -105,6 +109,8 @@ export class SnapshotKeeper {
   #share: number
   /** Entries since `#last` was begun, including those that the last start replayed. */
   #txnsSinceLast: number
+  /** The size of the tree at the last `checkSize`, and the largest since a snapshot began. */
+  readonly #treeBytes = { last: 0, most: 0 }
 
   constructor(options: SnapshotKeeperOptions) {
     this.#options = options
@@ -162,6 +168,20 @@ export class SnapshotKeeper {
       return
     }
     this.#isDue = true
+    this.startIfOwed()
+  }
+
+  /**
+   * Call this regularly. A start replays the log through the largest tree since the last snapshot.
+   * So the memory limit could not be lowered after a large deletion, unless a snapshot follows it.
+   */
+  checkSize(): void {
+    const { isStandIn, tree } = this.#options.database()
+    const [bytes, { last, most }] = [tree.footprintBytes, this.#treeBytes]
+    Object.assign(this.#treeBytes, { last: bytes, most: isStandIn ? 0 : Math.max(most, bytes) })
+    const hasShrunk = most - bytes >= Math.max(SHRUNK_BYTES, most * SHRUNK_PART)
+    if (!hasShrunk || bytes < last || this.#isQuiet) return
+    this.#isOwed = true
     this.startIfOwed()
   }
 
@@ -279,6 +299,7 @@ export class SnapshotKeeper {
     this.#isDue = false
     this.#waitsSinceMs = undefined
     this.#loggedBytes = 0
+    this.#treeBytes.most = database.tree.footprintBytes
     this.#share = this.#drawShare()
     const covered = this.#txnsSinceLast
     const startedMs = clock.monotonicMs()
