@@ -53,10 +53,20 @@ export async function undo(
   { overwrites, prunes, isDry, stepsMax, show }: UndoOptions,
 ): Promise<Result> {
   const { top, ephemerals, hints } = past
-  const found = await withParentCounter(world, await planOf(world, past.znodes), past)
-  const { states } = found
-  const different = pathsWith(found, 'otherData', 'otherAcl', 'otherBoth')
-  const reused = await reusedNames(world, overwrites ? [] : different, past.zxid)
+  const whole = await planOf(world, past.znodes)
+  const { states } = whole
+  const different = pathsWith(whole, 'otherData', 'otherAcl', 'otherBoth')
+  const reused = withDescendants(
+    whole,
+    await reusedNames(world, overwrites ? [] : different, past.zxid),
+  )
+  const orphans = new Set([...reused].filter(path => reused.has(parentOf(path))))
+  const znodes = without(past.znodes, orphans)
+  const found = await withParentCounter(
+    world,
+    orphans.size === 0 ? whole : await planOf(world, znodes),
+    past,
+  )
   const newer = states.get(top) === 'missing' ? [] : await newerZnodes(world, top, states)
   if (found.parents.length > 0) {
     throw new CommandError(
@@ -99,7 +109,7 @@ export async function undo(
     if (created + changed + deleted > 0) {
       await world.confirm(`Create ${created}, change ${changed} and delete ${deleted} znodes?`)
     }
-    const taken = await writeBesideClients(world, found, past.znodes, {
+    const taken = await writeBesideClients(world, found, znodes, {
       overwrites,
       isDry,
       stepsMax,
@@ -140,6 +150,19 @@ async function reusedNames(
   const numbered = paths.filter(isNumbered)
   const stats = await mapMany(numbered, path => zk.exists(path))
   return new Set(numbered.filter((_, i) => (stats[i]?.czxid ?? 0n) > zxid))
+}
+
+/** The children of an earlier znode must not appear below a new one with its name. */
+function withDescendants({ states }: Plan, tops: ReadonlySet<string>): ReadonlySet<string> {
+  const paths = new Set(tops)
+  for (const path of states.keys()) if (paths.has(parentOf(path))) paths.add(path)
+  return paths
+}
+
+function without(source: Source, paths: ReadonlySet<string>): Source {
+  return async function* () {
+    for await (const batch of source()) yield batch.filter(({ path }) => !paths.has(path))
+  }
 }
 
 interface Newer {

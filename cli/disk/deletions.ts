@@ -58,6 +58,8 @@ export async function findDeletions(
   // An archive may hold weeks, and most mistakes are minutes old.
   for (const sinceMs of [nowMs - HOUR_MS, nowMs - 24 * HOUR_MS]) {
     const found = await search(sinceMs)
+    // A clock that was behind hides the transactions after a gap from such a search.
+    if (found.gaps.length > 0) break
     // A series near the beginning of what was read may have begun earlier.
     if (found.ofTop !== undefined && found.ofTop.firstMs - SERIES_PAUSE_MS >= sinceMs) return found
   }

@@ -64,7 +64,7 @@ export async function lastDeletion(
     if (oldest === undefined) return []
     const lines = lastLines(series.map(line))
     const cost =
-      'That is the state before the first one, without the later writes that `blame` shows.'
+      'That is the state before the first one, without znodes and values written since. To undo a later one, name its zxid.'
     return [[title, ...lines, `To undo all of them: ${undoing(oldest)}`, cost].join('\n')]
   }
   const known = ofTop && `To undo the one of ${timeText(ofTop.firstMs)}: ${undoing(ofTop)}`

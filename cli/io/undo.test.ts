@@ -188,6 +188,16 @@ test('a repeated undo gives its ACL to a parent that the first run has left unfi
   deepEqual((await client.getAcl('/p')).acl, [{ scheme: 'world', id: 'anyone', perms: 9 }])
 })
 
+test('a new sequential znode does not get the children of an earlier one', async () => {
+  await using stage = new Stage()
+  const { live, past } = await scene(stage)
+  const job = '/jobs/j0000000000'
+  await live('create /jobs', 'create -s /jobs/j old', `create ${job}/done`, 'deleteall /jobs')
+  await live('create /jobs', 'create -s /jobs/j new')
+  deepEqual(JSON.parse((await past('undo /jobs --json')).out).taken, [job, `${job}/done`])
+  equal((await live(`ls ${job}`)).out, '[]\n')
+})
+
 test('ephemeral znodes of then and of now are named, and stop nothing', async () => {
   await using stage = new Stage()
   const { client, live, past } = await scene(stage)
