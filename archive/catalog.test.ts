@@ -182,3 +182,21 @@ test('a clock that was behind hides neither an idle chain nor the timeline befor
   const gap = described({ [A]: header, [B]: header }, OLD, copy(9, 10, B), segment(9, 10, 300, B))
   throws(() => windowOf(gap, target), /several timelines hold/)
 })
+
+test('nothing expires that the store has taken within the window', () => {
+  const listed = [...OLD, ...copy(5, 300)].map(each => ({
+    key: keyOf(each),
+    bytes: 1,
+    writtenMs: 9000,
+    isCold: false,
+  }))
+  const all = catalogOf('s3://b', listed, new Map())
+  const expired = (sinceMs: number) =>
+    expiryOf(
+      all,
+      all.timelines[0]!,
+      () => sinceMs,
+      () => true,
+    ).rounds.flat().length
+  deepEqual([expired(8000), expired(9000)], [0, 3])
+})

@@ -72,17 +72,16 @@ export function expiryOf(
   isSound: (copy: Copy) => boolean,
 ): Expiry {
   const line = ownLine(catalog, own)
-  const candidates = line.flatMap(timeline => baseOf(timeline, since(timeline), isSound) ?? [])
+  const candidates = line.flatMap(
+    timeline => baseOf(catalog, timeline, since(timeline), isSound) ?? [],
+  )
   const bases = new Set<Base>()
   const expired = line.flatMap(timeline => {
     const sinceMs = since(timeline)
     const isOver = timeline !== own && timeline.untilMs < sinceMs
     const successor = candidates.findLast(
       ({ timeline: later, copy }) =>
-        isOver &&
-        succeeds(later, timeline) &&
-        writtenMs(catalog, copy) <= since(later) &&
-        beganMs(catalog, copy) <= sinceMs,
+        isOver && succeeds(later, timeline) && beganMs(catalog, copy) <= sinceMs,
     )
     const base = successor ?? candidates.find(each => each.timeline === timeline)
     if (base === undefined) return []
@@ -119,15 +118,19 @@ function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
   return lineOf(timelines, own).filter(each => each === own || !shared.has(each))
 }
 
-/** The last sound copy that is older than the window. */
+/** The last sound copy that is older than the window, also by the store's clock. */
 function baseOf(
+  catalog: Catalog,
   timeline: Timeline,
   sinceMs: number,
   isSound: (copy: Copy) => boolean,
 ): Base | undefined {
   return timeline.windows
     .flatMap(window => window.copies.map(copy => ({ timeline, window, copy })))
-    .findLast(({ window, copy }) => window.momentMs(copy) <= sinceMs && isSound(copy))
+    .findLast(
+      ({ window, copy }) =>
+        Math.max(window.momentMs(copy), writtenMs(catalog, copy)) <= sinceMs && isSound(copy),
+    )
 }
 
 function objectsBefore({ timeline: { objects }, copy }: Base, sinceMs: number): readonly Named[] {
