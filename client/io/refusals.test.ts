@@ -136,6 +136,21 @@ void test('an Ephemeral, a cache and follow outlast refused watches', async t =>
   await until('the znode is back', async () => (await cache).get('/e')?.text === 'up')
 })
 
+void test('a session without watches gets its turn in a line, and notices a lost hold', async t => {
+  const zk = await client(t)
+  for (let i = 0; i < 10; i++) await zk.exists(`/w${i}`, { watch: () => {} })
+  for (const places of [1, 2]) {
+    const acquire = () => within(new Semaphore(zk, `/s${places}`, places).acquire(), 'a lease')
+    const holds = await Promise.all(Array.from({ length: places }, acquire))
+    const next = acquire()
+    const own = () => zk.getEphemerals(`/s${places}`)
+    await until('it stands in line', async () => (await own()).length > places)
+    await zk.delete(holds[0]!.path)
+    await within(holds[0]!.ended, 'the loss')
+    assert.ok((await next).isCertain)
+  }
+})
+
 void test('an Ephemeral comes back after a full quota, of which a new one is told', async t => {
   const zk = await client(t)
   await Ephemeral.open(zk, '/e')

@@ -1,6 +1,7 @@
 /** What a lock or a won election gives: a znode that exists as long as its owner has it. */
 import type { Signal } from '../ask.ts'
 import type { ZkClient } from '../client.ts'
+import { isWatchRefusal } from '../errors.ts'
 import { hasCode, orAbort, persist } from '../persist.ts'
 import type { WatchEvent } from '../watches.ts'
 import type { Created } from '../znodes.ts'
@@ -113,17 +114,28 @@ export class Hold {
     this.#aborter.abort(new LostHoldError(this.path, reason))
   }
 
-  /** Watches the znode, because an administrator may delete it. */
-  async #watch(): Promise<void> {
+  /**
+   * Watches the znode, because an administrator may delete it. If the watch is refused, it polls:
+   * to wait for it would block all other clients in the line.
+   */
+  async #watch(refusals: number = 0): Promise<void> {
+    const [zk, { signal }] = [this.#zk, this.#over]
     const watch = ({ type }: WatchEvent): void => {
       if (type === 'deleted') this.#lose(DELETED)
       // The signal has the reason of an error.
       else if (this.#removal === undefined) this.#watch().catch(() => {})
     }
+    const poll = async (error: unknown): Promise<void> => {
+      if (!isWatchRefusal(error)) throw error
+      await zk.getData(this.path)
+      zk.backOff(refusals + 1, { signal })
+        .then(() => this.#watch(refusals + 1))
+        .catch(() => {})
+    }
     try {
-      await persist(this.#zk, () => this.#zk.getData(this.path, { watch }), this.#over.signal)
+      await persist(zk, () => zk.getData(this.path, { watch }).catch(poll), signal)
     } catch (error) {
-      if (error === this.#over.signal.reason) return
+      if (error === signal.reason) return
       const isGone = hasCode(error, 'noNode')
       this.#lose(isGone ? DELETED : String(error))
       if (!isGone) throw error

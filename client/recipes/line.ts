@@ -2,6 +2,7 @@
 import type { Signal } from '../ask.ts'
 import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
+import { isWatchRefusal } from '../errors.ts'
 import type { Watched } from '../options.ts'
 import { orAbort } from '../persist.ts'
 import type { Created, Data } from '../znodes.ts'
@@ -84,26 +85,33 @@ export class Line {
     const { places = 1 } = this.#rules
     const name = own.path.slice(own.path.lastIndexOf('/') + 1)
     /** Undefined if the own znode is gone, or about to go with its session. */
-    const rivalsBefore = async (watched: Watched): Promise<readonly string[] | undefined> => {
-      const children = await childrenOf(zk, this.path, watched)
+    const rivalsBefore = (children: readonly string[]): readonly string[] | undefined => {
       if (!children.includes(name) || own.stat.ephemeralOwner !== zk.session?.id) return undefined
       return this.inOrder(children).filter(rival => numberOf(rival) < numberOf(name))
     }
+    let refusals = 0
+    /** Without a watch this client must still notice its turn, or it would block the next ones. */
+    const poll = async (error: unknown): Promise<boolean> => {
+      if (!isWatchRefusal(error)) throw error
+      await zk.backOff(++refusals, { signal })
+      return true
+    }
     for (;;) {
-      const before = await rivalsBefore({ signal })
+      const before = rivalsBefore(await childrenOf(zk, this.path, { signal }))
       if (before === undefined || signal?.aborted === true) return 'gone'
       if (before.length < places) return 'first'
       if (!waits) return 'behind'
       if (places > 1) {
         // Any of the clients before it may leave first.
-        const isDue = async (watched: Watched): Promise<boolean> => {
-          return ((await rivalsBefore(watched))?.length ?? 0) < places
+        const isDue = async ({ watch }: Watched): Promise<boolean> => {
+          const { children } = await zk.getChildren(this.path, { watch })
+          return (rivalsBefore(children)?.length ?? 0) < places
         }
-        await untilEvent(zk, this.path, isDue, signal)
+        await untilEvent(zk, this.path, watched => isDue(watched).catch(poll), signal)
       } else {
         // Each client watches only the one before it, so that a release wakes few clients.
         const last = childOf(this.path, before.at(-1)!)
-        await untilEvent(zk, last, ({ watch }) => zk.getData(last, { watch }), signal)
+        await untilEvent(zk, last, ({ watch }) => zk.getData(last, { watch }).catch(poll), signal)
       }
     }
   }
