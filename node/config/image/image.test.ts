@@ -88,6 +88,8 @@ test('a mounted zoo.cfg wins over variables, but turns no protection off', () =>
   match(warnings.join('\n'), /not looked at: ZOO_PORT_NUMBER$/m)
   throws(() => mounted(QUORUM_AUTH), /ZOO_ENABLE_QUORUM_AUTH would have no effect/)
   throws(() => mounted(QUORUM_AUTH, 'quorum.auth.enableSasl=true'), /serverRequireSasl=true/)
+  const key = 'sessionRequireClientSASLAuth'
+  throws(() => mounted({ ...AUTH, [`ZOO_CFG_${key}`]: 'true' }, `${key}=false`), /SASLAuth=true/)
   throws(() => mounted({ ZOO_TLS_QUORUM_ENABLE: '1' }), /expected sslQuorum=true/)
 })
 

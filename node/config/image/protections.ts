@@ -26,7 +26,8 @@ const PROTECTIONS: readonly Protection[] = [
     ['quorum.auth.enableSasl', ...QUORUM_SASL_STEPS].map(key => `${key}=true`).join(', '),
     config =>
       config.quorum === undefined ||
-      (config.quorum.sasl.enabled && QUORUM_SASL_STEPS.every(key => isSet(config, key))),
+      (config.quorum.sasl.enabled &&
+        QUORUM_SASL_STEPS.every(key => configured(config, key) !== undefined)),
   ],
   [
     'ZOO_TLS_CLIENT_ENABLE',
@@ -62,16 +63,23 @@ export function checkProtections(
     if (isNeeded && clientAuth !== 'need') refuse(variable, 'no other clientAuth in zoo.cfg')
   }
   for (const [variable, value] of variables.environment) {
-    for (const key of keysSetBy(variable, value)) {
-      if (protectsAccess(key) && !isSet(config, key)) refuse(variable, `${key} in zoo.cfg`)
+    for (const [key = '', wanted] of linesOf(variable, value)) {
+      if (!protectsAccess(key)) continue
+      const found = configured(config, key)
+      if (found === undefined) refuse(variable, `${key} in zoo.cfg`)
+      else if (ON.test(wanted ?? '') && !ON.test(found))
+        refuse(variable, `${key}=${wanted} in zoo.cfg`)
     }
   }
 }
 
-function keysSetBy(variable: string, value: string): readonly string[] {
-  if (variable === 'ZOO_CFG_EXTRA') return value.split(/\s+/).map(line => line.split('=')[0]!)
+const ON = /^(true|need)\s*$/i
+
+/** The keys of zoo.cfg that a variable sets, each with its value. */
+function linesOf(variable: string, value: string): readonly (readonly string[])[] {
+  if (variable === 'ZOO_CFG_EXTRA') return value.split(/\s+/).map(line => line.split('='))
   const key = keyOfVariable(variable)
-  return key && value ? [key] : []
+  return key && value ? [[key, value]] : []
 }
 
 /** The name of the variable promises more than Bitnami's older images do. */
@@ -96,6 +104,6 @@ function protectsAccess(name: string): boolean {
   )
 }
 
-function isSet({ configText, properties }: Config, key: string): boolean {
-  return properties.has(`zookeeper.${key}`) || parseProperties(configText).entries.has(key)
+function configured({ configText, properties }: Config, key: string): string | undefined {
+  return parseProperties(configText).entries.get(key) ?? properties.get(`zookeeper.${key}`)
 }
