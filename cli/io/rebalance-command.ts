@@ -61,7 +61,9 @@ export async function rebalanceClients(
 
 function adviceFor(refusal: string): string {
   if (refusal.startsWith('Not auth')) return SUPER_USER
-  if (refusal.startsWith('Unknown command')) return 'its version lacks the command: upgrade it'
+  // Apache before 3.9 takes no POST.
+  if (/^(Unknown command|status 40[45])/.test(refusal))
+    return `its version lacks the command: upgrade it, or ${OTHERS}`
   return 'check that no other rebalancing runs, and try again'
 }
 
