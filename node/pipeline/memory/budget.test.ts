@@ -225,3 +225,14 @@ test('a large buffer with little output leads to a review, also while the gate i
     assert.equal(review.mock.callCount(), 1)
   }
 })
+
+test('the largest session keeps its watches if many smaller ones of another address leak', () => {
+  const { member, memory, review } = smallMember()
+  const steady = member.open('10.0.0.2')
+  steady.attach({ timeOut: 10_000 })
+  member.settle()
+  watch(steady, 20)
+  while (member.database.watches.heldBytes < memory.watchesMaxBytes) watch(member.connect(), 10)
+  review()
+  assert.equal(watch(steady, 25), 25)
+})

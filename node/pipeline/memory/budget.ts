@@ -16,6 +16,7 @@ import {
   descending,
   type Holder,
   Holding,
+  modestAddresses,
   sum,
 } from './holdings.ts'
 import { Offenders } from './offenders.ts'
@@ -77,6 +78,8 @@ export class MemoryBudget {
   /** Addresses with too many connections, and those with too many that have no session. */
   #crowded: ReadonlySet<string> = new Set()
   #flooding: ReadonlySet<string> = new Set()
+  /** A session from these may be the largest one, but many smaller ones are the cause. */
+  #modest: ReadonlySet<string> = new Set()
   #areSocketsLarge = false
 
   constructor(owner: Owner, ports: Ports) {
@@ -177,6 +180,7 @@ export class MemoryBudget {
   /** Whether the holder may set a new watch that needs this much. */
   admitsWatch(holder: Holder, bytes: number): boolean {
     if (this.#owner.database.watches.heldBytes < this.watchesMaxBytes) return true
+    if (this.#modest.has(holder.remote.address)) return true
     const heldBytes = holder.watchBytes() + bytes
     return heldBytes <= this.#smallBytes || heldBytes < this.#largestWatchBytes * AS_LARGE
   }
@@ -314,6 +318,8 @@ export class MemoryBudget {
     const withoutSession = all.filter(each => each.holder.sessionId === 0n)
     this.#crowded = addressesAbove(all, Math.max(this.#largestWatchBytes, this.#maxBytes / 4))
     this.#flooding = addressesAbove(withoutSession, this.#maxBytes / 16)
+    const hasManyWatches = this.#owner.database.watches.heldBytes >= this.watchesMaxBytes / 2
+    this.#modest = modestAddresses(hasManyWatches ? this.#holdings.values() : [])
     this.tree.leaveToClients(ofSmallBytes / REFUSED_PART)
   }
 }

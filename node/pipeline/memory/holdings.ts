@@ -113,6 +113,18 @@ export function addressesAbove(all: Iterable<Holding>, bytes: number): ReadonlyS
   return new Set(large.map(([address]) => address))
 }
 
+/** The addresses whose watches are small beside those of another address. */
+export function modestAddresses(all: Iterable<Holding>): ReadonlySet<string> {
+  const byAddress = [...Map.groupBy(all, each => each.holder.remote.address)]
+  const sums = byAddress.map(([address, own]) => ({
+    address,
+    bytes: sum(own, each => each.watchBytes),
+  }))
+  const mostBytes = sums.reduce((most, { bytes }) => Math.max(most, bytes), 0)
+  const modest = sums.filter(({ bytes }) => bytes * LARGE_WEIGHT < mostBytes)
+  return new Set(modest.map(({ address }) => address))
+}
+
 /** Without those of rank 0. */
 export function descending(all: readonly Holding[], rankOf: (each: Holding) => number): Holding[] {
   return all.filter(each => rankOf(each) > 0).sort((a, b) => rankOf(b) - rankOf(a))

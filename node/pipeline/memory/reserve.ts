@@ -25,6 +25,8 @@ const RULE_MAX_BYTES: number = 4 << 10
  * session may create this many before that.
  */
 const UNPROVEN_MAX = 16
+/** A session may create more while all are below this part: Curator starts its recipes at once. */
+const UNCOUNTED_PART: number = 1 / 8
 /** All unproven parents may take half of the reserve. Those with this many siblings, a quarter. */
 const CROWD = 1000
 
@@ -91,7 +93,13 @@ export class Reserve {
     nodes: readonly PendingNode[],
   ): boolean {
     if (nodes.length === 0) return true
-    const isTooMany = account.unproven.size + nodes.length > UNPROVEN_MAX
+    const isCrowded = nodes.some(({ view, start, length }) => {
+      if (length === 0) return false
+      const parent = changes.lookupBytes(view, start, parentLength(view, start, length))
+      return (parent?.childCount ?? 0) > CROWD
+    })
+    const isCounted = isCrowded || this.#unprovenBytes >= this.sizeBytes * UNCOUNTED_PART
+    const isTooMany = isCounted && account.unproven.size + nodes.length > UNPROVEN_MAX
     // Otherwise many locks at once would each create half of their path, and none its ephemeral.
     const continuesPath = ({ path }: PendingNode): boolean => {
       const grant = this.#grants.get(parentOf(path))
@@ -99,11 +107,6 @@ export class Reserve {
       return changes.lookup(parentOf(path))?.childCount === 1
     }
     if (isTooMany && !nodes.every(continuesPath)) return false
-    const isCrowded = nodes.some(({ view, start, length }) => {
-      if (length === 0) return false
-      const parent = changes.lookupBytes(view, start, parentLength(view, start, length))
-      return (parent?.childCount ?? 0) > CROWD
-    })
     return this.#unprovenBytes < this.sizeBytes / (isCrowded ? 4 : 2)
   }
 

@@ -57,8 +57,12 @@ test('a full tree refuses data, and nothing else', () => {
 })
 
 test('locks that have each created half of their path can complete it', () => {
-  const { client } = fullMember()
+  const { member, client } = fullMember()
   const empty = new Uint8Array(0)
+  for (let n = 0; n < 10; n++) {
+    const filler = member.connect()
+    successes(filler, i => filler.create(`/n0/${n}-${i}`))
+  }
   assert.equal(
     successes(client, i => client.create(`/x${i}`, empty)),
     16,
@@ -130,7 +134,7 @@ test('empty znodes without an ephemeral one cannot use up the reserve', () => {
     const filler = member.connect()
     return successes(filler, i => filler.create(`/n0/${n}-${i}`))
   })
-  assert.deepEqual([counts[0], counts.at(-1)], [16, 0])
+  assert.deepEqual([counts[0], counts[20], counts.at(-1)], [55, 16, 0])
   client.create('/lock')
   assert.equal(errorOf(client, client.create('/lock/a', null, ephemeral)), ok)
 })
