@@ -144,5 +144,7 @@ test('a shortage that the member reports is one problem, which names the holder'
   const monitor = { memory_used_bytes: 1, memory_refusal_bytes: 1 }
   assert.equal(ofMember(outlook, monitor, ensemble), '')
   assert.match(reportText(checkEnsemble(ensemble)), /0x7.*zk du.*that session.*1 problem/s)
+  const memory = { admin: 'zk1:8080', reason: '9 connections have lowered the limit of the tree' }
+  assert.equal(ofMember(outlook, {}, judge([{ ...SERVING, memory }])), '')
   assert.match(ofMember(outlook), /most watches \(0x7\)/)
 })

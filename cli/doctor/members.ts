@@ -46,6 +46,7 @@ const WATCHES_REMEDY =
 /** How a member reports these shortages. Its report names the cause, so it replaces our finding. */
 const FULL_TREE = 'the tree needs'
 const FULL_WATCHES = 'new watches are refused'
+const MANY_CLIENTS = 'have lowered the limit'
 
 /** `ownMaxBuffer`: the `jute.maxbuffer` that the user has set for clients. */
 export function serversOf(members: readonly Examined[], ownMaxBuffer: number | undefined): Servers {
@@ -119,6 +120,7 @@ export function checkEnsemble({
     const remedies = [
       ...(text.includes(FULL_TREE) ? [TREE_REMEDY] : []),
       ...(text.includes(FULL_WATCHES) ? [WATCHES_REMEDY] : []),
+      ...(text.includes(MANY_CLIENTS) ? ['Check the clients at that address.'] : []),
     ]
     const remedy =
       remedies.join(' ') ||
@@ -246,7 +248,8 @@ function checkMemory(
 }
 
 function checkWatchMemory({ outlook = {}, status }: Examined, name: string): Finding | undefined {
-  if (status.memory?.reason.includes(FULL_WATCHES) === true) return undefined
+  if ([FULL_WATCHES, MANY_CLIENTS].some(text => status.memory?.reason.includes(text)))
+    return undefined
   const usedBytes = Number(outlook['watches_bytes'])
   const maxBytes = Number(outlook['watches_max_bytes'])
   if (!(usedBytes > 0 && maxBytes > 0)) return undefined
