@@ -325,7 +325,7 @@ void test('a new counter or queue for each write leaves one znode, not one for e
   }
 })
 
-void test('writes wait while the server answers only reads', async () => {
+void test('writes back off while the server answers only reads', async () => {
   const real = await client()
   const path = '/quorum/counter'
   let [isReadOnly, attempts] = [false, 0]
@@ -342,9 +342,12 @@ void test('writes wait while the server answers only reads', async () => {
   const counter = new Counter(zk, path)
   await counter.add()
   isReadOnly = true
-  const added = counter.add()
+  const [added, beganMs] = [counter.add(), performance.now()]
   for (let i = 0; i < 20; i++) await real.sync()
-  assert.equal(attempts, 2)
+  assert.ok(
+    attempts >= 2 && attempts < 5 + (performance.now() - beganMs) / 50,
+    `${attempts} attempts`,
+  )
   isReadOnly = false
   server.disconnectClients()
   assert.equal(await added, 2)

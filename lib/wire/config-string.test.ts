@@ -74,7 +74,7 @@ test('an invalid server line is refused with key, value and the valid form', () 
     'h:1:2:boss',
     'h:1:2:observer:x',
     'h:1:2;a:b:3',
-    'h:1:2;3;4',
+    'h:1:2;3;4;5',
     'a:1:2:observer|b:3:4:participant',
     '2001:db8::1:2888:3888',
     '[2001:db8::1:2888:3888',
