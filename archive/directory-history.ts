@@ -1,10 +1,11 @@
 /** The history in the data directory of a member, ours or Apache's. No file is changed. */
 import { InvariantError } from '../lib/base/invariant.ts'
 import type { Log } from '../lib/base/ports.ts'
-import { counterOf, hex, NO_ZXID, type Zxid, zxid } from '../lib/wire/ids.ts'
+import { counterOf, epochOf, hex, NO_ZXID, type Zxid, zxid } from '../lib/wire/ids.ts'
 import { DIGEST_VERSION, type Txn } from '../lib/wire/records/txn.ts'
 import type { Compression, Disk } from '../node/storage/disk.ts'
 import { DiskRecords } from '../node/storage/disk-records.ts'
+import { EPOCH_FILES, readEpoch } from '../node/storage/epoch-files.ts'
 import { listLogs, listSnapshots, type SnapshotFile } from '../node/storage/file-names.ts'
 import { newestTrace } from '../node/storage/recovery.ts'
 import { borrowedSnapshotSource, damage } from '../node/storage/snapshot.ts'
@@ -95,12 +96,31 @@ export class DirectoryHistory implements History {
     if (committed === NO_ZXID && file !== undefined && newestLog <= file.zxid) {
       this.#of.warn(`no log follows ${file.path}: its member wrote no more, or a file is missing`)
     }
+    await this.#warnOfBadCopy(logged, committed !== NO_ZXID)
     const state = await this.#restore(NEWEST, scope)
     const { lastZxid } = state.database
     if (!isIncomplete && (committed <= lastZxid || counterOf(committed) === 0)) return state
     const known = isIncomplete ? 'has lost transactions' : `has committed ${hex(committed)}`
     const remedy = `use the files of another member, or accept the loss with --at ${hex(lastZxid)}`
     throw damaged(logs, `the log ends at ${hex(lastZxid)}, but the member ${known}; ${remedy}`)
+  }
+
+  /** A crash or a standalone run can leave the same signs, so they are no reason to refuse. */
+  async #warnOfBadCopy(logged: Zxid, hasCommit: boolean): Promise<void> {
+    const { disk, snapshots, logs, warn } = this.#of
+    const accepted = await readEpoch(disk, snapshots, EPOCH_FILES.accepted).catch(() => undefined)
+    if (accepted !== undefined && accepted < epochOf(logged)) {
+      warn(
+        `the log reaches ${hex(logged)}, but acceptedEpoch is ${accepted}: the files may be of two ensembles`,
+      )
+    }
+    if (hasCommit) return
+    const scan = scanLogs({ disk, dir: logs, from: logged, visit: () => true })
+    const torn = (await scan.catch(() => undefined))?.torn
+    if (torn)
+      warn(
+        `${torn.file.path} ends within a record: if the copy was cut off, later writes are missing`,
+      )
   }
 
   /** Snapshots have no time, so the log has to tell. */

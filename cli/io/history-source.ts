@@ -6,6 +6,7 @@ import { DirectoryHistory } from '../../archive/directory-history.ts'
 import type { History, State } from '../../archive/history.ts'
 import { ArchiveHistory } from '../../archive/io/archive-history.ts'
 import { isUrl, openStore } from '../../archive/io/open-store.ts'
+import { ROOT } from '../../archive/names.ts'
 import { parseDuration, parseTarget, type Target } from '../../archive/target.ts'
 import { shownName } from '../../lib/base/shown.ts'
 import { zlibCompression } from '../../node/io/disk/gzip.ts'
@@ -49,7 +50,9 @@ export async function openHistory(
   warn: (line: string) => void,
 ): Promise<History> {
   const snapshots = isUrl(location) ? undefined : dataIn(location)
-  if (snapshots === undefined) {
+  if (snapshots === undefined || existsSync(join(location, ROOT))) {
+    if (snapshots !== undefined)
+      warn(`${location} is read as an archive, without the files of a member in ${snapshots}`)
     return new ArchiveHistory(await openStore(location, process.env), choiceOf({ values }), warn)
   }
   const apart = values.get('logs')

@@ -1,6 +1,6 @@
 /** `blame`, `get --at`, `export --at`, `undo` and `restore`, as users type them. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { ArchiveError } from '../../archive/errors.ts'
@@ -163,6 +163,27 @@ test('restore reports no success after which a member would start empty', async 
   mkdirSync(data)
   writeFileSync(join(data, 'snapshot.0'), '')
   match((await run(line)).err, /data that no restore has written/)
+})
+
+test('a copy of a data directory does not hide an archive, and a bad copy gets warnings', async () => {
+  await using stage = new Stage()
+  const [both, data] = [join(stage.folder, 'both'), join(stage.folder, 'both', 'version-2')]
+  const run = (from: string, to: string) =>
+    typed('127.0.0.1:1', [`restore ${from} ${stage.folder}/${to}`])
+  cpSync('archive/io/testdata/format-1', both, { recursive: true })
+  for (const name of ['snapshot.0', 'log.100000001']) cpSync(join(APACHE, name), join(data, name))
+  match((await run(both, 'a')).out, /It is from .*, timeline 2026/)
+  const log = join(data, 'log.100000001')
+  const bytes = readFileSync(log)
+  writeFileSync(
+    log,
+    bytes.subarray(
+      0,
+      bytes.findLastIndex(byte => byte !== 0),
+    ),
+  )
+  writeFileSync(join(data, 'acceptedEpoch'), '0')
+  match((await run(data, 'b')).err, /of two ensembles.*ends within a record/s)
 })
 
 test('a moment is found if its upload arrives just after the first attempt', async () => {
