@@ -36,7 +36,8 @@ export const OUTCOME_TEXTS: Readonly<Record<Outcome, string>> = {
   Balanced: 'The clients are spread evenly enough: no member is far above the mean.',
   NoEffect:
     'The clients do not move. Check that their connect strings or their load balancer include all members, and that their sessions are not local.',
-  ClientsMissing: 'Many clients have not reconnected. Read their logs before you try again.',
+  ClientsMissing:
+    "Many clients have not reconnected to these members. Check the other members and the clients' logs before you try again.",
   TooManyRounds: 'The clients are still uneven after the last round. Run zk rebalance to continue.',
 }
 

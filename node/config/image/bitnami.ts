@@ -37,10 +37,13 @@ export function bitnamiLayout(
     ...systemPropertiesOf(withFlags, findings),
   ])
   const jaasPath = `${confDir}/zoo_jaas.conf`
+  // With users in the variables, a file at the usual path is that of an earlier start.
+  const hasUsers = (): boolean =>
+    ['ZOO_SERVER_USERS', 'ZOO_QUORUM_SERVER_USERS'].some(name => variables.text(name) !== '')
   const bringsOwnJaas =
     systemProperties.has(JAAS_KEY) &&
     readFile(zooCfg.path) !== undefined &&
-    readFile(jaasPath) === undefined
+    (readFile(jaasPath) === undefined || !hasUsers())
   const files: NewFile[] = []
   if (hasSasl(variables) && !bringsOwnJaas) {
     systemProperties.set(JAAS_KEY, jaasPath)

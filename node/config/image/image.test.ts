@@ -144,6 +144,16 @@ for (const [variables, reason] of [
   test(`the start stops: ${reason.source}`, () => throws(() => start(variables), reason))
 }
 
+test('a mounted JAAS file at the usual path needs no users in variables', () => {
+  const jaas = `${CONF}/zoo_jaas.conf`
+  const files = {
+    [`${CONF}/zoo.cfg`]: `dataDir=${DATA}\nclientPort=2`,
+    [jaas]: 'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_a="b"; };',
+  }
+  const JVMFLAGS = `-Djava.security.auth.login.config=${jaas}`
+  equal(start({ ...BITNAMI, ZOO_ENABLE_AUTH: 'yes', JVMFLAGS }, files).auth.sasl.users?.size, 1)
+})
+
 test('a single entry of ZOO_SERVERS is dropped, whatever its form', () => {
   equal(start({ ...BITNAMI, ZOO_SERVERS: 'server.1=a:1:2' }).quorum, start(BITNAMI).quorum)
 })
@@ -154,7 +164,7 @@ test('a member starts neither empty nor without its log beside known data', () =
   throws(() => start({}, { ...unused, ...file(DATA, 'log.1') }), /would start empty in \/data/)
   throws(() => start({}, file('/data/data', 'log.1')), /would start empty/)
   throws(() => start(BITNAMI, file('/datalog', 'log.1')), /would start empty in \/bitnami/)
-  for (const folder of ['/bitnami/data', '/bitnami/zookeeper/zookeeper/data']) {
+  for (const folder of ['/bitnami/data', '/bitnami/dataLog', '/bitnami/zookeeper/zookeeper/data']) {
     throws(() => start(BITNAMI, file(folder, 'log.1')), /would start empty/)
   }
   const logs = '/bitnami/zookeeper/dataLog'

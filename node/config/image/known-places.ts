@@ -62,7 +62,8 @@ function placesBeside(dataDir: string, environment: Environment): readonly strin
   return [
     ...volumes.map(each => dataDirOn(each, 'Bitnami')),
     volume,
-    `${volume}/dataLog`,
+    // Until its first restart, a young server has all its data in the log.
+    ...volumes.flatMap(each => [`${each}/dataLog`, `${each}/datalog`]),
     ...['ZOO_DATA_DIR', 'ZOO_DATA_LOG_DIR'].flatMap(name => environment.get(name) || []),
     ...PLACES,
   ]

@@ -48,9 +48,14 @@ export function checkProtections(
   findings: Findings,
 ): void {
   const isBitnami = standsInFor(variables.environment) === 'bitnami'
-  const otherWay = isBitnami ? 'no such variable' : 'the image zkcluster-as-bitnami'
+  const otherWay = (variable: string): string =>
+    isBitnami || variable === 'ZOO_CFG_EXTRA'
+      ? 'no such variable'
+      : 'the image zkcluster-as-bitnami'
   const refuse = (variable: string, needs: string): void =>
-    findings.problem(`${variable} would have no effect: expected ${needs}, or ${otherWay}`)
+    findings.problem(
+      `${variable} would have no effect: expected ${needs}, or ${otherWay(variable)}`,
+    )
   for (const [variable, needs, isInForce] of PROTECTIONS) {
     if (variables.flag(variable) && !isInForce(config)) refuse(variable, needs)
   }
