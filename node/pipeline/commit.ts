@@ -25,7 +25,7 @@ import {
 } from './ops/multi.ts'
 import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
-import { serveDeferred } from './receive.ts'
+import { frameNeedsNextRound, serveDeferred } from './receive.ts'
 import { beginReply, countReply, endReply, observeLatency, sendHeader } from './replies.ts'
 import { type ForwardedWrite, type Waiting, WriteRequest } from './request.ts'
 
@@ -231,7 +231,9 @@ export function serveWaiting(pipeline: Pipeline, connection: Connection): void {
     }
     if (connection.isDropped) pipeline.memory.endDropped()
     if (!connection.isOpen) return
-    const mustWait = limits.isRoundOver || isUnread(connection)
+    const following = limits.isRoundOver ? connection.waiting.peek() : undefined
+    const isLong = following?.waits === 'turn' && frameNeedsNextRound(pipeline, following.bytes)
+    const mustWait = isLong || isUnread(connection)
     if (mustWait && (mayHold ??= isWithoutWrites(pipeline, connection))) {
       limits.hold(connection)
       return

@@ -14,7 +14,7 @@ import { checkEagerly } from './eager-acl.ts'
 import { handleConnect } from './handshake.ts'
 import { writeWeight } from './limits/lanes.ts'
 import { admitLocalWrite, closeLocalSession } from './local-sessions.ts'
-import { isLargeRead } from './memory/large-reads.ts'
+import { isLargeRead, isShortList } from './memory/large-reads.ts'
 import { WAITS_FOR } from './observe/slow-requests.ts'
 import type { Operation, WriteOperation } from './ops/operation.ts'
 import { operationOf } from './ops/table.ts'
@@ -93,8 +93,10 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
     return limits.mayRead(connection)
   }
   const weight = operation.route === 'write' ? weightOf(pipeline, connection, type) : 0
-  const isLarge = pipeline.memory.isFreeing && isLargeRead(pipeline.database.tree, type, reader)
-  if (isLarge || limits.mustWait(operation, weight)) {
+  if (
+    (limits.isRoundOver && needsNextRound(pipeline, operation, type)) ||
+    limits.mustWait(weight)
+  ) {
     // Nothing is read while the request waits, so its bytes came with the last chunk or before.
     limits.throttle(connection, {
       bytes: frameOf(reader),
@@ -106,6 +108,29 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   execute(pipeline, connection, operation, xid, type)
   limits.shares.charge(connection, operation.mayTakeLong, pipeline.time)
   return limits.mayRead(connection)
+}
+
+/** The work of these requests follows from their size. Up to `SHORT_BYTES` they are quick. */
+const BY_SIZE: ReadonlySet<number> = new Set([OpCode.multi, OpCode.setWatches, OpCode.setWatches2])
+const SHORT_BYTES: number = 4 << 10
+
+/** While `Limits.isRoundOver`: whether this request must wait. The reader is behind its header. */
+function needsNextRound(
+  { database: { tree }, memory, reader }: Pipeline,
+  { mayTakeLong }: Operation,
+  type: number,
+): boolean {
+  if (BY_SIZE.has(type)) return reader.remaining > SHORT_BYTES
+  if (mayTakeLong) return !isShortList(tree, type, reader)
+  return memory.isFreeing && isLargeRead(tree, type, reader)
+}
+
+/** The same for the whole frame of a deferred request. */
+export function frameNeedsNextRound(pipeline: Pipeline, bytes: Uint8Array): boolean {
+  pipeline.reader.reset(bytes, 4, bytes.length)
+  const type = pipeline.reader.int()
+  const operation = operationOf(type)
+  return operation !== undefined && needsNextRound(pipeline, operation, type)
 }
 
 function weightOf({ reader }: Pipeline, { idBytes }: Connection, type: number): number {

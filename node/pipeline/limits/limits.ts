@@ -182,8 +182,7 @@ export class Limits {
   }
 
   /** Whether a request has to wait before it is taken. */
-  mustWait({ mayTakeLong }: Operation, weight: number): boolean {
-    if (this.#isRoundOver && mayTakeLong) return true
+  mustWait(weight: number): boolean {
     return this.isLaneFull(weight) || this.mustQueue()
   }
 

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { requestOf } from '../../../lib/wire/records/operations.ts'
+import { writeMulti } from '../../../lib/wire/records/proto.ts'
 import type { TestClient } from '../testing/client.ts'
 import { type Keys, TestClock, TestMember } from '../testing/member.ts'
 
@@ -14,7 +16,10 @@ class SlowClock extends TestClock {
 }
 
 function slowMember(config: Keys = {}): TestMember {
-  return new TestMember({ config, ports: { clock: new SlowClock() } })
+  const member = new TestMember({ config, ports: { clock: new SlowClock() } })
+  member.connect().create('/long'.padEnd(40_000, 'g'))
+  member.settle()
+  return member
 }
 
 function list(client: TestClient): number {
@@ -49,6 +54,15 @@ test('each round of the event loop answers one slow read', () => {
   member.checkQuiet()
 })
 
+test('a short list does not wait behind long ones', () => {
+  const member = slowMember()
+  const clients = [member.connect(), member.connect(), member.connect()] as const
+  list(clients[0])
+  list(clients[1])
+  clients[2].read(OpCode.getChildren, '/zookeeper')
+  assert.deepEqual(counts(clients), [1, 0, 1])
+})
+
 test('slow reads deferred behind a write are answered in the same way, whatever the limit is', () => {
   const member = slowMember({ globalOutstandingLimit: 2 })
   const clients = Array.from({ length: 5 }, () => member.connect())
@@ -73,7 +87,12 @@ test('slow multis are answered in the same way, and later requests of their clie
   const member = slowMember()
   const clients = [member.connect(), member.connect()]
   for (const client of clients) {
-    client.ask(OpCode.multi, writer => writer.int(-1).boolean(true).int(-1))
+    client.ask(OpCode.multi, writer =>
+      writeMulti(
+        writer,
+        Array.from({ length: 300 }, () => requestOf('check', { path: '/', version: -1 })),
+      ),
+    )
     client.create('/n-', null, 2)
   }
   assert.equal(member.undelivered, 2)

@@ -9,7 +9,7 @@ export const LARGE_OUTPUT_BYTES: number = 32 << 10
 /** An estimate before the reply is written. `reader` stands behind the header, and stays there. */
 export function isLargeRead(tree: DataTree, type: number, reader: Reader): boolean {
   const { position, remaining, view } = reader
-  const isList = type === OpCode.getChildren || type === OpCode.getChildren2
+  const isList = isListType(type)
   if (!isList && type !== OpCode.getData) {
     return type === OpCode.multiRead || remaining > LARGE_OUTPUT_BYTES
   }
@@ -19,4 +19,13 @@ export function isLargeRead(tree: DataTree, type: number, reader: Reader): boole
   if (id === NOT_FOUND) return false
   if (!isList) return tree.columns.get(id, Field.dataLength) > LARGE_OUTPUT_BYTES
   return childNamesBytes(tree, id, LARGE_OUTPUT_BYTES) > LARGE_OUTPUT_BYTES
+}
+
+/** A list of children such as a lock reads. It must not wait behind the lists of a huge queue. */
+export function isShortList(tree: DataTree, type: number, reader: Reader): boolean {
+  return isListType(type) && !isLargeRead(tree, type, reader)
+}
+
+function isListType(type: number): boolean {
+  return type === OpCode.getChildren || type === OpCode.getChildren2
 }
