@@ -128,3 +128,12 @@ test('a scope holds no other znodes, from the snapshot or from the log', async (
     for (const path of ['/other', '/apple']) ok(tree.find(path) < 0, path)
   }
 })
+
+test('a snapshot that contradicts the log is not passed over for the empty one', async () => {
+  const { disk, history } = await directory(ALL_LOGS, [0])
+  const other = treeAfter([txnOf(TXNS[5]!.zxid, create('/foreign'))])
+  const bytes = Uint8Array.from([...snapshotBytes(other)].flatMap(chunk => [...chunk]))
+  await disk.writeFile(`/d/${snapshotName(other.lastZxid, 'plain')}`, bytes, { sync: true })
+  for (const scope of [WHOLE_TREE, APP])
+    await rejects(history.stateAt(NEWEST, scope), /move that snapshot away/)
+})

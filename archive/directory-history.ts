@@ -13,7 +13,7 @@ import { StorageError } from '../node/storage/storage-error.ts'
 import { scanLogs } from '../node/storage/txn-log.ts'
 import type { Database } from '../node/tree/database.ts'
 import { newestTrace as newestStat } from '../node/tree/last-write.ts'
-import { ArchiveError, damaged, isDamage } from './errors.ts'
+import { ArchiveError, damaged, isDamage, unlessDamage } from './errors.ts'
 import type { End, History, Reader, State } from './history.ts'
 import { digestOf, isHole, type Seam, SeamFinder } from './log-seams.ts'
 import { loadSnapshot, newDatabase, Replay, txnAt } from './replay.ts'
@@ -87,7 +87,8 @@ export class DirectoryHistory implements History {
     // A running member writes its log first, so the log is read last.
     const { committed = NO_ZXID, isIncomplete } = await DiskRecords.load(disk, snapshots, NO_LOG)
     const file = (await this.#snapshots()).find(each => counterOf(each.zxid) !== 0)
-    const logged = (await this.end()).zxid
+    const end = await this.end()
+    const logged = end.zxid
     if (file !== undefined && logged < file.zxid) {
       throw damaged(logs, `the log ends at ${hex(logged)}, before ${file.name}; ${NAME_THE_LOGS}`)
     }
@@ -96,7 +97,7 @@ export class DirectoryHistory implements History {
     if (committed === NO_ZXID && file !== undefined && newestLog <= file.zxid) {
       this.#of.warn(`no log follows ${file.path}: its member wrote no more, or a file is missing`)
     }
-    await this.#warnOfBadCopy(logged, committed !== NO_ZXID)
+    await this.#warnOfBadCopy(end, committed !== NO_ZXID)
     const state = await this.#restore(NEWEST, scope)
     const { lastZxid } = state.database
     if (!isIncomplete && (committed <= lastZxid || counterOf(committed) === 0)) return state
@@ -105,8 +106,8 @@ export class DirectoryHistory implements History {
     throw damaged(logs, `the log ends at ${hex(lastZxid)}, but the member ${known}; ${remedy}`)
   }
 
-  /** A crash or a standalone run can leave the same signs, so they are no reason to refuse. */
-  async #warnOfBadCopy(logged: Zxid, hasCommit: boolean): Promise<void> {
+  /** A crash, a standalone run or a wrong clock leaves the same signs, so they only warn. */
+  async #warnOfBadCopy({ zxid: logged, untilMs }: End, hasCommit: boolean): Promise<void> {
     const { disk, snapshots, logs, warn } = this.#of
     const accepted = await readEpoch(disk, snapshots, EPOCH_FILES.accepted).catch(() => undefined)
     if (accepted !== undefined && accepted < epochOf(logged)) {
@@ -114,6 +115,11 @@ export class DirectoryHistory implements History {
         `the log reaches ${hex(logged)}, but acceptedEpoch is ${accepted}: the files may be of two ensembles`,
       )
     }
+    await this.#scan(NO_ZXID, ({ timeMs }, place) => {
+      if (timeMs > untilMs)
+        warn(`${place} is newer than the end of the log: the files may be of two ensembles`)
+      return false
+    }).catch(unlessDamage)
     if (hasCommit) return
     const scan = scanLogs({ disk, dir: logs, from: logged, visit: () => true })
     const torn = (await scan.catch(() => undefined))?.torn
@@ -163,7 +169,10 @@ export class DirectoryHistory implements History {
       if (isBeyond(target, file.zxid, 0) || file.zxid > (upTo ?? file.zxid)) continue
       try {
         const state = await this.#replay(file, target, scope, zxids)
-        if (state !== undefined) return state
+        if (state === undefined) continue
+        if (firstDamage !== undefined)
+          this.#of.warn(`${firstDamage.message}; ${file.name} was used`)
+        return state
       } catch (error) {
         if (!isDamage(error)) throw error
         firstDamage ??= error
@@ -189,7 +198,7 @@ export class DirectoryHistory implements History {
     const take = (txn: Txn, place: string): boolean => {
       const { lastZxid } = database
       if (!scope.isWhole && txn.zxid === exactAt && differ(digestOf(txn), digest)) {
-        throw damaged(place, `belongs to another history than ${file.path}`)
+        throw this.#mixed(`${place}: belongs to another history than ${file.path}`)
       }
       if (txn.zxid <= lastZxid) return true
       if (txn.zxid > exactAt) finder.take(txn)
@@ -203,7 +212,11 @@ export class DirectoryHistory implements History {
     if (database.lastZxid < exactAt) {
       throw damaged(this.#of.logs, `the log ends before ${hex(exactAt)}, which ${file.name} needs`)
     }
-    replay.compareDigest(file.path)
+    try {
+      replay.compareDigest(file.path)
+    } catch (error) {
+      throw isDamage(error) ? this.#mixed(error.message) : error
+    }
     // The digest of a whole tree has covered all that was applied.
     const seams = finder.seams.filter(each => !scope.isWhole || each.witness > database.lastZxid)
     await this.#checkSeams(file, seams, scope)
@@ -261,6 +274,12 @@ export class DirectoryHistory implements History {
 
   #noLog(): ArchiveError {
     return new ArchiveError('target', `${this.#of.logs} holds no transaction log; ${NAME_THE_LOGS}`)
+  }
+
+  /** An older snapshot would not help: the first one is empty, and fits the log of any ensemble. */
+  #mixed(what: string): ArchiveError {
+    const remedy = `check that ${this.#of.logs} has the whole log of this member, or move that snapshot away`
+    return new ArchiveError('target', `${what}; ${remedy}`)
   }
 
   #hole(after: Zxid, next: Zxid): ArchiveError {

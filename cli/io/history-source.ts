@@ -68,8 +68,19 @@ function dataIn(folder: string): string | undefined {
     )
   }
   const inner = join(folder, 'version-2')
+  const hasFiles = (path: string): boolean =>
+    readdirSync(path).some(name => /^(log|snapshot)\./.test(name))
+  const hasLog = (path: string): boolean =>
+    existsSync(path) && readdirSync(path).some(name => /^log\.[0-9a-f]+$/.test(name))
+  const copies = [folder, inner, join(inner, 'version-2')].filter(hasLog)
+  if (copies.length > 1) {
+    throw new CommandError(
+      `Several folders hold a log: ${shownName(copies.join(', '))}`,
+      'move the files that you mean into a folder of their own',
+    )
+  }
   if (existsSync(inner)) return inner
-  return readdirSync(folder).some(name => /^(log|snapshot)\./.test(name)) ? folder : undefined
+  return hasFiles(folder) ? folder : undefined
 }
 
 /** The moment of `--at`, `--to` or `--before`. Undefined if there is none. */

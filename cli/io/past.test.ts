@@ -184,6 +184,8 @@ test('a copy of a data directory does not hide an archive, and a bad copy gets w
   )
   writeFileSync(join(data, 'acceptedEpoch'), '0')
   match((await run(data, 'b')).err, /of two ensembles.*ends within a record/s)
+  cpSync(log, join(data, 'version-2', 'log.100000001'))
+  match((await run(data, 'c')).err, /Several folders hold a log/)
 })
 
 test('a moment is found if its upload arrives just after the first attempt', async () => {
