@@ -3,7 +3,7 @@ import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { ControlGroup, readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { SystemMemory } from '../../pipeline/memory/system-memory.ts'
-import { collectOld, collectYoung, limitYoung } from './garbage.ts'
+import { collectAll, collectOld, collectYoung, limitYoung } from './garbage.ts'
 import { socketBytesByPeer } from './socket-table.ts'
 
 /** Garbage is collected from this part of the safe size on. */
@@ -11,6 +11,8 @@ const NEAR: number = 7 / 8
 /** The next collection waits until the process has grown by this part, or for a while. */
 const GROWN: number = 1 / 32
 const AGAIN_MS = 10_000
+/** Spare pages of this part of the safe size are worth the slowest kind of collection. */
+const POOLED: number = 1 / 12
 /** About the part that V8 gives to young objects if it knows the limit. */
 const YOUNG: number = 1 / 64
 
@@ -26,6 +28,8 @@ export class ProcessMemory implements SystemMemory {
   /** The smallest size since the last full collection. */
   #leastBytes = 0
   #collectedAtMs = 0
+  /** The largest heap since V8 has last returned its spare pages. */
+  #heapMostBytes = 0
 
   limitBytes(): number {
     return maxMemoryBytes()
@@ -37,10 +41,16 @@ export class ProcessMemory implements SystemMemory {
     limitYoung(this.heapLimitBytes > safeBytes ? safeBytes * YOUNG : Number.POSITIVE_INFINITY)
     const bytes = anonymousBytes()
     this.#leastBytes = Math.min(this.#leastBytes, bytes)
+    this.#heapMostBytes = Math.max(this.#heapMostBytes, heapBytes())
     if (!this.#isCollectionDue(bytes, safeBytes)) return bytes
     collectOld()
     // Dead buffers are freed by another thread, for which the next collection waits.
     collectYoung()
+    // V8 keeps the pages of a heap that has shrunk in a pool, where the tree cannot use them.
+    if (this.#heapMostBytes - heapBytes() > safeBytes * POOLED && anonymousBytes() > safeBytes) {
+      collectAll()
+      this.#heapMostBytes = 0
+    }
     this.#collectedAtMs = performance.now()
     this.#leastBytes = anonymousBytes()
     return this.#leastBytes
@@ -59,6 +69,10 @@ export class ProcessMemory implements SystemMemory {
     if (bytes - this.#leastBytes > bytes * (bytes > safeBytes ? GROWN / 2 : GROWN)) return true
     return bytes > safeBytes && performance.now() - this.#collectedAtMs > AGAIN_MS
   }
+}
+
+function heapBytes(): number {
+  return getHeapStatistics().total_heap_size
 }
 
 /** The kernel can drop the pages of files, so they do not count. */
