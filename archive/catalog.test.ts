@@ -6,7 +6,7 @@ import { windowOf } from './choice.ts'
 import { keyOf, type Named, parseKey, timelineName } from './names.ts'
 import { entryOf, refusalText } from './ownership.ts'
 import type { Cause, HeaderFields } from './records.ts'
-import { expiryOf } from './retention.ts'
+import { expiryOf, promisedMs } from './retention.ts'
 import { NEWEST, parseTarget, type Target } from './target.ts'
 
 const [A, B] = [timelineName(0, 10), timelineName(5000, 11)]
@@ -199,4 +199,14 @@ test('nothing expires that the store has taken within the window', () => {
       () => true,
     ).rounds.flat().length
   deepEqual([expired(8000), expired(9000)], [0, 3])
+})
+
+test('a retention that was raised after a gap also counts for the timeline before it', () => {
+  const header = { cause: 'first', began: '', history: 'h' } as const
+  const headers = {
+    [A]: { ...header, generation: 0, retentionMs: 7 },
+    [B]: { ...header, generation: 1, retentionMs: 30 },
+  }
+  const all = described(headers, OLD, copy(9, 300, B))
+  equal(promisedMs(all, timelineIn(all, A)!), 30)
 })

@@ -278,7 +278,7 @@ export class DirectoryHistory implements History {
 
   /** An older snapshot would not help: the first one is empty, and fits the log of any ensemble. */
   #mixed(what: string): ArchiveError {
-    const remedy = `check that ${this.#of.logs} has the whole log of this member, or move that snapshot away`
+    const remedy = `check that ${this.#of.logs} has the whole log of this member. Only if it has, move that snapshot away`
     return new ArchiveError('target', `${what}; ${remedy}`)
   }
 

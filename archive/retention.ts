@@ -26,8 +26,10 @@ type Since = (timeline: Timeline) => number
 /** The default of the archivers that did not record their retention. */
 const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
 
-export function promisedMs({ header }: Timeline): number {
-  return header?.retentionMs ?? UNRECORDED_RETENTION_MS
+/** Only the last timeline of a history records a change of its retention. */
+export function promisedMs({ timelines }: Catalog, { history }: Timeline): number {
+  const last = timelines.findLast(each => each.history === history)
+  return last?.header?.retentionMs ?? UNRECORDED_RETENTION_MS
 }
 
 export function oldestCopyMs({ windows }: Timeline): number | undefined {

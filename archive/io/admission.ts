@@ -35,6 +35,8 @@ export interface Candidate extends Identity {
   readonly tree: Taken
   /** The timeline whose end the leader has contradicted. */
   readonly contradicts: string | undefined
+  /** The archive had no timeline of this ensemble when the archiver asked for the tree. */
+  readonly foundNone: boolean
   /** What this archiver wrote before, for an ensemble at the same addresses. */
   readonly former: TimelineWriter | undefined
 }
@@ -124,6 +126,8 @@ async function admitAfter(
     !mayBeClone &&
     contradicts !== parent.name &&
     line.every(each => each.history !== parent.history || each.end <= tree.database.lastZxid)
+  // Another archiver has begun it meanwhile, and the next attempt joins it.
+  if (isSame && isGap && candidate.foundNone) return COLLISION
   if (!hasSeenItEnd && !(isSame && isGap)) {
     if (descends && hasOutlived(parent, candidate, Date.now())) {
       return refused('which still served after this ensemble began', true)

@@ -99,6 +99,7 @@ export class Recorder {
   #linkFailure: string | undefined = undefined
   #heard: Instant | undefined = undefined
   #caughtUp: Instant | undefined = undefined
+  #foundNone = false
   #isFull = false
   #idleTicks = 0
 
@@ -169,6 +170,7 @@ export class Recorder {
     const { store, log } = this.#options
     const members = this.#members()
     const own = ownTimeline(await readCatalog(store), this.#options, this.#identity ?? members)
+    this.#foundNone = own === undefined
     const broken = this.#broken?.writer
     if (own === undefined || own.name === broken?.name || isElsewhere(own, members)) return
     const place = { store, outbox: this.#outbox }
@@ -253,7 +255,14 @@ export class Recorder {
     const broken = this.#broken
     const contradicts = broken?.error.cause === 'other-history' ? broken.writer.name : undefined
     const first = { database: tree.database, timeMs }
-    const candidate = { ...identity, name, tree: first, contradicts, former: this.#proven }
+    const candidate = {
+      ...identity,
+      name,
+      tree: first,
+      contradicts,
+      former: this.#proven,
+      foundNone: this.#foundNone,
+    }
     const place = { store: this.#options.store, outbox: this.#outbox }
     this.leaderClock.see(writtenMs)
     this.#writer = TimelineWriter.begin(place, name, identity.ensemble, first, async writer => {
