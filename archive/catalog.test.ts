@@ -201,12 +201,18 @@ test('nothing expires that the store has taken within the window', () => {
   deepEqual([expired(8000), expired(9000)], [0, 3])
 })
 
-test('a retention that was raised after a gap also counts for the timeline before it', () => {
+test('a retention that was raised after a gap or a restore also counts before it', () => {
   const header = { cause: 'first', began: '', history: 'h' } as const
   const headers = {
     [A]: { ...header, generation: 0, retentionMs: 7 },
     [B]: { ...header, generation: 1, retentionMs: 30 },
   }
   const all = described(headers, OLD, copy(9, 300, B))
-  equal(promisedMs(all, timelineIn(all, A)!), 30)
+  equal(promisedMs(all, timelineIn(all, A)!, 'later'), 30)
+  const successor = { ...headers[B]!, history: 'next', follows: { [A]: '0x5' } }
+  const line = described({ ...headers, [B]: successor }, OLD, copy(9, 300, B))
+  deepEqual(
+    ['later', 'next'].map(own => promisedMs(line, timelineIn(line, A)!, own)),
+    [30, 7],
+  )
 })

@@ -26,10 +26,20 @@ type Since = (timeline: Timeline) => number
 /** The default of the archivers that did not record their retention. */
 const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
 
-/** Only the last timeline of a history records a change of its retention. */
-export function promisedMs({ timelines }: Catalog, { history }: Timeline): number {
-  const last = timelines.findLast(each => each.history === history)
-  return last?.header?.retentionMs ?? UNRECORDED_RETENTION_MS
+/**
+ * The longest window that has covered this timeline, without that of the history `own`. Only the
+ * last timeline of a history records a change of its retention.
+ */
+export function promisedMs(
+  { timelines }: Catalog,
+  timeline: Timeline,
+  own: string | undefined,
+): number {
+  const lasts = new Map(timelines.map(each => [each.history, each]))
+  const covering = [...lasts.values()].filter(
+    each => each.history === timeline.history || (each.history !== own && succeeds(each, timeline)),
+  )
+  return Math.max(...covering.map(({ header }) => header?.retentionMs ?? UNRECORDED_RETENTION_MS))
 }
 
 export function oldestCopyMs({ windows }: Timeline): number | undefined {

@@ -88,7 +88,7 @@ export class Pruner {
   ): Promise<Expiry> {
     const starts = new Map(
       catalog.timelines.map(each => {
-        const owedMs = each.history === history ? 0 : promisedMs(catalog, each)
+        const owedMs = each.history === history ? 0 : promisedMs(catalog, each, history)
         return [each, this.#sinceMs(Math.max(retentionMs, owedMs))]
       }),
     )

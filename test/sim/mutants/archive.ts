@@ -98,7 +98,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   {
     name: "a successor shortens its predecessor's window",
     file: 'archive/io/pruner.ts',
-    find: 'promisedMs(catalog, each)',
+    find: 'promisedMs(catalog, each, history)',
     replace: '0',
     scene: 'successor has a shorter',
   },
