@@ -154,7 +154,7 @@ test('a mounted JAAS file at the usual path needs no users in variables', () => 
   equal(start({ ...BITNAMI, ZOO_ENABLE_AUTH: 'yes', JVMFLAGS }, files).auth.sasl.users?.size, 1)
 })
 
-test('a single entry of ZOO_SERVERS is dropped, whatever its form', () => {
+test('the member drops a single entry of ZOO_SERVERS, also an invalid one', () => {
   equal(start({ ...BITNAMI, ZOO_SERVERS: 'server.1=a:1:2' }).quorum, start(BITNAMI).quorum)
 })
 
