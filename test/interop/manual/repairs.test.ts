@@ -1,57 +1,59 @@
 /**
  * The manual's commands for backups, recoveries and restores on machines, run by bash against real
- * members. Only the paths and ports of the examples are replaced.
+ * members. Only the paths, ports and moments of the examples are replaced.
  */
 import assert from 'node:assert/strict'
-import { cpSync, globSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, globSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { commandBlocks } from '../../../tools/manual.ts'
+import { S3Server } from '../backups/s3-server.ts'
 import { type Ensemble, type Member, type MemberPlan, withEnsemble } from '../ensemble/ensemble.ts'
 import { ok } from '../harness/client.ts'
 import { listensOn } from '../harness/sockets.ts'
-import { until } from '../harness/wait.ts'
-import { run } from '../peers/command.ts'
-import { ZK } from '../wrong-disks/decide.ts'
+import { poll, until } from '../harness/wait.ts'
 import { ADMIN_SERVER } from '../wrong-disks/stage.ts'
+import { type Replacements, Shell } from './shell.ts'
 
+const BACKUPS = 'user/backups.md'
 const DISKS = 'operations/wrong-disk.md'
 const RESTORE = 'operations/restore.md'
 const MEMBER: MemberPlan = { kind: 'ours', cfg: ADMIN_SERVER }
+/** Each attempt starts `zk`. */
+const POLL_MS = 1000
 const START_MS = 40_000
-const MAIN = join(import.meta.dirname, '..', '..', '..', 'node', 'main.ts')
 
-/** `exec` makes a program in the background the job itself, so that the trap stops it. */
-const PRELUDE = `zk() { "$NODE" "$ZK" "$@"; }
-node() { exec "$NODE" "$@"; }
-trap 'for job in $(jobs -p); do kill $job; done; wait' EXIT`
-
-/** Runs commands in `folder`, as on the machine of `member`. */
-async function shell(
-  ensemble: Ensemble,
-  member: Member,
-  folder: string,
-  commands: readonly (string | undefined)[],
-): Promise<string> {
-  assert.ok(!commands.includes(undefined), 'the page has the commands')
-  const { dataDir, ports, server } = member
+/** The paths and ports of the examples, on the machine of `member`. */
+function machineOf(ensemble: Ensemble, { dataDir, ports, server }: Member): Replacements {
   const adminPorts = ensemble.members.map(each => each.ports.admin).join(',')
-  const [sparePort] = await freePorts(1)
   const [setAside = ''] = globSync(join(dataDir, 'set-aside', '*')).sort()
-  const actual = new Map([
-    ['/data/set-aside/2026-12-22T01-18-36Z', setAside],
-    ['/data', dataDir],
-    ['/opt/zkcluster/dist/node/main.js', MAIN],
-    ['zoo.cfg', `${server.configFile} --admin-port ${adminPorts}`],
-    ['12181', `${sparePort}`],
-    ['8080', `${ports.admin}`],
-  ])
-  const example = new RegExp([...actual.keys()].join('|'), 'g')
-  const script = commands.join('\n').replace(example, found => actual.get(found) ?? found)
-  const env = { NODE: process.execPath, ZK, ZK_SERVER: `127.0.0.1:${ports.client}` }
-  return run('bash', ['-ec', `${PRELUDE}\n${script}`], { cwd: folder, env })
+  return {
+    '/data/set-aside/2026-12-22T01-18-36Z': setAside,
+    '/data': dataDir,
+    '/conf/zoo.cfg': server.configFile,
+    'zoo.cfg': `${server.configFile} --admin-port ${adminPorts}`,
+    8080: ports.admin,
+  }
+}
+
+/** Deletes /app while an archiver runs, and follows the example of `zk undo`. */
+async function undoDeletion(shell: Shell, member: Member): Promise<void> {
+  const [transcript = ''] = commandBlocks('user/undo.md', 'Undo and history', 'console')
+  const [blame, get, save, undo] = transcript.match(/(?<=^\$ ).*/gm) ?? []
+  const client = await member.connect()
+  ok(await client.create('/app/config', { data: 'v2' }))
+  await client.close()
+  const before = new Date().toISOString()
+  await shell.run('zk deleteall /app')
+  const deletion = async (): Promise<string | undefined> =>
+    /(0x\w+) +0x\w+ +delete \/app\/config/.exec(await shell.run(blame))?.[1]
+  const zxid = await poll('the archive has the deletion', deletion, START_MS, POLL_MS)
+  assert.match(await shell.run(get, { '0x100000a2f': zxid }), /^v2/)
+  await shell.run(save, { '15m': before })
+  assert.match(readFileSync(join(shell.folder, 'app.json'), 'utf8'), /"v2"/)
+  assert.match(await shell.run(undo), /create \/app\/config/)
+  assert.match(await shell.run('zk get /app/config'), /^v2/)
 }
 
 async function create(member: Member, path: string): Promise<void> {
@@ -60,10 +62,10 @@ async function create(member: Member, path: string): Promise<void> {
   await client.close()
 }
 
-/** Waits until all members serve these top-level znodes. */
+/** Waits until all running members serve these top-level znodes. */
 async function allServe(ensemble: Ensemble, names: readonly string[]): Promise<void> {
   await ensemble.awaitServing()
-  for (const member of ensemble.members) {
+  for (const member of ensemble.running) {
     const client = await member.connect()
     ok(await client.sync('/'))
     assert.deepEqual(ok(await client.getChildren('/')), [...names, 'zookeeper'])
@@ -72,16 +74,19 @@ async function allServe(ensemble: Ensemble, names: readonly string[]): Promise<v
 }
 
 void test('the commands of the manual repair an ensemble', async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'zkcluster-manual-'))
-  t.after(() => rmSync(folder, { recursive: true, force: true }))
+  const s3 = await S3Server.start('rclone')
+  t.after(() => s3.stop())
+  const [sparePort = 0] = await freePorts(1)
   await withEnsemble([MEMBER, MEMBER, MEMBER], {}, async ensemble => {
-    const type = (member: Member, ...commands: (string | undefined)[]): Promise<string> =>
-      shell(ensemble, member, folder, commands)
+    const env = { ...s3.env, ZK_SERVER: ensemble.member(1).server.connectString }
+    await using shell = new Shell({ 12181: sparePort }, env)
+    const type = (member: Member, commands: string | undefined): Promise<string> =>
+      shell.run(commands, machineOf(ensemble, member))
     const [one, two, three] = [ensemble.member(1), ensemble.member(2), ensemble.member(3)]
     const [shrink, grow] = commandBlocks(DISKS, 'Too few machines are left')
     const [copySubtree, replaceAll] = commandBlocks(DISKS, 'Restore it')
     await create(one, '/saved')
-    await type(one, ...commandBlocks('user/backups.md', 'Without an archiver'))
+    await type(one, commandBlocks(BACKUPS, 'Without an archiver')[0])
 
     await t.test('the last member serves alone, and the others become voters again', async () => {
       await one.server.terminate()
@@ -106,7 +111,8 @@ void test('the commands of the manual repair an ensemble', async t => {
       await allServe(ensemble, ['saved'])
     })
     await t.test('a subtree returns from set-aside data', async () => {
-      assert.match(await type(two, ...commandBlocks(DISKS, 'Inspect it'), copySubtree), /^\/app$/m)
+      assert.match(await type(two, commandBlocks(DISKS, 'Inspect it')[0]), /^\/app$/m)
+      await type(two, copySubtree)
       await allServe(ensemble, ['app', 'saved'])
     })
     await t.test('set-aside data replaces all data', async () => {
@@ -117,11 +123,24 @@ void test('the commands of the manual repair an ensemble', async t => {
       await allServe(ensemble, ['app', 'saved'])
     })
     await t.test('the chosen member leads', async () => {
-      await type(one, ...commandBlocks(DISKS, 'Decide on machines'))
+      await type(one, commandBlocks(DISKS, 'Decide on machines')[0])
       assert.equal((await ensemble.awaitServing()).id, 1)
     })
+    await t.test('a deleted subtree returns from an archive', async () => {
+      const [archive, list] = commandBlocks(BACKUPS, 'Backups')
+      await type(one, archive)
+      const hasCopy = async (): Promise<boolean> => (await shell.capture(list)).code === 0
+      await until('the archive has a copy', hasCopy, START_MS, POLL_MS)
+      await undoDeletion(shell, one)
+      await shell.run('kill $!; wait $!')
+    })
+    const sources = {
+      's3://backups/zk': ['app', 'saved'],
+      backup: ['saved'],
+      'zk.snapshot': ['saved'],
+    }
     const restores = commandBlocks(RESTORE, 'On machines').join('').split('\n')
-    for (const source of ['backup', 'zk.snapshot']) {
+    for (const [source, names] of Object.entries(sources)) {
       await t.test(`all members are restored from ${source}`, async () => {
         await create(one, '/unsaved')
         await ensemble.killAll()
@@ -133,8 +152,16 @@ void test('the commands of the manual repair an ensemble', async t => {
         )
         for (const member of [two, three]) cpSync(files(one), files(member), { recursive: true })
         for (const member of ensemble.members) await member.server.launch()
-        await allServe(ensemble, ['saved'])
+        await allServe(ensemble, names)
       })
     }
+    await t.test('a single voter is restored while it runs', async () => {
+      await type(one, shrink)
+      for (const member of [two, three]) await member.server.kill()
+      await ensemble.awaitServing()
+      await create(one, '/unsaved')
+      await type(one, commandBlocks(RESTORE, 'Into a running server')[0])
+      await allServe(ensemble, ['saved'])
+    })
   })
 })

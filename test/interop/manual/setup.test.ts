@@ -1,0 +1,89 @@
+/** A reader starts the manual's ensemble by hand, secures it, and changes its members. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { freePorts } from '../../../tools/free-ports.ts'
+import { commandBlocks } from '../../../tools/manual.ts'
+import { fourLetter } from '../harness/four-letter.ts'
+import { until } from '../harness/wait.ts'
+import { type Replacements, Shell } from './shell.ts'
+
+const ENSEMBLE = 'user/ensemble.md'
+const RECONFIG = 'user/reconfig.md'
+const SASL = 'user/sasl.md'
+const TLS = 'user/tls.md'
+const START_MS = 40_000
+
+/** A free port for each port of the pages. Their last digit is the id of the member. */
+async function portsOfExamples(): Promise<Replacements> {
+  const prefixes = ['218', '228', '288', '388', '808']
+  const examples = prefixes.flatMap(prefix => [1, 2, 3, 4].map(id => `${prefix}${id}`))
+  const free = await freePorts(examples.length)
+  const ports = Object.fromEntries(examples.map((example, i) => [example, free[i]!]))
+  const adminPort = `$((id == 1 ? ${ports[8081]} : id == 2 ? ${ports[8082]} : ${ports[8083]}))`
+  return { ...ports, '808$id': adminPort }
+}
+
+/** A command that appends `lines` to a file. */
+function append(file: string, lines: string | undefined): string {
+  assert.ok(lines, `the page has lines for ${file}`)
+  return `cat >> ${file} <<'END'\n${lines}END`
+}
+
+void test('the commands of the manual set an ensemble up', async t => {
+  const ports = await portsOfExamples()
+  await using shell = new Shell(ports, { ZK_SERVER: `127.0.0.1:${ports[2181]}` })
+  const serves = (id: number, mode: string = ''): Promise<void> => {
+    const ask = (): Promise<string> => fourLetter(Number(ports[`218${id}`]), 'srvr').catch(String)
+    const hasMode = async (): Promise<boolean> => (await ask()).includes(`Mode: ${mode}`)
+    return until(`member ${id} serves ${mode}`, hasMode, START_MS)
+  }
+
+  await t.test('three members elect a leader', async () => {
+    const [start, status] = commandBlocks(ENSEMBLE, 'Three members by hand')
+    await shell.run(start)
+    for (const id of [1, 2, 3]) await serves(id)
+    assert.match(await shell.run(status), /3 of 3 voters serve/)
+    const [events] = commandBlocks(ENSEMBLE, 'Watching an election')
+    assert.match(await shell.run(events), /"event":"vote".*"event":"serving"/s)
+  })
+
+  // All settings share one rolling restart. Only member 1 gets TLS and SASL.
+  const [certificates, connectWithTls] = commandBlocks(TLS, 'For clients')
+  const [enableSasl, logIn] = commandBlocks(SASL, 'Clients')
+  const [users, bob] = commandBlocks(SASL, 'Clients', '')
+  await shell.run(commandBlocks(RECONFIG, 'Enable it')[0])
+  await shell.run(append('jaas.conf', users))
+  await shell.run(append('client-jaas.conf', bob))
+  for (const block of [certificates, enableSasl])
+    await shell.run(block, { 'zoo.cfg': 'zk/1/zoo.cfg' })
+  await shell.run('pids=(none $(jobs -p))')
+  for (const id of [1, 2, 3]) {
+    await shell.run(`kill \${pids[${id}]}; wait \${pids[${id}]}
+      node dist/node/main.js zk/${id}/zoo.cfg > zk/${id}/log 2>&1 &`)
+    for (const each of [1, 2, 3]) await serves(each)
+  }
+
+  await t.test('a client logs in with a certificate', async () => {
+    assert.match(await shell.run(connectWithTls), /x509: CN=alice/)
+  })
+  await t.test('a client logs in with a password', async () => {
+    assert.match(await shell.run(logIn), /sasl: bob/)
+  })
+  await t.test('the leader hands over', async () => {
+    const [handOver] = commandBlocks(ENSEMBLE, 'Stopping and restarting')
+    for (const id of [3, 2]) {
+      await shell.run(handOver, { '--to 2': `--to ${id}` })
+      await serves(id, 'leader')
+      for (const each of [1, 2, 3]) await serves(each)
+    }
+  })
+  await t.test('a new member replaces the first one', async () => {
+    const [start, add, remove] = commandBlocks(RECONFIG, 'Add, remove, bring back')
+    await shell.run(start)
+    await serves(4)
+    await shell.run(add)
+    await serves(4, 'follower')
+    const voters = (await shell.run(remove)).match(/^server\.\d(?==.*participant)/gm)
+    assert.deepEqual(voters, ['server.2', 'server.3', 'server.4'])
+  })
+})
