@@ -96,9 +96,14 @@ test('without owner records, only a gap or a restore continues a timeline, at an
 
 test('two timelines of one history are no fork, and an owner chooses its side of one', () => {
   const header = { cause: 'first', began: '', ensemble: '0x10' } as const
-  const twins = described({ [A]: header, [B]: header }, OLD, copy(1, 100, B), segment(1, 4, 900, B))
-  equal(windowOf(twins, NEWEST).timeline, A)
-  equal(windowOf(twins, { kind: 'zxid', zxid: z(3) }).timeline, A)
+  const parallel = described(
+    { [A]: header, [B]: header },
+    OLD,
+    copy(1, 100, B),
+    segment(1, 4, 900, B),
+  )
+  equal(windowOf(parallel, NEWEST).timeline, A)
+  equal(windowOf(parallel, { kind: 'zxid', zxid: z(3) }).timeline, A)
   const fork = described({ [A]: { ...header, owner: 'apps/zk' } }, OLD, copy(9, 6000, B))
   equal(windowOf(fork, NEWEST, { owner: 'apps/zk' }).timeline, A)
   throws(() => windowOf(fork, NEWEST, { owner: 'drill/zk' }), /several lines .* of apps.zk/)

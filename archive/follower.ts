@@ -190,7 +190,7 @@ export class Follower {
     // Apache's leader repeats what it commits while the synchronisation begins.
     if (zxid <= this.#reached) return
     const overlap = this.#overlap
-    if (overlap !== undefined && !isSame(lastingPart(entry), lastingPart(overlap))) {
+    if (overlap !== undefined && !isSame(stablePart(entry), stablePart(overlap))) {
       throw new HistoryBreak('other-history', `the leader has another ${hex(zxid)}`)
     }
     if (!follows(this.#reached, zxid)) {
@@ -238,7 +238,7 @@ function showsOtherTree(previous: Uint8Array, entry: Uint8Array): boolean {
 }
 
 /** Apache rewrites the parts of a failed multi when it applies it, and may send either form. */
-function lastingPart(entry: Uint8Array): Uint8Array {
+function stablePart(entry: Uint8Array): Uint8Array {
   const { body } = txnAt(entry, 0, entry.length, LEADER)
   const hasFailed =
     body.type === OpCode.multi && body.txns.some(({ type }) => type === OpCode.error)

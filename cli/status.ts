@@ -28,7 +28,7 @@ export interface DiskStatus {
   readonly admin: string
   /** Folders with data that was set aside. */
   readonly setAside: readonly string[]
-  /** Why a full or hung disk hinders the member. */
+  /** Why a full or hung disk hinders the member. `--json` prints this name. */
   readonly trouble: string | undefined
 }
 

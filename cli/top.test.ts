@@ -12,13 +12,13 @@ function wordsOf(monitor: AdminAnswers['monitor']): AdminAnswers {
   return { monitor, zabState: { last_zxid: '0x100000020' } }
 }
 
-function look(id: number, atMs: number, parts: Partial<Sample>): Sample {
+function sample(id: number, atMs: number, parts: Partial<Sample>): Sample {
   const base = { srvr: '', failure: undefined, words: undefined }
   return { atMs, id, server: `zk${id}:2181`, ...base, ...parts }
 }
 
 const BEFORE = [
-  look(1, 0, {
+  sample(1, 0, {
     srvr: srvr('leader', '0x100000010', 10),
     words: wordsOf({
       server_state: 'leader',
@@ -27,10 +27,10 @@ const BEFORE = [
       global_sessions: 3,
     }),
   }),
-  look(2, 0, { srvr: srvr('follower', '0x10000000c', 10) }),
+  sample(2, 0, { srvr: srvr('follower', '0x10000000c', 10) }),
 ]
 const AFTER = [
-  look(1, 2000, {
+  sample(1, 2000, {
     srvr: srvr('leader', '0x100000020', 60),
     words: wordsOf({
       server_state: 'leader',
@@ -41,8 +41,8 @@ const AFTER = [
       p99_updatelatency: 5,
     }),
   }),
-  look(2, 2000, { srvr: srvr('follower', '0x10000001c', 30) }),
-  look(3, 2000, { failure: 'connect \x1b[31mECONNREFUSED' }),
+  sample(2, 2000, { srvr: srvr('follower', '0x10000001c', 30) }),
+  sample(3, 2000, { failure: 'connect \x1b[31mECONNREFUSED' }),
 ]
 
 test('rates are computed from two samples: of requests, or of all messages', () => {
@@ -73,7 +73,7 @@ test('the table fits the terminal, and text of other users is escaped', () => {
 test('answers of the AdminServer are sufficient', () => {
   const told = wordsOf({ server_state: 'leader', num_alive_connections: 2, znode_count: 9 })
   const [alone, out] = loadsOf(
-    [look(1, 0, { words: told }), look(2, 0, { words: wordsOf({}) })],
+    [sample(1, 0, { words: told }), sample(2, 0, { words: wordsOf({}) })],
     [],
   )
   assert.deepEqual(

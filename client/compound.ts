@@ -7,19 +7,19 @@ import { ChildList, type Requester } from './child-list.ts'
 import { childOf } from './chroot.ts'
 import {
   hasCode,
-  isPassing,
   isRefusal,
-  type Lasting,
+  isRetryable,
   orAbort,
   persist,
   Retry,
+  type RetryClient,
   unless,
 } from './persist.ts'
 import { walkSubtree } from './walk.ts'
 import type { AclEntry, Created, CreateOptions, Data, ZnodeData } from './znodes.ts'
 
 /** The part of a ZkClient that matters here. */
-interface Znodes extends Lasting, Requester {
+interface Znodes extends RetryClient, Requester {
   readonly session: { readonly id: bigint } | undefined
   uuid(): string
   create(path: string, data: Data, options: Plain & Compound): Promise<Created>
@@ -83,7 +83,7 @@ export async function createProtected(
     try {
       return await create(childOf(parent, prefix))
     } catch (error) {
-      if (!isPassing(zk, error)) throw error
+      if (!isRetryable(zk, error)) throw error
       // Also after an abort, because the caller must then delete the znode.
       const found = isRefusal(error) ? undefined : await persist(zk, () => find(zk, parent, prefix))
       if (found !== undefined) return found

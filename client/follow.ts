@@ -1,12 +1,12 @@
 /** Follows a znode's content with one-shot watches, which every server supports. */
 import type { Signal } from './ask.ts'
 import { isWatchRefusal } from './errors.ts'
-import { hasCode, isPassing, type Lasting, Retry, unless } from './persist.ts'
+import { hasCode, isRetryable, Retry, type RetryClient, unless } from './persist.ts'
 import type { Watch } from './watch.ts'
 import type { Watcher } from './watches.ts'
 import type { ZnodeData } from './znodes.ts'
 
-interface Readable extends Pick<Lasting, 'backOff'> {
+interface Readable extends Pick<RetryClient, 'backOff'> {
   getData(path: string, options: Options): Promise<ZnodeData>
   exists(path: string, options: Options): Promise<unknown>
 }
@@ -39,7 +39,7 @@ export async function* follow(
       try {
         found = await read(client, path, options)
       } catch (error) {
-        if (!isPassing(changes, error)) throw error
+        if (!isRetryable(changes, error)) throw error
         await retry.after(error)
         continue
       }

@@ -10,13 +10,13 @@ export interface Signal {
 }
 
 /** The part of a ZkClient that matters here. */
-export interface Lasting {
+export interface RetryClient {
   readonly isOver: boolean
   backOff(failures: number, options: { readonly signal?: Signal | undefined }): Promise<void>
 }
 
 /** Errors that end with the present connection, server or session. */
-export const PASSING: readonly ZkErrorCode[] = [
+export const TRANSIENT_ERRORS: readonly ZkErrorCode[] = [
   'connectionLoss',
   'requestTimeout',
   'sessionExpired',
@@ -44,8 +44,8 @@ export function isRefusal(error: unknown): boolean {
 }
 
 /** Whether the request can succeed later, with the same client. Callers learn of a full quota. */
-export function isPassing(zk: Pick<Lasting, 'isOver'>, error: unknown): boolean {
-  return (hasCode(error, ...PASSING, 'throttledOp') || isWatchRefusal(error)) && !zk.isOver
+export function isRetryable(zk: Pick<RetryClient, 'isOver'>, error: unknown): boolean {
+  return (hasCode(error, ...TRANSIENT_ERRORS, 'throttledOp') || isWatchRefusal(error)) && !zk.isOver
 }
 
 export function throwIfAborted(signal: Signal | undefined): void {
@@ -54,11 +54,11 @@ export function throwIfAborted(signal: Signal | undefined): void {
 
 /** The pauses between the attempts of one request. */
 export class Retry {
-  readonly #zk: Pick<Lasting, 'backOff'>
+  readonly #zk: Pick<RetryClient, 'backOff'>
   readonly #signal: Signal | undefined
   #refusals = 0
 
-  constructor(zk: Pick<Lasting, 'backOff'>, signal: Signal | undefined) {
+  constructor(zk: Pick<RetryClient, 'backOff'>, signal: Signal | undefined) {
     this.#zk = zk
     this.#signal = signal
   }
@@ -78,23 +78,23 @@ export class Retry {
  * attempts, and does not interrupt the present one.
  */
 export async function persist<T>(
-  zk: Lasting,
+  zk: RetryClient,
   request: () => Promise<T>,
   signal?: Signal,
 ): Promise<T> {
-  return await repeat(new Retry(zk, signal), request, error => isPassing(zk, error))
+  return await repeat(new Retry(zk, signal), request, error => isRetryable(zk, error))
 }
 
 /** Like `persist`, but also while a quota is full. For a recipe that restores its state. */
 export async function restore<T>(
-  zk: Lasting,
+  zk: RetryClient,
   request: () => Promise<T>,
   signal?: Signal,
 ): Promise<T> {
   return await repeat(
     new Retry(zk, signal),
     request,
-    error => isPassing(zk, error) || (isRefusal(error) && !zk.isOver),
+    error => isRetryable(zk, error) || (isRefusal(error) && !zk.isOver),
   )
 }
 

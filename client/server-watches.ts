@@ -1,7 +1,7 @@
 /**
  * What the server of the current connection watches for this client. Before 3.9, Apache keeps one
  * mode for each path and connection, so a one-shot watch replaces a persistent or recursive one
- * (ZOOKEEPER-4466). Therefore a read asks for no watch where such a lasting one reports the event.
+ * (ZOOKEEPER-4466). Therefore a read asks for no watch where a persistent one reports the event.
  */
 
 /**
@@ -15,39 +15,39 @@ export type LastingKind = 'persistent' | 'recursive'
 /** Which watches `removeWatches` removes. */
 export type WatchType = 'children' | 'data' | 'any' | LastingKind
 
-export const LASTING: readonly LastingKind[] = ['persistent', 'recursive']
+export const PERSISTENT_KINDS: readonly LastingKind[] = ['persistent', 'recursive']
 
 /** Uses full paths on the server. */
 export class ServerWatches {
   /** Changed when a request is written, so it is what the server has for the next request. */
-  readonly #lasting = { persistent: new Set<string>(), recursive: new Set<string>() }
+  readonly #paths = { persistent: new Set<string>(), recursive: new Set<string>() }
 
   has(kind: LastingKind, path: string): boolean {
-    return this.#lasting[kind].has(path)
+    return this.#paths[kind].has(path)
   }
 
-  /** Whether a lasting watch reports the events of this one-shot watch. */
+  /** Whether a persistent watch reports the events of this one-shot watch. */
   covers(kind: 'data' | 'child', path: string): boolean {
     return this.has('persistent', path) || (kind === 'data' && this.has('recursive', path))
   }
 
   added(kind: LastingKind, path: string): void {
-    this.#lasting[kind].add(path)
+    this.#paths[kind].add(path)
   }
 
   removed(type: WatchType, path: string): void {
-    for (const kind of LASTING)
-      if (type === 'any' || type === kind) this.#lasting[kind].delete(path)
+    for (const kind of PERSISTENT_KINDS)
+      if (type === 'any' || type === kind) this.#paths[kind].delete(path)
   }
 
   /** A new connection begins with these watches. */
   restored(kind: LastingKind, paths: Iterable<string>): void {
-    this.#lasting[kind] = new Set(paths)
+    this.#paths[kind] = new Set(paths)
   }
 
   /**
    * The watches that can be removed while the client still needs those of `used`. Servers before 3.9
-   * know only `children`, `data` and `any`, and remove lasting watches with each of them.
+   * know only `children`, `data` and `any`, and remove persistent watches with each of them.
    */
   unneeded(path: string, used: ReadonlySet<WatchKind>): readonly WatchType[] {
     if (used.size === 0) return ['any']

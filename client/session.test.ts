@@ -42,8 +42,11 @@ void test('servers that do not answer are left, and asked again ever more slowly
     script.lose()
     while (!script.isDialing) script.pass(1)
   }
-  const rests = dialedMs.slice(1).map((ms, i) => ms - dialedMs[i]!)
-  assert.ok(rests[0]! <= 50 && rests.at(-1)! >= 500 && Math.max(...rests) <= 1001, rests.join())
+  const pausesMs = dialedMs.slice(1).map((ms, i) => ms - dialedMs[i]!)
+  assert.ok(
+    pausesMs[0]! <= 50 && pausesMs.at(-1)! >= 500 && Math.max(...pausesMs) <= 1001,
+    pausesMs.join(),
+  )
   script.open()
   script.pass(3000)
   assert.deepEqual(script.told.slice(-2), ['dial', 'hangUp'])

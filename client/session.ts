@@ -69,7 +69,7 @@ export interface Credentials {
 
 type Phase =
   /** Waits before the next attempt. */
-  | 'resting'
+  | 'backoff'
   | 'dialing'
   /** ConnectRequest is sent. */
   | 'greeting'
@@ -118,7 +118,7 @@ export class Session {
     },
   })
   #state: SessionState = 'connecting'
-  #phase: Phase = 'resting'
+  #phase: Phase = 'backoff'
   #nowMs = 0
   /**
    * The time at which the phase has taken too long, or the wait before the next attempt is over.
@@ -269,13 +269,13 @@ export class Session {
     else if (nowMs >= this.#expiresAtMs) this.#unreached()
     else if (this.#phase === 'up') this.#keepAlive()
     else if (nowMs < this.#phaseEndMs) return
-    else if (this.#phase === 'resting') this.#dial()
+    else if (this.#phase === 'backoff') this.#dial()
     else this.#drop('the server does not answer')
   }
 
   get wakeAtMs(): number {
     if (this.#phase === 'over') return NEVER
-    const dutyMs =
+    const nextActionMs =
       this.#phase === 'up'
         ? Math.min(
             this.#connection.pingAtMs(this.#timeoutMs),
@@ -286,7 +286,7 @@ export class Session {
         : this.#phaseEndMs
     const doubtMs = this.#contact.doubtMs(this.#timeoutMs)
     const deadlineMs = Math.min(this.#calls.deadlineMs, this.#login.deadlineMs)
-    return Math.min(dutyMs, deadlineMs, this.#closeByMs, this.#expiresAtMs, doubtMs)
+    return Math.min(nextActionMs, deadlineMs, this.#closeByMs, this.#expiresAtMs, doubtMs)
   }
 
   /** Queues a request for the next `flush`. Returns undefined if it failed at once. */
@@ -380,7 +380,7 @@ export class Session {
   #disconnected(reason: string): void {
     if (this.#phase === 'up' || this.#phase === 'login') this.#awaitServer()
     this.#phaseEndMs = this.#nowMs + this.#attempts.lost(this.#nowMs)
-    this.#phase = 'resting'
+    this.#phase = 'backoff'
     this.#moveByMs = undefined
     this.#connection.close()
     this.#contact.lost()
@@ -411,7 +411,7 @@ export class Session {
   #finish(state: 'closed' | 'expired', code: ZkErrorCode, error?: ZkError): void {
     if (this.#phase === 'over') return
     this.#end = { code, reason: error?.reason }
-    if (this.#phase !== 'resting') this.#outputs.hangUp()
+    if (this.#phase !== 'backoff') this.#outputs.hangUp()
     this.#phase = 'over'
     this.#connection.close()
     this.#calls.failAll(code, this.#end.reason)
@@ -524,8 +524,8 @@ export class Session {
       this.#finish('expired', 'sessionExpired', error)
       return
     }
-    if (this.#phase !== 'resting') this.#outputs.hangUp()
-    this.#phase = 'resting'
+    if (this.#phase !== 'backoff') this.#outputs.hangUp()
+    this.#phase = 'backoff'
     this.#session = undefined
     this.#contact.forget()
     this.#isDoubted = true

@@ -27,15 +27,15 @@ function heard(type: number): { first: string[]; second: string[] } {
 }
 
 void test('one-shot watches hear of one event, the others of all', () => {
-  const lasting = ['persistent /a/b', 'recursive /a/b', 'recursive /a']
+  const persistentWatches = ['persistent /a/b', 'recursive /a/b', 'recursive /a']
   for (const type of [EventType.nodeCreated, EventType.nodeDataChanged]) {
     const { first, second } = heard(type)
-    assert.deepEqual(first, ['data /a/b', 'exist /a/b', ...lasting])
-    assert.deepEqual(second, lasting)
+    assert.deepEqual(first, ['data /a/b', 'exist /a/b', ...persistentWatches])
+    assert.deepEqual(second, persistentWatches)
   }
   const deleted = heard(EventType.nodeDeleted)
-  assert.deepEqual(deleted.first, ['data /a/b', 'exist /a/b', 'child /a/b', ...lasting])
-  assert.deepEqual(deleted.second, lasting)
+  assert.deepEqual(deleted.first, ['data /a/b', 'exist /a/b', 'child /a/b', ...persistentWatches])
+  assert.deepEqual(deleted.second, persistentWatches)
   const children = heard(EventType.nodeChildrenChanged)
   assert.deepEqual(children.first, ['child /a/b', 'persistent /a/b'])
   assert.deepEqual(children.second, ['persistent /a/b'])

@@ -6,8 +6,8 @@ import type { Stat } from '../lib/wire/records/data.ts'
 import type { SetWatches2Request } from '../lib/wire/records/proto.ts'
 import type { Chroot } from './chroot.ts'
 import {
-  LASTING,
   type LastingKind,
+  PERSISTENT_KINDS,
   ServerWatches,
   type WatchKind,
   type WatchType,
@@ -136,7 +136,7 @@ export class Watches {
 
   /** The watches that the server need not keep. Calls `again` when there may be more of them. */
   unneeded(path: string, again: () => void): readonly WatchType[] {
-    const used = new Set([...ONCE, ...LASTING].filter(kind => this.has(kind, path)))
+    const used = new Set([...ONCE, ...PERSISTENT_KINDS].filter(kind => this.has(kind, path)))
     const isRead = this.#expected.has(path)
     const isCovered = this.server.covers('data', path) && ONCE.some(kind => used.has(kind))
     if (isRead || isCovered) this.#untidy.set(path, again)
@@ -188,7 +188,7 @@ export class Watches {
 
   /** The watches are restored on a new connection. */
   restored(): void {
-    for (const kind of LASTING) {
+    for (const kind of PERSISTENT_KINDS) {
       for (const path of this.#tables[kind].keys()) this.interrupted(kind, path)
     }
   }
@@ -207,7 +207,7 @@ export class Watches {
   sendAll(requests: RequestFrames, relativeZxid: bigint): void {
     this.#untidy.clear()
     this.#inferred = undefined
-    for (const kind of LASTING) this.server.restored(kind, this.#tables[kind].keys())
+    for (const kind of PERSISTENT_KINDS) this.server.restored(kind, this.#tables[kind].keys())
     for (const request of this.toRestore(relativeZxid)) {
       const { persistent, persistentRecursive } = request
       // Servers before 3.6 know only the older request.

@@ -210,7 +210,7 @@ export class Server {
       await startOrRecover(ensemble, this.#ports, this.config.dataDir)
       return
     }
-    this.snapshots.startIfOwed()
+    this.snapshots.startIfNeeded()
     this.pipeline.isServing = true
     adoptSessions(this.pipeline)
     giveRootToUsers(this.pipeline)
@@ -404,14 +404,14 @@ export class Server {
         this.#roleTasks.begin(role)
         this.snapshots.resume()
         // Not before: a disk that does not belong to the ensemble stays untouched.
-        this.snapshots.startIfOwed()
+        this.snapshots.startIfNeeded()
         timers.soon(() => this.#housekeeping.decideOnWrites())
         // A person who has made the wrong choice looks for the folder at once.
         void this.#housekeeping.setAside.check()
       },
       onLooking: () => this.#roleTasks.end(),
       isLowOnSpace: () => this.#housekeeping.space.isShort,
-      onSnapshotTurn: () => timers.soon(() => this.snapshots.startIfOwed()),
+      onSnapshotTurn: () => timers.soon(() => this.snapshots.startIfNeeded()),
     })
   }
 

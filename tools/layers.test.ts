@@ -291,13 +291,13 @@ test('no other part of the product may import the command line, the dashboard or
 })
 
 /** A pending request refers to its connection. */
-const KNOWN_CIRCLES = ['node/pipeline/connection.ts -> node/pipeline/request.ts']
+const KNOWN_CYCLES = ['node/pipeline/connection.ts -> node/pipeline/request.ts']
 
 test('no file imports itself through others, not even for types', () => {
-  const circles: string[] = []
+  const cycles: string[] = []
   const done = new Set<string>()
   const visit = (file: string, path: readonly string[]): void => {
-    if (path.includes(file)) circles.push(path.slice(path.indexOf(file)).join(' -> '))
+    if (path.includes(file)) cycles.push(path.slice(path.indexOf(file)).join(' -> '))
     if (path.includes(file) || done.has(file)) return
     for (const target of importsOf(file)) {
       const to = normalize(`${dirname(file)}/${target}`)
@@ -307,7 +307,7 @@ test('no file imports itself through others, not even for types', () => {
   }
   for (const file of files) visit(file, [])
   ok(done.size > 400, 'the check found nothing to check')
-  deepEqual(circles, KNOWN_CIRCLES)
+  deepEqual(cycles, KNOWN_CYCLES)
 })
 
 test('the layers contain no cycle', () => {

@@ -125,8 +125,8 @@ function closure(names: Iterable<string>): ReadonlySet<string> {
 }
 
 function findPackage(name: string, from: string): string {
-  const lookIn = createRequire(join(from, 'package.json')).resolve.paths(name) ?? []
-  for (const modules of lookIn) {
+  const searchPaths = createRequire(join(from, 'package.json')).resolve.paths(name) ?? []
+  for (const modules of searchPaths) {
     const folder = join(modules, name)
     if (existsSync(join(folder, 'package.json'))) return folder
   }

@@ -50,7 +50,7 @@ export interface Refusal {
 
 export interface Admitted {
   readonly placement: Placement
-  /** What the decision rests on. */
+  /** What the decision is based on. */
   readonly catalog: Catalog
 }
 

@@ -11,10 +11,10 @@ import { zxid } from '../../lib/wire/ids.ts'
 import type { Window } from '../catalog.ts'
 import { dataOf, keyOf, type Named, OWNERS } from '../names.ts'
 import { NEWEST, type Target } from '../target.ts'
+import { parseSchedule } from './maintenance.ts'
 import { writeHeader } from './objects.ts'
 import { readCatalog } from './read-catalog.ts'
 import { type Running, Stage } from './testing/stage.ts'
-import { parseSchedule } from './upkeep.ts'
 
 /** Writes the value, and waits until it is in a segment of its own. */
 async function write(client: ZkClient, running: Running, value: string): Promise<Target> {

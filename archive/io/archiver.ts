@@ -1,13 +1,13 @@
-/** The archiver: a recorder, its upkeep, and one status for both. */
+/** The archiver: a recorder, its maintenance, and one status for both. */
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { timeText } from '../target.ts'
+import { Maintenance, type MaintenanceOptions, type MaintenanceReport } from './maintenance.ts'
 import { Outbox } from './outbox.ts'
 import { pause } from './pauses.ts'
 import { type Instant, Recorder, type RecorderOptions } from './recorder.ts'
-import { Upkeep, type UpkeepOptions, type UpkeepReport } from './upkeep.ts'
 
-export type ArchiverOptions = RecorderOptions & UpkeepOptions
+export type ArchiverOptions = RecorderOptions & MaintenanceOptions
 
 /** The last segment may take so long at the end. Kubernetes waits 30 s for a pod. */
 const LAST_WRITES_MS = 20_000
@@ -19,14 +19,14 @@ export class Archiver {
   readonly #ending: AbortController = new AbortController()
   readonly #outbox: Outbox
   readonly #recorder: Recorder
-  readonly #upkeep: Upkeep
+  readonly #maintenance: Maintenance
   readonly #startedMs: number = performance.now()
 
   constructor(options: ArchiverOptions) {
     this.#options = options
     this.#outbox = new Outbox(options.log, this.#ending.signal)
     this.#recorder = new Recorder(options, this.#outbox)
-    this.#upkeep = new Upkeep(options, this.#recorder)
+    this.#maintenance = new Maintenance(options, this.#recorder)
   }
 
   /** Works until `signal`. Returns whether the store has all transactions that have arrived. */
@@ -40,7 +40,7 @@ export class Archiver {
       said = reason
     }, 1000)
     // A copy or a verification in progress is abandoned: the next start repeats it.
-    void this.#upkeep.run(signal)
+    void this.#maintenance.run(signal)
     await this.#recorder.run(signal)
     clearInterval(alarm)
     const late = pause(LAST_WRITES_MS, this.#ending.signal)
@@ -50,37 +50,37 @@ export class Archiver {
     return isComplete
   }
 
-  /** See `Upkeep.request`. */
+  /** See `Maintenance.request`. */
   requestCopy(name: string): void {
-    this.#upkeep.request(name)
+    this.#maintenance.request(name)
   }
 
   status(): ArchiverStatus {
     const { timeline } = this.#recorder
-    const upkeep = this.#upkeep.report()
-    const [{ findings }, stored] = [upkeep, timeline?.stored]
+    const maintenance = this.#maintenance.report()
+    const [{ findings }, stored] = [maintenance, timeline?.stored]
     const time = (wallMs: number | undefined): string | undefined =>
       wallMs === undefined || wallMs === 0 ? undefined : timeText(wallMs)
     const gap = stored?.header.cause === 'gap' ? stored.header : undefined
     return {
-      ...this.#health(upkeep),
+      ...this.#health(maintenance),
       timeline: timeline?.name,
-      restorableFrom: time(findings && this.#fromMs(findings.soundMs, upkeep)),
+      restorableFrom: time(findings && this.#fromMs(findings.soundMs, maintenance)),
       restorableUntil: time(findings && stored && Math.max(stored.untilMs, findings.newest.timeMs)),
       lastZxid: stored && hex(stored.zxid),
       lastTransactionTime: time(stored?.transactionMs),
       lastCopyTime: time(findings?.newest.timeMs),
-      nextCopyTime: time(upkeep.nextCopyMs),
+      nextCopyTime: time(maintenance.nextCopyMs),
       lastVerificationTime: time(findings?.verifiedMs),
       gapFrom: gap?.parent?.time,
       gapUntil: gap?.began,
       waitingBytes: this.#outbox.bytes,
-      requests: upkeep.requests,
+      requests: maintenance.requests,
     }
   }
 
   /** Without copies that have expired: this archiver, or a second one, may delete them at once. */
-  #fromMs(copiesMs: readonly number[], { failure }: UpkeepReport): number {
+  #fromMs(copiesMs: readonly number[], { failure }: MaintenanceReport): number {
     const sinceMs = Date.now() - this.#options.retentionMs
     const fromMs = copiesMs.findLast(each => each <= sinceMs) ?? Math.min(...copiesMs)
     // While checks fail, the store may have later copies than these.
@@ -93,7 +93,7 @@ export class Archiver {
     fork,
     loss,
     warning,
-  }: UpkeepReport): Pick<ArchiverStatus, 'reason' | 'message'> {
+  }: MaintenanceReport): Pick<ArchiverStatus, 'reason' | 'message'> {
     const outbox = this.#outbox
     const { heard, caughtUp, linkFailure, refusal } = this.#recorder.report()
     const ageMs = (instant: Instant | undefined): number =>

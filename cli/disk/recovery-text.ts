@@ -69,7 +69,7 @@ export function noQuorumText(member: PeerId, disks: readonly MemberDisk[]): stri
   return `Another decision chose member ${rival.member} at the same moment. The members wait until you decide again.`
 }
 
-/** Equal for two looks at the disks if a decision for `member` means the same after both. */
+/** Equal for two surveys of the disks if a decision for `member` means the same after both. */
 export function meaningOf(member: PeerId, disks: readonly MemberDisk[]): string {
   const chosen = disks.find(disk => disk.member === member)
   const marks = disks.map(disk => {

@@ -32,7 +32,7 @@ const FORECAST_MAX_MS: number = 30 * DAY_MS
 /** A short period predicts only this many times its length, if a longer one exists. */
 const SHORT_REACH = 100
 /** Growth in a shorter time may be one import, so it is only a warning. */
-const LASTING_MS: number = 5 * 60_000
+const SUSTAINED_MS: number = 5 * 60_000
 const NEAR = 0.85
 const MANY = 100_000
 const CERTIFICATE_MS: number = 30 * DAY_MS
@@ -322,7 +322,7 @@ function checkCapacity(
   const { spanMs, perMs, leftMs } = first
   const pace = `${shownBytes(perMs * 3_600_000)} an hour, as in the last ${shownTime(spanMs)}`
   return {
-    level: spanMs < LASTING_MS ? 'warning' : levelIn(leftMs),
+    level: spanMs < SUSTAINED_MS ? 'warning' : levelIn(leftMs),
     check,
     text: `${state} At ${pace}, it is full in ${shownTime(leftMs)}.`,
     remedy,

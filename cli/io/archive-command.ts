@@ -1,9 +1,9 @@
 /** `zk archive`: runs the archiver until a signal ends it. */
 import { Archiver } from '../../archive/io/archiver.ts'
+import { parseSchedule, type Schedule } from '../../archive/io/maintenance.ts'
 import { type Members, membersAt, membersOf } from '../../archive/io/members.ts'
 import { openStore } from '../../archive/io/open-store.ts'
 import { serveStatus } from '../../archive/io/status-server.ts'
-import { parseSchedule, type Schedule } from '../../archive/io/upkeep.ts'
 import { keyOf, parseKey } from '../../archive/names.ts'
 import { LineLog } from '../../lib/base/line-log.ts'
 import type { Log } from '../../lib/base/ports.ts'

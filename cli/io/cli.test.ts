@@ -154,10 +154,10 @@ void describe('the command line', () => {
   void test('an import can be repeated when its ACLs hide the znodes from the user', async () => {
     const { id } = digestAcl('ann', 'secret', 31)
     const owner = { scheme: 'digest', id, perms: 'cdrwa' }
-    const guest = (perms: string): object => ({ scheme: 'world', id: 'anyone', perms })
+    const anyone = (perms: string): object => ({ scheme: 'world', id: 'anyone', perms })
     const znodes = [
-      { path: '/', data: 'x', acl: [guest('cdrwa')] },
-      { path: '/seen', data: 'x', acl: [owner, guest('r')] },
+      { path: '/', data: 'x', acl: [anyone('cdrwa')] },
+      { path: '/seen', data: 'x', acl: [owner, anyone('r')] },
       { path: '/unseen', data: 'x', acl: [owner] },
     ]
     const [partly, whole] = [znodes.slice(0, 2), znodes].map((znodes, i) => {

@@ -25,7 +25,7 @@ import { type MemberStatus, UNLOCATED } from '../status.ts'
 import { adminPortOf, ensembleStatus, portFor, tlsOf } from './members.ts'
 import type { ToolWorld } from './tool.ts'
 
-/** A member in trouble may be slow, and so is the first answer of Apache's AdminServer. */
+/** A failing member may be slow, and so is the first answer of Apache's AdminServer. */
 const ANSWER_MS = 5000
 
 export async function doctor(

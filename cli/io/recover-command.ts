@@ -91,7 +91,7 @@ export async function recover(
   const table = [disksText(disks), '', split ?? [], noticesOf(disks)].flat()
   if (member === undefined) return { text: [...table, adviceOf(view)].join('\n'), json, exitCode }
   const chosen = chosenOf(view, member, named)
-  checkObjections(chosen, servers)
+  checkRecoveryAllowed(chosen, servers)
   const voters = named ?? chosen.voters
   const listed = ensemble?.members.flatMap(({ id }) => id ?? []) ?? []
   const losses = lossesOf(chosen.own, disks, [...chosen.voters, ...voters, ...listed])
@@ -126,7 +126,7 @@ export async function recover(
         RERUN_ADVICE,
       )
     }
-    checkObjections(chosen, now.servers)
+    checkRecoveryAllowed(chosen, now.servers)
   }
   await order(chosen, named, world)
   if (world.wantsJson) world.terminal.printError(standingText(member))
@@ -281,7 +281,7 @@ function checkListed(
 }
 
 /** A member that is cut off does not know that Apache's members serve, so `zk` asks them too. */
-function checkObjections(
+function checkRecoveryAllowed(
   { own, voters, recoveryRefusal }: Answer,
   servers: readonly Server[],
 ): void {

@@ -139,7 +139,7 @@ function trustIn(certificates: readonly string[]): TlsOptions {
       if (certificate === undefined) return 'the server shows none'
       const trust = { authorities, strength: STRONG }
       const verdict = judgeCertificate(certificate, issuersOf(certificate), trust, 'server')
-      return 'objection' in verdict ? verdict.objection : undefined
+      return 'rejection' in verdict ? verdict.rejection : undefined
     },
   }
 }

@@ -12,8 +12,8 @@ import type { Server, ServerMode } from '../strategy.ts'
 /** Node.js's own options: `ca`, `cert`, `key`, `pfx`, `passphrase`, `rejectUnauthorized` … */
 export interface TlsOptions extends ConnectionOptions {
   /**
-   * Judges a certificate that Node.js does not trust. Returns the objection; undefined: the server
-   * is trusted if the certificate has its name.
+   * Judges a certificate that Node.js does not trust. Returns the reason to refuse it. With
+   * undefined, the server is trusted if the certificate has its name.
    */
   readonly objectionTo?: ((socket: TLSSocket) => string | undefined) | undefined
 }
@@ -83,10 +83,10 @@ function errorOf(
   { objectionTo, checkServerIdentity: check = checkServerIdentity }: TlsOptions,
   name: string,
 ): Error | undefined {
-  const objection = objectionTo?.(socket)
-  return objection === undefined
+  const reason = objectionTo?.(socket)
+  return reason === undefined
     ? check(name, socket.getPeerCertificate())
-    : new Error(`certificate: ${objection}`)
+    : new Error(`certificate: ${reason}`)
 }
 
 /** OpenSSL's messages also have lines of its source, and only `reason` is for readers. */

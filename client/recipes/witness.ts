@@ -8,8 +8,8 @@ import { ZkError } from '../errors.ts'
 import { MultiError, op, type WriteOp } from '../multi.ts'
 import {
   hasCode,
-  isPassing,
   isRefusal,
+  isRetryable,
   orAbort,
   persist,
   Retry,
@@ -81,7 +81,7 @@ export class Witness {
         if (isRefusal(error) && !hasCode(error, 'throttledOp') && this.#isRemoving) {
           return await this.#removeUnwitnessed(operation.path, retry)
         }
-        if (!isPassing(this.#zk, error)) throw error
+        if (!isRetryable(this.#zk, error)) throw error
         await retry.after(error)
         return false
       }
@@ -99,7 +99,7 @@ export class Witness {
       await zk.delete(path)
       return true
     } catch (error) {
-      if (!isPassing(zk, error)) throw error
+      if (!isRetryable(zk, error)) throw error
       if (error instanceof ZkError && error.mayHaveHappened) {
         const stat = persist(zk, () => zk.sync(path).then(() => zk.exists(path)))
         if ((await stat.catch(() => undefined)) === undefined) throw error
@@ -123,7 +123,7 @@ export class Witness {
         isUsable = false
         if (hasCode(error, 'noNode', 'badVersion')) return false
       }
-      if (!isPassing(this.#zk, error)) throw error
+      if (!isRetryable(this.#zk, error)) throw error
       if (error instanceof ZkError && error.mayHaveHappened) return await this.#settle(own, error)
       await retry.after(error)
       return false

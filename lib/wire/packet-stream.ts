@@ -144,7 +144,7 @@ export class PacketStream {
     this.#following = NOTHING
   }
 
-  /** Never writes into a chunk: one has no room behind `#end`. */
+  /** Never writes into a chunk: one has no space behind `#end`. */
   #append(more: Uint8Array): void {
     if (more.length === 0) return
     if (this.#end + more.length > this.#bytes.length) {

@@ -46,17 +46,17 @@ test('malformed bytes are replaced as in Java', () => {
 })
 
 test('every sequence of one, two and three bytes is decoded as Java does', () => {
-  let looked = 0
+  let checks = 0
   for (let first = 0x80; first < 0x100; first++) {
     for (let second = 0; second < 0x100; second += 5) {
       for (const third of [0x00, 0x41, 0x7f, 0x80, 0xbf, 0xc0, 0xff]) {
         const bytes = Uint8Array.of(first, second, third)
         assert.equal(decode(bytes), expected(bytes), `${first} ${second} ${third}`)
-        looked++
+        checks++
       }
     }
   }
-  assert.ok(looked > 40_000)
+  assert.ok(checks > 40_000)
 })
 
 test('bytes outside of the range have no influence', () => {

@@ -110,7 +110,7 @@ export function utf8MaxLength(text: string): number {
 
 /**
  * Encodes `text` into `out` at `at`, one UTF-16 unit at a time, and returns the end. The caller
- * provides room for `utf8MaxLength(text)`.
+ * provides space for `utf8MaxLength(text)`.
  */
 export function encodeUtf8(text: string, out: Uint8Array, at: number): number {
   for (let i = 0; i < text.length; i++) {

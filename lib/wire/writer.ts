@@ -30,7 +30,7 @@ export class Writer {
     this.length = length
   }
 
-  /** Makes room for `more` bytes and returns where they start; the caller sets `length`. */
+  /** Reserves `more` bytes and returns where they start; the caller sets `length`. */
   reserve(more: number): number {
     const at = this.length
     if (at + more > this.bytes.length) this.#grow(at + more)

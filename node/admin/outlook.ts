@@ -35,9 +35,9 @@ export class Outlook {
     const { intervalMs, retainCount } = config.storage.purge
     const usedBytes = volume.sizeBytes - volume.freeBytes
     // Files that are purged pile up only at first. What lasts is the growth of the tree.
-    const lastingBytes =
+    const retainedBytes =
       intervalMs > 0 ? usedBytes - this.#fileBytes() + retainCount * treeBytes : usedBytes
-    this.#disk.add(nowMs, lastingBytes)
+    this.#disk.add(nowMs, retainedBytes)
   }
 
   view(): OutlookView {

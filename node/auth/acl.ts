@@ -92,7 +92,7 @@ function isOpen(raw: readonly RawAcl[]): boolean {
   )
 }
 
-/** A request has room for tens of thousands of entries, so they are not compared in pairs. */
+/** A request can hold tens of thousands of entries, so they are not compared in pairs. */
 function withoutDuplicates(raw: readonly RawAcl[]): Iterable<RawAcl> {
   if (raw.length === 1) return raw
   const byText = new Map<string, RawAcl>()

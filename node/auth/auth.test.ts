@@ -258,11 +258,11 @@ test('any matching entry of an ACL counts', () => {
 test('a long ACL gives the same permissions as its entries, and is searched once', () => {
   const all = schemes()
   const digest = all.get('digest')!
-  let looks = 0
+  let calls = 0
   all.add({
     ...digest,
     matches: (id, aclId) => {
-      looks++
+      calls++
       return digest.matches(id, aclId)
     },
   })
@@ -273,7 +273,7 @@ test('a long ACL gives the same permissions as its entries, and is searched once
     assert.ok(mayAccess(all, list, Perms.read, ids))
     assert.ok(!mayAccess(all, list, Perms.write | Perms.admin, ids))
   }
-  assert.equal(looks, list.length)
+  assert.equal(calls, list.length)
   // More ids may give more permissions.
   ids.push(V)
   assert.ok(mayAccess(all, list, Perms.write, ids))

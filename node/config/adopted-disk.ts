@@ -19,7 +19,7 @@ export function dataDirOn(volume: string, adoptFrom: string | undefined): string
  * replaces all settings. `dynamicCfg` is the file that it names. Returns why the member must not
  * start with that list; undefined: it may, or zoo.cfg is a member's own.
  */
-export function whyUnusableList(
+export function unusableListReason(
   zooCfg: string,
   dynamicCfg: string | undefined,
   id: number,

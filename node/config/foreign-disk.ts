@@ -21,7 +21,7 @@ export interface ForeignDisk {
 export const RESTORED_FROM_FILE = 'restored-from.json'
 
 /** Why a member must not start on these volumes, in one sentence; undefined: it may. */
-export function whyIncomplete(disk: ForeignDisk): string | undefined {
+export function incompleteDiskReason(disk: ForeignDisk): string | undefined {
   const { data, hasLogsApart, elsewhere, fitsWith } = disk
   if (elsewhere !== undefined) {
     const expected =

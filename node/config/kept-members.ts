@@ -60,8 +60,8 @@ export function startWithKept(
   // This member has left, or has not joined yet. It starts as an observer, so it has no vote. The
   // version is one lower, so that the member adopts the configuration of the others as soon as it
   // meets them.
-  const guest: Member = { ...own, role: 'observer' }
-  const members = [...kept.members, guest].sort((a, b) => a.id - b.id)
+  const observer: Member = { ...own, role: 'observer' }
+  const members = [...kept.members, observer].sort((a, b) => a.id - b.id)
   return { ...kept, members, version: kept.version - 1n }
 }
 

@@ -1,7 +1,7 @@
 /** Classifies the disk of a pod. Only a disk of the class `obsolete` is ever erased. */
 
-import { whyUnusableList } from './adopted-disk.ts'
-import { whyIncomplete } from './foreign-disk.ts'
+import { unusableListReason } from './adopted-disk.ts'
+import { incompleteDiskReason } from './foreign-disk.ts'
 import { otherDomain, otherNamespace } from './pod-domain.ts'
 import {
   hasLogVolume,
@@ -25,13 +25,13 @@ export type DiskClass =
   /** Its content must not be used. `version` records the cause on the erased disk. */
   | { readonly is: 'obsolete'; readonly version: string }
   /** It may hold the only copy of some data, and a person has to decide. */
-  | { readonly is: 'unusable'; readonly why: string }
+  | { readonly is: 'unusable'; readonly reason: string }
 
 export function classifyDisk(world: PodWorld, disk: PodDisk, id: number): DiskClass {
   const removedAt = lineOf(world.wipe, id)
-  const incomplete = disk.foreign && whyIncomplete(disk.foreign)
+  const incomplete = disk.foreign && incompleteDiskReason(disk.foreign)
   if (incomplete !== undefined && removedAt === undefined && !world.isEphemeral) {
-    return { is: 'unusable', why: incomplete }
+    return { is: 'unusable', reason: incomplete }
   }
   const restored = lineOf(world.restored, id)
   if (disk.hasData && restored !== undefined && restored !== disk.restored) {
@@ -44,12 +44,12 @@ export function classifyDisk(world: PodWorld, disk: PodDisk, id: number): DiskCl
 
 function classifySnapshot(world: PodWorld, { myid, zooCfg, isLogLost }: PodDisk): DiskClass {
   if (myid === undefined) {
-    return { is: 'unusable', why: 'the snapshot has no myid; expected one of a volume for data' }
+    return { is: 'unusable', reason: 'the snapshot has no myid; expected one of a volume for data' }
   }
   if (isLogLost || (zooCfg !== undefined && hasLogVolume({ zooCfg }) !== hasLogVolume(world))) {
     const expected = 'expected snapshots of both volumes, or of the only one'
-    const why = `the snapshot and its transaction log are not together; ${expected}`
-    return { is: 'unusable', why }
+    const reason = `the snapshot and its transaction log are not together; ${expected}`
+    return { is: 'unusable', reason }
   }
   return { is: 'snapshot' }
 }
@@ -72,19 +72,19 @@ function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: st
 /** The operator has not declared this disk outdated. */
 function classifyKept(world: PodWorld, disk: PodDisk, id: number): DiskClass {
   const otherMember = ofOtherMember(world, disk, id)
-  if (otherMember !== undefined && world.isVoter) return { is: 'unusable', why: otherMember }
+  if (otherMember !== undefined && world.isVoter) return { is: 'unusable', reason: otherMember }
   const isAbandoned = isOfEarlierCreation(disk, presentCreation(world))
   const isClone = isCopiedCluster(world, disk, id)
-  const namesake = isClone ? undefined : ofOtherNamespace(world, disk)
+  const elsewhere = isClone ? undefined : ofOtherNamespace(world, disk)
   if (!isAbandoned) {
-    const why =
+    const reason =
       logMoved(world, disk) ??
       ofOtherCluster(world, disk, id) ??
-      (world.isEphemeral ? undefined : namesake) ??
-      whyUnusableList(disk.zooCfg ?? '', disk.dynamicCfg, id)
-    if (why !== undefined) return { is: 'unusable', why }
+      (world.isEphemeral ? undefined : elsewhere) ??
+      unusableListReason(disk.zooCfg ?? '', disk.dynamicCfg, id)
+    if (reason !== undefined) return { is: 'unusable', reason }
   }
-  if (otherMember !== undefined || (namesake !== undefined && world.isEphemeral)) return FOREIGN
+  if (otherMember !== undefined || (elsewhere !== undefined && world.isEphemeral)) return FOREIGN
   if (disk.isLogLost) return LOG_LOST
   if (isAbandoned) return { is: 'abandoned' }
   return { is: isClone ? 'clone' : 'own' }
@@ -96,10 +96,10 @@ function ofOtherMember(
   id: number,
 ): string | undefined {
   if (myid === undefined || myid.trim() === String(id)) return undefined
-  const why = `the disk is that of member ${myid.trim()}, and this is member ${id}`
+  const reason = `the disk is that of member ${myid.trim()}, and this is member ${id}`
   const firstId = Number(myid) - (id - world.firstId)
   const other = foreign && firstId >= 0 ? `, or a new ZkCluster with firstId: ${firstId}` : ''
-  return `${why}; expected the claim of this pod${other}`
+  return `${reason}; expected the claim of this pod${other}`
 }
 
 /**
@@ -115,7 +115,7 @@ function isCopiedCluster(world: PodWorld, disk: PodDisk, id: number): boolean {
   )
 }
 
-/** A single disk of a namesake, in an ensemble that exists already. It holds other data. */
+/** One disk from a cluster of the same name, in an existing ensemble. It holds other data. */
 function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
   // Old members may have the names of these pods, in another namespace.
   if (isMigrating(world)) return undefined

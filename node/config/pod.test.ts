@@ -79,8 +79,8 @@ test('after an abandoned creation, only the data and its record stay', () => {
   equal(start.zooCfg, `tickTime=2000\n${members}\n`)
   // A member that never served may vote with its empty disk.
   const list = `${MEMBERS}\n`
-  const looked = started(world, { ...EMPTY, myid: '2', zooCfg: list, firstStartOf: 'earlier' })
-  deepEqual([looked.initialize, looked.zooCfg], [true, `tickTime=2000\n${members}\n`])
+  const restarted = started(world, { ...EMPTY, myid: '2', zooCfg: list, firstStartOf: 'earlier' })
+  deepEqual([restarted.initialize, restarted.zooCfg], [true, `tickTime=2000\n${members}\n`])
   // The ensemble has grown since, and the mounted files are a minute old.
   const again = started(world, { ...USED, zooCfg, firstStartOf: 'us' })
   equal(again.isCopy, false)
@@ -113,7 +113,7 @@ test('a disk from before the removal of its member is wiped once', () => {
 test('the disk of another voter is refused, and that of another observer is wiped', () => {
   const start = planPodStart(WORLD, { ...USED, myid: '3' })
   ok(start.do === 'refuse')
-  match(start.why, /disk is that of member 3, and this is member 2/)
+  match(start.reason, /disk is that of member 3, and this is member 2/)
   const observer = started({ isVoter: false, firstId: 20 }, { ...USED, myid: '3' })
   deepEqual(observer.wipe, { version: 'foreign' })
 })
@@ -205,7 +205,7 @@ test('a restore needs both volumes of a member', () => {
   ] as const) {
     const start = planPodStart(given, disk)
     ok(start.do === 'refuse', JSON.stringify(start))
-    match(start.why, /^the snapshot/)
+    match(start.reason, /^the snapshot/)
   }
 })
 
@@ -251,14 +251,14 @@ test('no member starts with a copied list of members', () => {
   const observer = { ...world, isVoter: false, isEphemeral: true, firstId: 20 }
   for (const start of [planPodStart(world, OF_ORIGINAL), planPodStart(observer, EMPTY)]) {
     ok(start.do === 'wait')
-    match(start.why, /a copy from namespace apps/)
+    match(start.reason, /a copy from namespace apps/)
   }
 })
 
 test('a single disk from another namespace is refused, unless it is ephemeral', () => {
   const start = planPodStart({ ...WORLD, ...IN_COPY, inherited: '1=a\n' }, OF_ORIGINAL)
   ok(start.do === 'refuse')
-  match(start.why, /^the disk is that of zk-1 in namespace apps/)
+  match(start.reason, /^the disk is that of zk-1 in namespace apps/)
   const ephemeral = started({ ...IN_COPY, inherited: '', isEphemeral: true }, OF_ORIGINAL)
   deepEqual(ephemeral.wipe, { version: 'foreign' })
 })
@@ -284,7 +284,7 @@ const OLD = MEMBERS.replaceAll('.d:', '.zk-headless.old.svc.cluster.local:')
 const MIGRATING = { firstId: 11, domain: DOMAIN, migrating: DOMAIN, members: OLD }
 const FOLLOWED = { ...USED, myid: '12\n', zooCfg: 'dynamicConfigFile=/data/conf/a\n' }
 
-test('a member shadows old namesakes as an observer, until its own disk gives it a vote', () => {
+test('a member shadows old members of its name as an observer, until its own disk gives it a vote', () => {
   for (const disk of [EMPTY, { ...FOLLOWED, dynamicCfg: OLD }]) {
     const start = started(MIGRATING, disk)
     match(start.zooCfg, /observer.pinned=true\nserver.1=.*server.12=[^\n]*:observer;/s)

@@ -41,15 +41,15 @@ export type PodStart =
       readonly initialize: boolean
     }
   /** The operator has to act first. Plan again when the mounted files have changed. */
-  | { readonly do: 'wait'; readonly why: string }
-  | { readonly do: 'refuse'; readonly why: string }
+  | { readonly do: 'wait'; readonly reason: string }
+  | { readonly do: 'refuse'; readonly reason: string }
 
 export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
   const ordinal = /-(\d+)$/.exec(world.podName)?.[1]
   if (ordinal === undefined) {
     return {
       do: 'refuse',
-      why: `POD_NAME=${world.podName}: expected a name that ends in -<ordinal>`,
+      reason: `POD_NAME=${world.podName}: expected a name that ends in -<ordinal>`,
     }
   }
   const id = world.firstId + Number(ordinal)
@@ -57,14 +57,14 @@ export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
     ? undefined
     : (world.migrating?.split('.')[1] ?? otherNamespace(world.members, world.domain))
   if (original !== undefined) {
-    const why = `the mounted list of members is a copy from namespace ${original}`
-    return { do: 'wait', why: `${why}: the operator has to replace it first` }
+    const reason = `the mounted list of members is a copy from namespace ${original}`
+    return { do: 'wait', reason: `${reason}: the operator has to replace it first` }
   }
   const found = classifyDisk(world, disk, id)
   const { hasData } = disk
   switch (found.is) {
     case 'unusable':
-      return { do: 'refuse', why: found.why }
+      return { do: 'refuse', reason: found.reason }
     case 'snapshot':
       return startRestored(world, disk, id)
     case 'obsolete':
@@ -96,11 +96,11 @@ function start(world: PodWorld, id: number, { hasData, wipe, savedCfg, copy }: K
   const isListed = listsVoter(world.members, id)
   const isEmptyVoter = !hasData && isListed && world.isVoter
   if (isEmptyVoter && !isFirstStart(world) && !world.isEphemeral) {
-    const why = `the disk is empty, but member ${id} votes: it has to leave the configuration first`
-    return { do: 'wait', why }
+    const reason = `the disk is empty, but member ${id} votes: it has to leave the configuration first`
+    return { do: 'wait', reason }
   }
   if (savedCfg === undefined && !world.members.split('\n').some(isVoter)) {
-    return { do: 'wait', why: 'the mounted list of members names no voter' }
+    return { do: 'wait', reason: 'the mounted list of members names no voter' }
   }
   const version = isListed && copy?.hasVersion === true ? versionLine(copy.epoch) : ''
   return {

@@ -19,9 +19,9 @@ export function withoutUnusableTls(config: Config, findings: Findings): Config {
     )
     quorum = { ...quorum, tls: { ...quorum.tls, portUnification: false } }
   }
-  const lack = admin.hasTls ? lackOfAdmin(config) : undefined
-  if (lack !== undefined) {
-    findings.warn(`the AdminServer and the dashboard stay closed: ${lack}`)
+  const missing = admin.hasTls ? missingAdminStore(config) : undefined
+  if (missing !== undefined) {
+    findings.warn(`the AdminServer and the dashboard stay closed: ${missing}`)
     admin = { ...admin, enabled: false, dashboard: undefined, hasTls: false }
   }
   return { ...config, admin, client, quorum }
@@ -31,10 +31,10 @@ export function withoutUnusableTls(config: Config, findings: Findings): Config {
  * The AdminServer uses the stores of the quorum, but a key of its own decides about client
  * certificates.
  */
-function lackOfAdmin({ admin, tls }: Config): string | undefined {
+function missingAdminStore({ admin, tls }: Config): string | undefined {
   if (tls.quorum.keyStore === undefined) {
-    const why = admin.forceHttps ? 'admin.forceHttps=true' : 'admin.portUnification=true'
-    return `expected ssl.quorum.keyStore.location with ${why}`
+    const setting = admin.forceHttps ? 'admin.forceHttps=true' : 'admin.portUnification=true'
+    return `expected ssl.quorum.keyStore.location with ${setting}`
   }
   if (!admin.needClientAuth || tls.quorum.trustStore !== undefined) return undefined
   return 'expected ssl.quorum.trustStore.location with admin.needClientAuth=true'

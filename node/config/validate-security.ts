@@ -11,7 +11,7 @@ export function validateSecurity(config: Config, read: Read, findings: Findings)
   fipsMode(config, findings)
   keyStores(config, findings)
   enforcedSchemes(config, read, findings)
-  openDoors(config, findings)
+  warnOfOpenAccess(config, findings)
 }
 
 /** Also for a standalone member, whose Config has no quorum. */
@@ -59,7 +59,7 @@ function keyStores(config: Config, findings: Findings): void {
       'client.tlsRequired=true: expected secureClientPort or client.portUnification=true',
     )
   }
-  for (const [isNeeded, why, prefix, stores] of [
+  for (const [isNeeded, setting, prefix, stores] of [
     [client.secure !== undefined, 'secureClientPort', 'ssl.', tls.client],
     [client.portUnification, 'client.portUnification=true', 'ssl.', tls.client],
     [quorum?.tls.enabled, 'sslQuorum=true', 'ssl.quorum.', tls.quorum],
@@ -67,13 +67,13 @@ function keyStores(config: Config, findings: Findings): void {
   ] as const) {
     if (!isNeeded) continue
     if (stores.keyStore === undefined) {
-      findings.problem(`${why}: expected ${prefix}keyStore.location`)
+      findings.problem(`${setting}: expected ${prefix}keyStore.location`)
     }
     if (stores.trustStore === undefined && stores.clientAuth !== 'none') {
       const outcome = stores.trustsPublicAuthorities
         ? 'certificates of all authorities that the runtime trusts are accepted'
         : 'every certificate is refused'
-      findings.warn(`${why} without ${prefix}trustStore.location: ${outcome}`)
+      findings.warn(`${setting} without ${prefix}trustStore.location: ${outcome}`)
     }
   }
 }
@@ -116,7 +116,7 @@ function enforcedSchemes(config: Config, read: Read, findings: Findings): void {
   }
 }
 
-function openDoors(config: Config, findings: Findings): void {
+function warnOfOpenAccess(config: Config, findings: Findings): void {
   if (config.auth.sasl.rootUsers.length > 0 && !config.auth.sasl.isInAcls) {
     findings.problem('sasl.rootUsers: expected an authProvider.N with SASLAuthenticationProvider')
   }

@@ -36,7 +36,7 @@ function entries(from: number, to: number): Entry[] {
 }
 
 /**
- * Duties over an empty disk. Events that `changes` does not replace must not happen, or do nothing.
+ * Tasks over an empty disk. Events that `changes` does not replace must not happen, or do nothing.
  */
 async function tasksOver(
   disk: MemoryDisk,
@@ -208,7 +208,7 @@ test('after a refused truncation, nothing is written until the role ends', async
   assert.equal((await recover(recoveryOptions(disk))).lastZxid, makeZxid(1, 4))
 })
 
-test('a snapshot waits for transactions that are queued behind another disk duty', async () => {
+test('a snapshot waits for transactions that are queued behind another disk task', async () => {
   const held = Promise.withResolvers<void>()
   const seen: string[] = []
   const tasks = await tasksOver(

@@ -12,7 +12,7 @@ import { Housekeeping } from './housekeeping.ts'
 const SIZE_BYTES: number = 1 << 30
 const VALID = Uint8Array.from([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0x2f])
 /** Time between two checks of the disk. */
-const LOOK_MS = 500
+const CHECK_MS = 500
 
 class Scene {
   readonly member: TestMember
@@ -68,8 +68,8 @@ class Scene {
 
   async pass(ms: number): Promise<void> {
     for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
-      this.#nowMs += LOOK_MS
-      this.member.clock.nowMs += LOOK_MS
+      this.#nowMs += CHECK_MS
+      this.member.clock.nowMs += CHECK_MS
       this.member.pipeline.turn(() => undefined)
       for (const { ms: each, callback } of this.#every) if (this.#nowMs % each === 0) callback()
       await settle()
@@ -78,9 +78,9 @@ class Scene {
 
   /** The write in progress does not end for this long. */
   async hang(ms: number): Promise<void> {
-    for (let left = ms; left > 0; left -= LOOK_MS) {
-      this.writer.writingForMs += LOOK_MS
-      await this.pass(LOOK_MS)
+    for (let left = ms; left > 0; left -= CHECK_MS) {
+      this.writer.writingForMs += CHECK_MS
+      await this.pass(CHECK_MS)
     }
   }
 
@@ -100,10 +100,10 @@ test('a standalone member without disk space refuses writes until there is space
   await scene.pass(1000)
   assert.equal(scene.takesWrites, true)
   scene.freeBytes = 0
-  await scene.pass(LOOK_MS)
+  await scene.pass(CHECK_MS)
   assert.equal(scene.takesWrites, false)
   scene.freeBytes = SIZE_BYTES
-  await scene.pass(LOOK_MS)
+  await scene.pass(CHECK_MS)
   assert.equal(scene.takesWrites, true)
 })
 
@@ -124,7 +124,7 @@ test('a leader without disk space hands over, and refuses writes if it is electe
   assert.equal(scene.takesWrites, true, 'its leader may have disk space')
   pipeline.role = 'leader'
   scene.leadsSinceMs = pipeline.ports.clock.monotonicMs()
-  await scene.pass(LOOK_MS)
+  await scene.pass(CHECK_MS)
   assert.deepEqual([scene.handOvers, scene.takesWrites], [1, false])
   // Other members may have space by now, but the leadership must not move round for ever.
   await scene.pass(60_000)
@@ -137,9 +137,9 @@ test('a leader without a successor refuses writes at once', async () => {
   const scene = new Scene({}, 1)
   scene.member.pipeline.role = 'leader'
   scene.hasSuccessor = false
-  await scene.pass(LOOK_MS)
+  await scene.pass(CHECK_MS)
   scene.freeBytes = 0
-  await scene.pass(LOOK_MS)
+  await scene.pass(CHECK_MS)
   assert.equal(scene.takesWrites, false)
 })
 
@@ -151,7 +151,7 @@ test('a leader refuses writes while no quorum has disk space', async () => {
   assert.deepEqual([scene.takesWrites, scene.count(/too few voters/)], [false, 1])
   assert.match(scene.housekeeping.diskProblem ?? '', /writes are refused .*: 2, 3$/)
   scene.fullVoters = []
-  await scene.pass(LOOK_MS)
+  await scene.pass(CHECK_MS)
   assert.deepEqual([scene.takesWrites, scene.housekeeping.diskProblem], [true, undefined])
 })
 
@@ -166,7 +166,7 @@ test('a leader whose disk hangs hands over only if the others commit without it'
   pipeline.database.lastZxid = zxid(pipeline.database.lastZxid + 1n)
   await scene.hang(4500)
   assert.equal(scene.handOvers, 0)
-  await scene.hang(LOOK_MS)
+  await scene.hang(CHECK_MS)
   assert.equal(scene.handOvers, 1)
   await scene.hang(50_000)
   assert.equal(scene.handOvers, 1, 'at most once a minute')

@@ -231,7 +231,7 @@ const BODILESS: ReadonlySet<number> = new Set([
 test('a truncated body gets -5, and the connection stays open', () => {
   const member = new TestMember()
   const client = member.connect()
-  let looked = 0
+  let checks = 0
   for (const [type, { route }] of OPERATIONS) {
     if (BODILESS.has(type) || route === 'unknown') continue
     const before = member.log.entries.length
@@ -241,9 +241,9 @@ test('a truncated body gets -5, and the connection stays open', () => {
     assert.equal(client.last.body.length, 0)
     // Only a multi takes a zxid for it (client.md "Failed writes").
     assert.equal(member.log.entries.length - before, type === OpCode.multi ? 1 : 0)
-    looked++
+    checks++
   }
-  assert.ok(looked > 20, 'a check that looked at nothing has not passed')
+  assert.ok(checks > 20, 'too few cases were checked')
   assert.ok(client.isOpen)
   for (const type of [OpCode.auth, OpCode.sasl]) {
     const other = member.connect()
@@ -410,7 +410,7 @@ test('four-letter words count packets and operations as Apache does', () => {
 const STMK_MASK = 0x0123_4567_89ab_cdefn
 
 /** A member that answers `stmk` with the mask that it received. */
-function maskTeller(): TestMember {
+function memberWithTraceMask(): TestMember {
   const fourLetterWord = (word: string, argument: bigint | undefined): WordAnswer =>
     word === 'stmk' && argument === undefined ? ARGUMENT_MISSING : [`${word} ${argument ?? 0n}`]
   return new TestMember({ ports: { fourLetterWord } })
@@ -418,7 +418,7 @@ function maskTeller(): TestMember {
 
 test('stmk is answered once all eight bytes of its mask have arrived, in any chunks', () => {
   const frame = new Writer().raw(utf8Bytes('stmk')).long(STMK_MASK).copy()
-  const member = maskTeller()
+  const member = memberWithTraceMask()
   for (let cut = 1; cut < frame.length; cut++) {
     const client = member.open()
     client.push(frame.subarray(0, cut))
@@ -435,7 +435,7 @@ test('stmk is answered once all eight bytes of its mask have arrived, in any chu
 })
 
 test('bytes after the mask of stmk are ignored, and an incomplete mask costs little memory', () => {
-  const member = maskTeller()
+  const member = memberWithTraceMask()
   const talkative = member.open()
   talkative.push(
     new Writer()

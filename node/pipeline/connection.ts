@@ -198,7 +198,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** Set by `drop`. */
   isDropped = false
   /** Above 0: it has used its share or its rate, and no request is taken for now. */
-  rests = 0
+  throttleCount = 0
   readonly share: Share = new Share()
   /** Monotonic: its requests so far have used the session's rate up to this time. */
   rateDueMs: number = Number.NEGATIVE_INFINITY

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import {
-  DRAIN_CROWD,
+  DRAIN_BURST,
   DRAIN_IDLE_MS,
   DRAIN_MAX_MS,
   DRAIN_PAUSE_MS,
@@ -64,14 +64,14 @@ test('at shutdown, a client that was idle for long is disconnected at once', () 
 
 test('at shutdown, many idle clients are disconnected in slices', () => {
   const member = new TestMember()
-  const clients = Array.from({ length: DRAIN_CROWD * 5 }, () => member.connect())
+  const clients = Array.from({ length: DRAIN_BURST * 5 }, () => member.connect())
   member.clock.nowMs += DRAIN_IDLE_MS
   const { poll } = drain(member)
   const open = (): number => clients.filter(client => client.isOpen).length
   assert.ok(!poll(0))
-  assert.equal(open(), DRAIN_CROWD * 4)
+  assert.equal(open(), DRAIN_BURST * 4)
   assert.ok(!poll(DRAIN_SPREAD_MS / 2))
-  assert.equal(open(), DRAIN_CROWD * 1.5)
+  assert.equal(open(), DRAIN_BURST * 1.5)
   assert.ok(poll(DRAIN_SPREAD_MS))
   assert.equal(open(), 0)
 })

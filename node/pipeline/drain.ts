@@ -20,11 +20,11 @@ export const DRAIN_PAUSE_MS = 10
  */
 export const DRAIN_PAUSE_WAIT_MS = 1000
 /**
- * A member closes the first DRAIN_CROWD idle connections at once and the others over this
+ * A member closes the first DRAIN_BURST idle connections at once and the others over this
  * time, so that their clients do not all reconnect to the other members at the same moment.
  */
 export const DRAIN_SPREAD_MS = 1000
-export const DRAIN_CROWD = 100
+export const DRAIN_BURST = 100
 /** How long the member reads from clients that always have requests in flight. */
 export const DRAIN_READING_MS = 2000
 /** How long the member waits for outstanding replies. */
@@ -101,7 +101,7 @@ export class IdleCloser {
    * had a reply since the start.
    */
   closeIdle(nowMs: number, idleMs: number, afterReplyMs: number = idleMs): void {
-    const most = DRAIN_CROWD + (this.#count * (nowMs - this.#startedMs)) / DRAIN_SPREAD_MS
+    const most = DRAIN_BURST + (this.#count * (nowMs - this.#startedMs)) / DRAIN_SPREAD_MS
     this.#pipeline.turn(() => {
       for (const connection of this.#connections) {
         if (this.#closedIdle >= most) return
@@ -126,7 +126,7 @@ export class IdleCloser {
   }
 
   #isIdleSince(connection: Connection, sinceMs: number): boolean {
-    if (!this.#isOwedNothing(connection)) return false
+    if (!this.#hasNothingPending(connection)) return false
     if (!this.#isReading) return true
     const { heardAtMs, stats, unreadBytes } = connection
     // Wait for the rest of a request that has begun to arrive.
@@ -134,7 +134,7 @@ export class IdleCloser {
     return Math.max(heardAtMs, stats.lastResponseAtMs) <= sinceMs
   }
 
-  #isOwedNothing(connection: Connection): boolean {
+  #hasNothingPending(connection: Connection): boolean {
     const { phase, waiting, isSuspended } = connection
     if (phase === Phase.attaching || waiting.length > 0 || isSuspended) return false
     if (connection.hasLongReply || connection.awaitsLogin) return false
@@ -153,7 +153,7 @@ export class IdleCloser {
     // once.
     const idleForMs = thinkTimeMs - (nowMs - heardAtMs)
     this.#answeredMs.set(connection, nowMs)
-    if (!this.#isOwedNothing(connection) || connection.unreadBytes > 0) return
+    if (!this.#hasNothingPending(connection) || connection.unreadBytes > 0) return
     if (idleForMs >= DRAIN_PAUSE_MS || nowMs - this.#startedMs >= DRAIN_PAUSE_WAIT_MS) {
       connection.endAfterFlush(this.#reason)
       this.#closedWithReply++

@@ -158,7 +158,7 @@ test('on every member, each request gets a reply, in order', () => {
     }),
     { numRuns: 60, endOnFailure: true },
   )
-  assert.ok(answers > 1500, `${answers}: a check that looked at nothing has not passed`)
+  assert.ok(answers > 1500, `${answers}: too few cases were checked`)
 })
 
 test('across changes of leader and broken links, each request gets a reply and is executed at most once', () => {
@@ -212,11 +212,11 @@ test('across changes of leader and broken links, each request gets a reply and i
     }),
     { numRuns: 40, endOnFailure: true },
   )
-  assert.ok(answers > 1000 && checked > 500, 'a check that looked at nothing has not passed')
+  assert.ok(answers > 1000 && checked > 500, 'too few cases were checked')
 })
 
 test('on every member, reads show the state of their zxid', () => {
-  let looked = 0
+  let checks = 0
   fc.assert(
     fc.property(fc.integer(), seed => {
       const { ensemble, all } = run(seed, 350)
@@ -227,29 +227,29 @@ test('on every member, reads show the state of their zxid', () => {
         for (const read of reads) {
           if (read.zxid !== database.lastZxid) continue
           checkRead(database, read)
-          looked++
+          checks++
         }
       }
     }),
     { numRuns: 40, endOnFailure: true },
   )
-  assert.ok(looked > 250, `${looked}: a check that looked at nothing has not passed`)
+  assert.ok(checks > 250, `${checks}: too few cases were checked`)
 })
 
 test('after a sync, a member has everything that the leader had committed before it', () => {
-  let looked = 0
+  let checks = 0
   fc.assert(
     fc.property(fc.integer(), seed => {
       for (const { client, xid, atLeast } of run(seed, 350).syncs) {
         const reply = client.replies.find(one => one.xid === xid)
         if (reply === undefined || reply.err !== ErrorCode.ok) continue
         assert.ok(reply.zxid >= atLeast, `sync at ${reply.zxid}, asked at ${atLeast}`)
-        looked++
+        checks++
       }
     }),
     { numRuns: 40, endOnFailure: true },
   )
-  assert.ok(looked > 120, `${looked}: a check that looked at nothing has not passed`)
+  assert.ok(checks > 120, `${checks}: too few cases were checked`)
 })
 
 test('writes of a moved session through the old member are refused, and their connection is closed', () => {

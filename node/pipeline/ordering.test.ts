@@ -70,7 +70,7 @@ function run(seed: number, steps: number): { readonly member: TestMember; readon
 }
 
 test('replies come in the order of the requests, with ascending zxids', () => {
-  let looked = 0
+  let checks = 0
   fc.assert(
     fc.property(fc.integer(), seed => {
       const { member, all } = run(seed, 300)
@@ -87,12 +87,12 @@ test('replies come in the order of the requests, with ascending zxids', () => {
         // Every client that is still connected got all replies.
         if (client.isOpen) assert.equal(answered.length, asked.length)
         checkMonotonic(client.received)
-        looked += answered.length
+        checks += answered.length
       }
     }),
     { numRuns: 40, endOnFailure: true },
   )
-  assert.ok(looked > 5000, 'a check that looked at nothing has not passed')
+  assert.ok(checks > 5000, 'too few cases were checked')
 })
 
 test('the log replays to the served tree, with the announced digests', () => {
@@ -103,7 +103,7 @@ test('the log replays to the served tree, with the announced digests', () => {
     }),
     { numRuns: 30, endOnFailure: true },
   )
-  assert.ok(replayed > 2000, 'a check that looked at nothing has not passed')
+  assert.ok(replayed > 2000, 'too few cases were checked')
 })
 
 /** Replays the log of the member; calls back before the first transaction and after each one. */
@@ -121,7 +121,7 @@ function replay(
 }
 
 test('a read shows exactly the state of its zxid', () => {
-  let looked = 0
+  let checks = 0
   fc.assert(
     fc.property(fc.integer(), seed => {
       const { member, all } = run(seed, 250)
@@ -130,13 +130,13 @@ test('a read shows exactly the state of its zxid', () => {
         for (const read of reads) {
           if (read.zxid !== database.lastZxid) continue
           checkRead(database, read)
-          looked++
+          checks++
         }
       })
     }),
     { numRuns: 30, endOnFailure: true },
   )
-  assert.ok(looked > 2000, 'a check that looked at nothing has not passed')
+  assert.ok(checks > 2000, 'too few cases were checked')
 })
 
 /** The changes of a transaction to znodes, part by part. */
@@ -181,16 +181,16 @@ test('a watch reports the first change only', () => {
   fc.assert(
     fc.property(fc.integer(), seed => {
       const { member, all } = run(seed, 250)
-      const twins = all.map(asker => ({ asker, reads: readsOf(asker), naive: new NaiveClient() }))
+      const models = all.map(asker => ({ asker, reads: readsOf(asker), naive: new NaiveClient() }))
       replay(member, ({ lastZxid }, txn) => {
-        for (const { reads, naive } of twins) {
+        for (const { reads, naive } of models) {
           for (const [type, path] of txn === undefined ? [] : changesOf(txn)) {
             naive.see(type, path, lastZxid)
           }
           for (const read of reads) if (read.zxid === lastZxid) naive.watch(read)
         }
       })
-      for (const { asker, naive } of twins) {
+      for (const { asker, naive } of models) {
         // Events for a silent client wait for its next request.
         if (asker.client.isOpen) asker.client.ping()
         const { events, isOpen } = asker.client
@@ -201,5 +201,5 @@ test('a watch reports the first change only', () => {
     }),
     { numRuns: 40, endOnFailure: true },
   )
-  assert.ok(told > 500, 'a check that looked at nothing has not passed')
+  assert.ok(told > 500, 'too few cases were checked')
 })

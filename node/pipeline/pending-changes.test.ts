@@ -113,20 +113,20 @@ test('a failed multi changes nothing', () => {
     }),
     { numRuns: 25, endOnFailure: true },
   )
-  assert.ok(failed > 500, 'a check that looked at nothing has not passed')
+  assert.ok(failed > 500, 'too few cases were checked')
 })
 
 test('a znode that a multi changes repeatedly is digested once', () => {
-  let looks = 0
-  const crc32 = (): number => ++looks
+  let calls = 0
+  const crc32 = (): number => ++calls
   const tree = new DataTree({ ...TREE_OPTIONS, crc32 })
   tree.create(ROOT, pathAndData('/a', new Uint8Array(1000)), OPEN_ACL, 0, 0)
   const changes = new PendingChanges(tree)
-  const before = looks
+  const before = calls
   changes.begin(zxid(1n), 0)
   for (let i = 0; i < 100; i++) changes.childChanged(changes.lookup('/a')!, 1)
   changes.keep()
-  assert.equal(looks - before, 1)
+  assert.equal(calls - before, 1)
 })
 
 function contentOf({ tree, lastZxid }: Database): unknown {

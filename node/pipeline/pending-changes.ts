@@ -273,7 +273,7 @@ export class PendingChanges {
     if (node.zxid === NO_ZXID) {
       node.zxid = this.#zxid
       const isNew = this.#register(node) === undefined
-      if (!isNew) failInvariant('a znode is changed before another look at it')
+      if (!isNew) failInvariant('a znode is changed before it is read again')
       return node
     }
     const { hash, view, start, length } = node

@@ -20,7 +20,7 @@ function find(table: PendingTable, node: PendingNode): PendingNode | undefined {
 }
 
 test('a table of pending znodes is a Map by path', () => {
-  let looked = 0
+  let checks = 0
   const step = fc.record({ remove: fc.boolean(), path: fc.nat(PATHS - 1) })
   fc.assert(
     fc.property(
@@ -28,30 +28,30 @@ test('a table of pending znodes is a Map by path', () => {
       fc.integer({ min: 1, max: 50 }),
       (steps, spread) => {
         const table = new PendingTable()
-        const twin = new Map<string, PendingNode>()
+        const model = new Map<string, PendingNode>()
         for (const { remove, path } of steps) {
           const node = makeNode(path, spread)
-          const known = twin.get(node.path)
+          const known = model.get(node.path)
           if (remove) {
             // Deleting a node that is not in the table has no effect.
             table.delete(node)
             if (known !== undefined) table.delete(known)
-            twin.delete(node.path)
+            model.delete(node.path)
           } else {
             strictEqual(table.set(node), known)
-            twin.set(node.path, node)
+            model.set(node.path, node)
           }
-          strictEqual(table.size, twin.size)
+          strictEqual(table.size, model.size)
           for (let i = 0; i < PATHS; i++) {
             const asked = makeNode(i, spread)
-            strictEqual(find(table, asked), twin.get(asked.path))
-            looked++
+            strictEqual(find(table, asked), model.get(asked.path))
+            checks++
           }
         }
       },
     ),
   )
-  ok(looked > 0)
+  ok(checks > 0)
 })
 
 test('a large table shrinks once it is empty', () => {

@@ -8,7 +8,7 @@ import type { Connection } from './connection.ts'
 /** Apache's standalone member draws its session ids as member 1 (client.md "Session ids"). */
 const STANDALONE_ID = 1
 
-/** The sessions that this member looks after, and their connections. */
+/** The sessions that this member tracks, and their connections. */
 export class Sessions {
   /** All global sessions on a leader or standalone member; the attached ones on a learner. */
   global: SessionTracker

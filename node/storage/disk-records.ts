@@ -117,11 +117,11 @@ export class DiskRecords {
     const isFirst = epochOf(committed) !== this.#syncedEpoch
     const writes = [this.complete(), this.#note(isFirst)]
     if (lineage !== undefined) writes.push(this.descendFrom(lineage))
-    Promise.all(writes).catch(this.#complain)
+    Promise.all(writes).catch(this.#logFailure)
   }
 
   /** The record may lag behind, so the member can continue without a new one. */
-  readonly #complain = (error: unknown): void => {
+  readonly #logFailure = (error: unknown): void => {
     if (this.#hasWarned) return
     this.#hasWarned = true
     this.#log.warn('the last commit cannot be recorded', { error: String(error) })
@@ -136,7 +136,7 @@ export class DiskRecords {
 
   /** The newest note survives a power loss when this resolves, if the disk takes it. */
   sync(): Promise<void> {
-    return this.#note(true).catch(this.#complain)
+    return this.#note(true).catch(this.#logFailure)
   }
 
   /**

@@ -28,7 +28,7 @@ import { type LogRecord, scanLogs } from './txn-log.ts'
 
 /** Snapshots tried before giving up. */
 const SNAPSHOT_CANDIDATES_MAX = 100
-/** The tree cannot grow by much more than its log between two looks at its free memory. */
+/** The tree cannot grow by much more than its log between two checks of its free memory. */
 const COMPACTED_EVERY_BYTES: number = 64 << 10
 const MARKER = 'initialize'
 

@@ -195,7 +195,7 @@ test('a large snapshot that is due waits for its turn, but not while the log gro
   log()
   assert.equal(keeper.isWriting, false)
   turn.isGiven = true
-  keeper.startIfOwed()
+  keeper.startIfNeeded()
   assert.equal(keeper.isWriting, true)
   await keeper.abandon()
   assert.equal(turn.ended, 1)

@@ -20,7 +20,7 @@ const TURN_FROM_BYTES: number = 8 << 20
 /** A member whose snapshot hangs must not keep the others from theirs. */
 const TURN_WAIT_MAX_MS = 600_000
 
-/** A snapshot is owed when the tree has lost this part of its size, and at least these bytes. */
+/** A snapshot is required if the tree has lost this part of its size, and at least these bytes. */
 const SHRUNK_PART: number = 1 / 4
 const SHRUNK_BYTES: number = 32 << 20
 
@@ -29,7 +29,7 @@ const ATTEMPTS_MAX = 3
 
 /** Keeps a majority of the voters from writing snapshots at the same time. */
 export interface SnapshotTurn {
-  /** Whether this member may write now. If not, `startIfOwed` is called when it may. */
+  /** Whether this member may write now. If not, `startIfNeeded` is called when it may. */
   ask(): boolean
   /** The snapshot has ended, or is no longer wanted. */
   end(): void
@@ -90,7 +90,7 @@ export class SnapshotKeeper {
   #last: SnapshotFile | null
   #stopped = false
   /** The next start would have too much to replay, too many files or no snapshot to begin with. */
-  #isOwed: boolean
+  #isRequired: boolean
   /** Enough has been logged for a snapshot, which may wait for its turn. */
   #isDue = false
   /** The two kinds fail under different loads, so they alternate after `TooManyChanges`. */
@@ -118,7 +118,7 @@ export class SnapshotKeeper {
     this.#share = this.#drawShare()
     this.#txnsSinceLast = options.txnsReplayed
     const hasNone = options.loaded === null && options.txnsReplayed > 0
-    this.#isOwed = hasNone || options.txnsReplayed >= options.snapCount / 2
+    this.#isRequired = hasNone || options.txnsReplayed >= options.snapCount / 2
     this.#schedule = new SnapshotSchedule(
       options.snapCount,
       Math.floor(options.snapSizeLimitBytes / 1024),
@@ -157,7 +157,7 @@ export class SnapshotKeeper {
     const { snapshotLogSizeFactor } = this.#options
     const isMuch = this.#running === undefined && this.#loggedBytes > this.logMaxBytes * this.#share
     if (!this.#schedule.onAppend(entryBytes) && !isMuch) {
-      this.startIfOwed()
+      this.startIfNeeded()
       return
     }
     if (!isMuch && this.#loggedBytes < snapshotLogSizeFactor * this.#nextSizeBytes()) return
@@ -168,7 +168,7 @@ export class SnapshotKeeper {
       return
     }
     this.#isDue = true
-    this.startIfOwed()
+    this.startIfNeeded()
   }
 
   /**
@@ -181,8 +181,8 @@ export class SnapshotKeeper {
     Object.assign(this.#treeBytes, { last: bytes, most: isStandIn ? 0 : Math.max(most, bytes) })
     const hasShrunk = most - bytes >= Math.max(SHRUNK_BYTES, most * SHRUNK_PART)
     if (!hasShrunk || bytes < last || this.#isQuiet) return
-    this.#isOwed = true
-    this.startIfOwed()
+    this.#isRequired = true
+    this.startIfNeeded()
   }
 
   /** After a start or a truncation, the entry that follows `lastZxid` begins a new log file. */
@@ -190,7 +190,7 @@ export class SnapshotKeeper {
     this.#reopenedAt = lastZxid
   }
 
-  /** A snapshot is owed if the newest one needs too many log files with the new one. */
+  /** A snapshot is required if the newest one needs too many log files with the new one. */
   async #oweForLogs(reopenedAt: Zxid): Promise<void> {
     this.#reopenedAt = undefined
     const { disk, dirs, log } = this.#options
@@ -202,8 +202,8 @@ export class SnapshotKeeper {
     } catch (error) {
       log.warn('the log files cannot be counted', { error: String(error) })
     }
-    this.#isOwed = true
-    if (!this.#isQuiet) this.startIfOwed()
+    this.#isRequired = true
+    if (!this.#isQuiet) this.startIfNeeded()
   }
 
   /** Approximate size of a snapshot taken now. */
@@ -213,14 +213,14 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Starts a snapshot that is due or owed, if it is this member's turn. One is owed after a start
+   * Starts a snapshot that is due or required, if it is this member's turn. One is required after a start
    * that had much to replay, so that the next start has less. If a change of roles cancels it, the
    * next role starts it again. It waits until the tree is exact, because only then it states the
    * digest by which a start finds a hole behind it.
    */
-  startIfOwed(): void {
+  startIfNeeded(): void {
     const isDue = this.#isDue
-    if (!(isDue || this.#isOwed) || this.#running !== undefined || this.#stopped) return
+    if (!(isDue || this.#isRequired) || this.#running !== undefined || this.#stopped) return
     if (this.#options.database().isStandIn) return
     if (!(isDue || this.#options.isExact()) || !this.#hasTurn()) return
     this.#start(this.#isNextStill).done.then(
@@ -276,7 +276,7 @@ export class SnapshotKeeper {
   /** Cancels the snapshot that is being written: the files are about to change. */
   async abandon(): Promise<void> {
     this.#isQuiet = true
-    this.#isOwed ||= this.#isDue
+    this.#isRequired ||= this.#isDue
     this.#isDue = false
     await this.#removal?.catch(() => undefined)
     // A caller of `take` that waited for this snapshot starts its own at once.
@@ -331,7 +331,7 @@ export class SnapshotKeeper {
     this.#running = undefined
     this.#options.turn?.end()
     this.#last = file
-    this.#isOwed = false
+    this.#isRequired = false
     this.#isNextStill = false
     onTaken(durationMs)
     log.info('snapshot written', {
@@ -350,7 +350,7 @@ export class SnapshotKeeper {
       this.#isDue = !this.#isQuiet
     }
     if (error instanceof SnapshotCancelled) return
-    this.#isOwed = false
+    this.#isRequired = false
     // The member can continue to serve: snapshots only shorten the next start.
     this.#options.onError()
     this.#options.log.error('snapshot failed', { error: String(error) })

@@ -157,7 +157,7 @@ test('replies contain the values of the tree', () => {
   const source = new RandomTxns(model, random)
   for (let i = 0; i < 400; i++) database.apply(source.next())
   const { tree } = database
-  let looked = 0
+  let checks = 0
   for (const [path, id] of nodesOf(tree)) {
     const writer = new Writer()
     writeNodeStat(tree, writer, id)
@@ -169,9 +169,9 @@ test('replies contain the values of the tree', () => {
     assert.deepEqual(reader.strings()!.sort(), model.children(path).sort())
     const below = [...model.nodes.keys()].filter(other => other.startsWith(`${path}/`)).length
     assert.equal(countDescendants(tree, id), below)
-    looked++
+    checks++
   }
-  assert.ok(looked > 20, 'the check found nothing to check')
+  assert.ok(checks > 20, 'the check found nothing to check')
 })
 
 function readStatFields(reader: Reader): Stat {

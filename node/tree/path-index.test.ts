@@ -15,7 +15,7 @@ function found(index: PathIndex, hash: number, id: number): boolean {
 }
 
 test('inserted ids are found until they are removed, even if hashes collide', () => {
-  let looked = 0
+  let checks = 0
   fc.assert(
     fc.property(fc.integer(), fc.constantFrom(1, 3, 40, 0x100000000), (seed, distinct) => {
       const random = new TestRandom(seed)
@@ -36,13 +36,13 @@ test('inserted ids are found until they are removed, even if hashes collide', ()
         if (i % 20 !== 19) continue
         for (const [id, hash] of hashes.entries()) {
           assert.equal(found(index, hash, id), inside.has(id))
-          looked++
+          checks++
         }
       }
     }),
     { numRuns: 30, endOnFailure: true },
   )
-  assert.ok(looked > 10_000, 'the check found nothing to check')
+  assert.ok(checks > 10_000, 'the check found nothing to check')
 })
 
 test('the segments of a large index grow and shrink at different times', () => {

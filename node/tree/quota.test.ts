@@ -205,10 +205,10 @@ test('a subtree is counted once, and its cached size stays correct', () => {
   const random = new TestRandom(5)
   const { database, create, remove, write } = world()
   const { tree } = database
-  let looks = 0
+  let calls = 0
   const firstChild = tree.firstChild.bind(tree)
   tree.firstChild = id => {
-    looks++
+    calls++
     return firstChild(id)
   }
   const paths = ['/a', '/a/b', '/a/b/1', '/a/c', '/ab', '/b']
@@ -229,7 +229,7 @@ test('a subtree is counted once, and its cached size stays correct', () => {
     else if (random.oneIn(2)) remove(path)
     else write(path, 'x'.repeat(random.int(9)))
   }
-  assert.ok(looks <= paths.length * 2, `${looks} looks`)
+  assert.ok(calls <= paths.length * 2, `${calls} calls`)
 })
 
 test('a quota counts a tree of any depth', () => {

@@ -265,7 +265,7 @@ export class Slabs {
     return (slot << SLAB_UNIT_BITS) | 1
   }
 
-  /** Makes room for a block behind `#nextUnit`: in a longer first slab, or in the next one. */
+  /** Finds space for a block behind `#nextUnit`: in a longer first slab, or in the next one. */
   #grow(units: number): void {
     if (this.#current < 0) this.#openSlab(FIRST_UNITS)
     let wanted = this.#currentUnits

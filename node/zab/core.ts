@@ -88,7 +88,7 @@ export class Core {
     this.#configText = printMembership(committed)
     this.#configOf = committed
     this.disk.load(state)
-    this.voting.look(this.ownVote())
+    this.voting.resetVote(this.ownVote())
   }
 
   get me(): PeerId {

@@ -393,7 +393,7 @@ export class Election {
         })
     const former = survey.question
     if (question !== undefined) this.#core.ask(question.kind, question.text)
-    else if (!survey.hasObjections) survey.ask(undefined)
+    else if (!survey.hasConflicts) survey.ask(undefined)
     if (this.#turns % REMINDER_TURNS !== FIRST_REMINDER_TURN) return
     if (survey.question === undefined)
       this.#core.note('no leader yet', statusFacts(this.#core, statuses))

@@ -74,7 +74,7 @@ export interface TreeFacts {
   readonly znodes: number
 }
 
-/** A person has decided that the data of this member is right. `recoveryRefusal` has no objection. */
+/** A person has decided that the data of this member is right. `recoveryRefusal` allows it. */
 export interface RecoveryOrder {
   /** Undefined: the voters stay as they are. */
   readonly voters: readonly PeerId[] | undefined
@@ -88,7 +88,7 @@ export interface RecoveryOrder {
 export const AlarmName = {
   notify: 'notify',
   /** An observer that lost its leader begins to look for one. */
-  look: 'look',
+  startElection: 'startElection',
   finalize: 'finalize',
   connect: 'connect',
   tick: 'tick',

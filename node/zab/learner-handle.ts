@@ -91,8 +91,8 @@ export class LearnerHandle {
   /**
    * An earlier end of the leader's log, and for how many half ticks the learner has not reached it.
    */
-  #owed: Zxid = NO_ZXID
-  #owedHalfTicks = 0
+  #awaited: Zxid = NO_ZXID
+  #awaitedHalfTicks = 0
   #confirmedRound = 0
   /** Rounds of the pings in flight, oldest first. */
   readonly #pings: number[] = []
@@ -219,13 +219,13 @@ export class LearnerHandle {
    */
   isStalled(lastLogged: Zxid, limitTicks: number): boolean {
     if (this.isObserver || this.phase !== 'upToDate') return false
-    if (this.hasSynced(this.#owed)) {
-      this.#owed = lastLogged
-      this.#owedHalfTicks = 0
+    if (this.hasSynced(this.#awaited)) {
+      this.#awaited = lastLogged
+      this.#awaitedHalfTicks = 0
       return false
     }
-    this.#owedHalfTicks++
-    return this.#owedHalfTicks > limitTicks * 2
+    this.#awaitedHalfTicks++
+    return this.#awaitedHalfTicks > limitTicks * 2
   }
 
   pingSent(round: number): void {

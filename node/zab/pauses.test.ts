@@ -88,12 +88,12 @@ test('observers that lost their leader start their elections at different times'
     member.observe()
     member.step({ on: 'connectFailed', attempt: member.attempt })
     member.settle()
-    const pauseMs = member.alarm(AlarmName.look)
+    const pauseMs = member.alarm(AlarmName.startElection)
     assert.ok(pauseMs !== undefined && pauseMs > 0 && pauseMs < 200, `${pauseMs}`)
     assert.ok(!member.notified)
     assert.equal(member.peer.describe().phase, 'looking')
     pauses.add(pauseMs)
-    member.step({ on: 'alarm', name: AlarmName.look })
+    member.step({ on: 'alarm', name: AlarmName.startElection })
     assert.ok(member.notified)
     member.observe()
   }
@@ -121,7 +121,11 @@ test('voters do not pause before an election, nor do observers after a disk fail
   observer.step({ on: 'connectFailed', attempt: observer.attempt })
   observer.settle()
   observer.step({ on: 'diskFailed', reason: 'test' })
-  assert.ok(observer.effects.some(each => each.do === 'clearAlarm' && each.name === AlarmName.look))
+  assert.ok(
+    observer.effects.some(
+      each => each.do === 'clearAlarm' && each.name === AlarmName.startElection,
+    ),
+  )
   observer.settle()
   assert.ok(observer.notified)
 })

@@ -239,7 +239,7 @@ export class Peer {
         this.#isStarted = true
         this.#core.alignProposal()
         this.#useRecordedRoles()
-        this.#look('start')
+        this.#startLooking('start')
         return
       case 'vote':
         this.#onVote(input.from, input.notification)
@@ -303,7 +303,7 @@ export class Peer {
       this.#waiting = new Map()
       this.#watchForSplit()
     }
-    if (input.on === 'alarm' && input.name === AlarmName.look) {
+    if (input.on === 'alarm' && input.name === AlarmName.startElection) {
       if (active === undefined && !this.#isSettling) this.#resumeLooking()
       return
     }
@@ -470,14 +470,14 @@ export class Peer {
     this.#isEpochNoted = true
   }
 
-  #look(reason: string): void {
+  #startLooking(reason: string): void {
     this.#role = 'looking'
     this.#core.disk.beginElection()
     const election = new Election(this.#core, this.#unreachable)
     this.#active = election
     this.#core.emit({ do: 'become', role: 'looking', leader: undefined, reason })
     election.start()
-    this.#core.voting.look(this.#core.ownVote())
+    this.#core.voting.resetVote(this.#core.ownVote())
   }
 
   /** An election is decided, or this leader was appointed. */
@@ -501,7 +501,7 @@ export class Peer {
     if (this.#isServing) this.#core.survey.forgetFollowers(this.#core.report())
     if (active instanceof Leader || active instanceof Learner) active.stop()
     else if (active !== undefined) this.#core.clearAlarms(AlarmName.notify, AlarmName.finalize)
-    else this.#core.clearAlarms(AlarmName.look)
+    else this.#core.clearAlarms(AlarmName.startElection)
     this.#wasObserving = active instanceof Learner && this.#core.isObserver
     this.#active = undefined
     this.#splitWatch = undefined
@@ -540,11 +540,11 @@ export class Peer {
     const isDuplicateId = survey.question?.kind === 'id is in use'
     const afterMs = isDuplicateId ? options.tickTimeMs : this.#core.jitterMs(mostMs)
     if (afterMs === 0) this.#resumeLooking()
-    else this.#core.emit({ do: 'setAlarm', name: AlarmName.look, afterMs })
+    else this.#core.emit({ do: 'setAlarm', name: AlarmName.startElection, afterMs })
   }
 
   #resumeLooking(): void {
-    this.#look('the role has ended')
+    this.#startLooking('the role has ended')
     this.#takeWaiting()
   }
 

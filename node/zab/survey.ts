@@ -59,7 +59,7 @@ export class Survey {
   }
 
   /** This member has refused a leader, or has met a member of another ensemble. */
-  get hasObjections(): boolean {
+  get hasConflicts(): boolean {
     return this.#refusals.size > 0 || this.#foreignMembers.size > 0
   }
 

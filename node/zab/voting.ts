@@ -51,7 +51,7 @@ export class Voting {
     this.#round = round
   }
 
-  look(own: Vote): void {
+  resetVote(own: Vote): void {
     this.#vote = own
   }
 

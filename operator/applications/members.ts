@@ -62,7 +62,7 @@ export async function refreshMounts(
 ): Promise<void> {
   if (nowMs - revision > KUBELET_SYNC_MS) return
   for (const { pod } of behind(members, revision)) {
-    await annotate(kube, pod, { [Annotation.nudged]: String(nowMs) }).catch((error: unknown) => {
+    await annotate(kube, pod, { [Annotation.touchedAt]: String(nowMs) }).catch((error: unknown) => {
       if (!(error instanceof KubeError)) throw error
     })
   }

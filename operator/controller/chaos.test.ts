@@ -177,8 +177,8 @@ function loseOneDisk(world: TestWorld): void {
 
 async function live(world: TestWorld): Promise<void> {
   for (let i = 0; i < EVENTS; i++) {
-    const deed = world.random.pick(world.random.oneIn(2) ? EDITS : ACCIDENTS)
-    deed(world)
+    const action = world.random.pick(world.random.oneIn(2) ? EDITS : ACCIDENTS)
+    action(world)
     for (let rounds = world.random.int(25); rounds > 0; rounds--) {
       world.tick(world.random.between(200, 3000))
       await world.reconcile()
@@ -219,7 +219,7 @@ async function run(seed: number): Promise<TestWorld> {
   calm(world)
   const isSettled = await world.settle(1500)
   const story = `seed ${seed}: OPERATOR_SEED=${seed} OPERATOR_RUNS=1\n${world.log.slice(-60).join('\n')}`
-  deepEqual(world.ensemble.complaints, [], story)
+  deepEqual(world.ensemble.violations, [], story)
   const now = world.plans.length === 0 ? 'nothing' : JSON.stringify(world.plan.step)
   ok(isSettled, `${story}\nnow ${now}`)
   return world
@@ -255,7 +255,7 @@ test('the operator may crash between any two calls of creation, growth and a rol
     ok(await world.settle(), story())
     world.edit({ voters: 5, config: { snapCount: '7000' } })
     ok(await world.settle(1500), story())
-    deepEqual(world.ensemble.complaints, [], story())
+    deepEqual(world.ensemble.violations, [], story())
     if (world.crashIn === undefined) crashes++
   }
   ok(crashes > 40, `${crashes} crashes`)

@@ -92,7 +92,7 @@ test('while a Secret is missing, no pod is restarted, and a condition names the 
   const before = restarts(world)
   equal(await world.settle(100), false)
   equal(restarts(world), before)
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
   world.issue('members')
   ok(await world.settle(1000))
   assertHealthy(world)
@@ -150,7 +150,7 @@ test('while a Secret is missing, a leader that must leave is not restarted', asy
   world.ensemble.handOverFails = true
   world.edit({ voters: 1 })
   equal(await world.settle(100), false)
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
   equal(world.condition('QuorumAvailable')['status'], 'True')
   equal(world.condition('Degraded')['reason'], 'LeadNotPassed')
   world.issue('members')

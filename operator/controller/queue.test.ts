@@ -158,8 +158,13 @@ test('a cluster with work does not wait for hundreds of settled clusters', async
     const begunMs = time.nowMs
     queue.add('busy')
     await time.pass(1000)
-    const lookMs = Number(seen.findLast(line => line.startsWith('busy'))?.slice('busy@'.length))
-    ok(lookMs >= begunMs && lookMs - begunMs <= 20, `queued at ${begunMs}, reconciled at ${lookMs}`)
+    const reconciledMs = Number(
+      seen.findLast(line => line.startsWith('busy'))?.slice('busy@'.length),
+    )
+    ok(
+      reconciledMs >= begunMs && reconciledMs - begunMs <= 20,
+      `queued at ${begunMs}, reconciled at ${reconciledMs}`,
+    )
   }
   for (let i = 0; i < 1000; i++) {
     queue.add('busy')

@@ -22,9 +22,9 @@ import { applicable, outdated, setGenerations } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
 import { refuseRequests, serveRequests } from './backup-requests.ts'
 import { markEvictable } from './evictable.ts'
-import { NUDGE_MS, nudge } from './nudge.ts'
 import { stopOrphans } from './orphans.ts'
 import type { Result } from './queue.ts'
+import { POD_RETRY_MS, retryRefusedPods } from './retry-pods.ts'
 import { reportUnobservable, type StatusWriter, writeStatuses } from './write-status.ts'
 
 export interface Controller extends StatusWriter {
@@ -100,7 +100,7 @@ export async function reconcile(
     if (!meta.isDeleting && (await writeAllStatuses(controller, observed, decided, status))) {
       await shedClients(ports, moves, meta)
     }
-    isRefused = await nudge(ports.kube, observed)
+    isRefused = await retryRefusedPods(ports.kube, observed)
   })
   await markEvictable(ports.kube, observed)
   const isDone = isCurrent && isStatusWritten
@@ -109,7 +109,7 @@ export async function reconcile(
   const isBusy = isCopying || moves.some(each => each.isActive)
   const afterMs = Math.min(
     pauseMs,
-    isRefused ? NUDGE_MS : pauseMs,
+    isRefused ? POD_RETRY_MS : pauseMs,
     isBusy ? AGAIN_MS.wait : pauseMs,
   )
   return { againMs: afterMs, failed, isSettled: isDone && isAtRest(decided) && !isBusy }

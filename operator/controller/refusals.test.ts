@@ -403,7 +403,7 @@ test('a taken name of a Service or of observers blocks neither repairs nor resta
     await world.reconcile()
   }
   equal(JSON.stringify(foreign.map(({ metadata, spec }) => [metadata, spec])), before)
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
   for (const service of foreign) world.kube.delete(service)
   ok(await world.settle())
   equal(said(world, 'Degraded', 'status'), 'False')

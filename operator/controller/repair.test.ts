@@ -7,7 +7,7 @@ import type { TestWorld } from './testing/world.ts'
 
 const EPHEMERAL: JsonObject = { storage: { ephemeral: true } }
 
-async function look(world: TestWorld, times: number): Promise<void> {
+async function reconcile(world: TestWorld, times: number): Promise<void> {
   for (let i = 0; i < times; i++) {
     world.tick()
     await world.reconcile()
@@ -23,16 +23,16 @@ test('pods of a new template are refused: voters without a quorum are not restar
   const world = await settled(EPHEMERAL)
   world.kube.refusePod = () => 'no PriorityClass with name nosuch was found'
   world.edit({ config: { snapCount: '5000' } })
-  await look(world, 60)
+  await reconcile(world, 60)
   const left = pods(world)
   equal(left.size, 2, 'the rolling restart has deleted one pod')
   const { leader } = world.ensemble
   ok(leader !== undefined)
   // The leader's container stops, and restarts after 8 s.
   world.ensemble.stop(leader.podUid)
-  await look(world, 8)
+  await reconcile(world, 8)
   world.ensemble.start(leader)
-  await look(world, 20)
+  await reconcile(world, 20)
   deepEqual(pods(world), left)
   world.kube.refusePod = () => undefined
   ok(await world.settle(), world.log.join('\n'))
@@ -46,12 +46,12 @@ for (const [disks, spec] of [
   test(`voters with ${disks} are not restarted after a short network partition`, async () => {
     const world = await settled({ ...spec, update: { canarySeconds: 3600 } })
     world.edit({ config: { snapCount: '5000' } })
-    await look(world, 60)
+    await reconcile(world, 60)
     const before = pods(world)
     world.ensemble.isCut = true
-    await look(world, 12)
+    await reconcile(world, 12)
     world.ensemble.isCut = false
-    await look(world, 20)
+    await reconcile(world, 20)
     deepEqual(pods(world), before)
     assertHealthyButCanary(world)
   })
@@ -60,13 +60,13 @@ for (const [disks, spec] of [
 test('an ephemeral voter whose container is down is replaced only while others serve', async () => {
   const world = await settled({ ...EPHEMERAL, update: { canarySeconds: 3600 } })
   world.edit({ config: { snapCount: '5000' } })
-  await look(world, 60)
+  await reconcile(world, 60)
   const before = pods(world)
   const processes = [...world.ensemble.processes.values()].filter(each => each.pod !== 'zk-0')
   for (const { podUid } of processes) world.ensemble.stop(podUid)
-  await look(world, 8)
+  await reconcile(world, 8)
   for (const process of processes) world.ensemble.start(process)
-  await look(world, 20)
+  await reconcile(world, 20)
   deepEqual(pods(world), before)
   assertHealthyButCanary(world)
 })
@@ -76,20 +76,20 @@ test('a new voter that cannot connect to other members is replaced soon after th
   const before = pods(world)
   const update = { canarySeconds: 3600 }
   world.edit({ config: { snapCount: '5000' }, update })
-  await look(world, 60)
+  await reconcile(world, 60)
   const [deaf] = [...pods(world)].find(([name, uid]) => before.get(name) !== uid) ?? []
   const process = [...world.ensemble.processes.values()].find(each => each.pod === deaf)
   ok(process !== undefined)
   // As if its certificate were invalid.
   world.ensemble.start({ ...process, links: { opensTls: true, accepts: 'tls' } })
-  await look(world, 5)
+  await reconcile(world, 5)
   world.edit({ config: { snapCount: '6000' }, update: { canarySeconds: 0 } })
   ok(await world.settle(150), world.log.join('\n'))
   equal(world.condition('Ready')['status'], 'True')
 })
 
 function assertHealthyButCanary(world: TestWorld): void {
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
   equal(world.condition('Ready')['reason'], 'Canary')
 }
 
@@ -135,11 +135,11 @@ test('a deleted claim that never got a volume puts no data at risk', async () =>
   const world = await settled()
   world.kube.volumes.binds = false
   world.edit({ voters: 5 })
-  await look(world, 20)
+  await reconcile(world, 20)
   const claim = world.kube.find('PersistentVolumeClaim', 'data-zk-3')
   ok(claim !== undefined)
   world.kube.terminate(claim)
-  await look(world, 5)
+  await reconcile(world, 5)
   equal(world.condition('DataAtRisk')['status'], 'False')
   world.kube.delete(claim)
   world.kube.volumes.binds = true

@@ -42,7 +42,7 @@ test('a restored ensemble has all writes acknowledged before the snapshot, whene
     }
     world.crashIn = undefined
     ok(await world.settle(), `seed ${seed}: ${world.log.join('\n')}`)
-    deepEqual(world.ensemble.complaints, [], `seed ${seed}`)
+    deepEqual(world.ensemble.violations, [], `seed ${seed}`)
     equal(world.ensemble.leader?.disk.config?.members.length, 3)
     deepEqual(sources(world), ['nightly', undefined, undefined])
     const [first, ...others] = world.kube.all('PersistentVolumeClaim')
@@ -57,7 +57,7 @@ test('a disk that is lost after the restore starts empty, and its member joins',
   ok(await world.settle(), world.log.join('\n'))
   world.loseDisk(0)
   ok(await world.settle(), world.log.join('\n'))
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
   deepEqual(sources(world), [undefined, undefined, undefined])
 })
 
@@ -92,7 +92,7 @@ test('a claim for the snapshot is deleted before it got a volume: a condition na
   )
   world.begin(RESTORED)
   ok(await world.settle(), world.log.join('\n'))
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
   deepEqual(sources(world), ['nightly', undefined, undefined])
 })
 
@@ -108,7 +108,7 @@ test('nothing is restored over the disks of an earlier cluster, unless they came
   deepEqual(sources(world), [undefined, undefined, undefined])
   world.edit({ storage: { data: { restoreFrom: null } } })
   ok(await world.settle(), world.log.join('\n'))
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
 
   world.begin(RESTORED)
   world.ensemble.acknowledged = 0n
@@ -117,5 +117,5 @@ test('nothing is restored over the disks of an earlier cluster, unless they came
   world.remake(RESTORED)
   ok(await world.settle(), world.log.join('\n'))
   ok(world.ensemble.acknowledged > written)
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
 })

@@ -109,7 +109,7 @@ test('kubectl rollout restart restarts every member once, and growing volumes re
   ok(await world.settle())
   deepEqual(uids(world), restarted)
   equal(world.condition('Ready')['status'], 'True')
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
 })
 
 function uids(world: TestWorld): string[] {

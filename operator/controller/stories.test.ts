@@ -302,7 +302,7 @@ test('with two of three disks lost, nothing is deleted, and a condition says why
   world.loseDisk(1)
   world.log.length = 0
   ok(!(await world.settle(50)))
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
   deepEqual(
     steps(world).filter(step => /restartPod|reconfig|deleteClaim/.test(step)),
     [],

@@ -81,7 +81,7 @@ test('the storage class forbids growth: other changes continue, and the size can
   world.edit({ config: { snapCount: '5000' } })
   world.log.length = 0
   ok(await world.settle(200), world.log.join('\n'))
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
   deepEqual(voters(world), [1, 2, 3])
   ok(steps(world).includes('lostDisk: reconfig') && steps(world).includes('roll: restartPod'))
   equal(world.condition('ConfigurationApplied')['status'], 'True')
@@ -141,7 +141,7 @@ async function refuseGrowth(triesAgainMs: number): Promise<void> {
   world.edit({ storage: { data: { size: '10Gi' } } })
   await watch(world, HOUR_S, 10)
   equal(steps(world).filter(step => step.endsWith('restartPod')).length, 1)
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
 }
 
 for (const code of ['InvalidArgument', 'OutOfRange', 'NotFound', 'Internal']) {

@@ -47,7 +47,7 @@ export const Annotation = {
   /** On kinds with a generation: the generation after the operator last applied the object. */
   generation: 'zkcluster.dev/generation',
   /** When the operator last made a StatefulSet retry to create pods, or a pod re-read Secrets. */
-  nudged: 'zkcluster.dev/nudged-at',
+  touchedAt: 'zkcluster.dev/nudged-at',
   /** On a pod: when a restart of the whole cluster was last requested. */
   restartAsked: 'zkcluster.dev/restarted-at',
   /** On a pod: uid of the Secret from which its member got the operator's password digest. */

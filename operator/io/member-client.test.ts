@@ -51,8 +51,8 @@ test('members report their state, hand over leadership and reconfigure the ensem
 
   // The leader closes its connections when it has removed itself.
   const { version: last } = parseMembership(whole[0]?.membership ?? '', true)
-  const retreat = { joining: [], leaving: [successor.id], ifVersion: last }
-  deepEqual(await successor.client.reconfig(HOST, AS, retreat), { ok: true })
+  const selfRemoval = { joining: [], leaving: [successor.id], ifVersion: last }
+  deepEqual(await successor.client.reconfig(HOST, AS, selfRemoval), { ok: true })
 
   victim.process.kill('SIGKILL')
   await until(members, found => found[victim.id - 1] === undefined)

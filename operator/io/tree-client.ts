@@ -4,7 +4,7 @@ import type { ZkClient } from '../../client/client.ts'
 import { ZkError } from '../../client/errors.ts'
 import { connect } from '../../client/io/connect.ts'
 import { op } from '../../client/multi.ts'
-import { PASSING, unless } from '../../client/persist.ts'
+import { TRANSIENT_ERRORS, unless } from '../../client/persist.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
@@ -47,7 +47,7 @@ export class TreeClient implements TreeApi {
         return await work(await client)
       } catch (error) {
         if (!(error instanceof ZkError)) throw error
-        const isUnanswered = error.code !== 'notReadOnly' && PASSING.includes(error.code)
+        const isUnanswered = error.code !== 'notReadOnly' && TRANSIENT_ERRORS.includes(error.code)
         const failure = new TreeError(error.message, isUnanswered)
         if (isUnanswered) lost = failure
         throw failure

@@ -67,7 +67,7 @@ async function assertStuck(world: TestWorld, reason: string, message: RegExp): P
   equal(await world.settle(80), false)
   equal(world.condition('Degraded')['reason'], reason)
   match(textAt(world.condition('Degraded'), 'message') ?? '', message)
-  deepEqual(world.ensemble.complaints, [])
+  deepEqual(world.ensemble.violations, [])
 }
 
 test('the four stages end in an ordinary cluster', async () => {
@@ -146,7 +146,7 @@ test('the way back needs no new member that is broken', async () => {
   await world.settle(40)
   ask(world, 'Shadow')
   await world.settle(80)
-  deepEqual([listedIds(world), world.ensemble.complaints], [OLD, []])
+  deepEqual([listedIds(world), world.ensemble.violations], [OLD, []])
 })
 
 test('obstacles hold the votes until they are gone or accepted', async () => {
@@ -371,7 +371,7 @@ test('a copy from the middle of a migration contacts no old member', async () =>
   world.old.asked.clear()
   world.copy('original', ['ConfigMap', 'StatefulSet'])
   await world.settle(60)
-  deepEqual([listedIds(world), [...world.old.asked], world.ensemble.complaints], [NEW, [], []])
+  deepEqual([listedIds(world), [...world.old.asked], world.ensemble.violations], [NEW, [], []])
 })
 
 test('kills, lost disks, crashes of the operator and changes of mind lose no write', async t => {

@@ -60,7 +60,7 @@ export function readStatefulSet(object: LiveObject): ObservedStatefulSet {
     revision: isSeen ? textAt(object, 'status', 'updateRevision') : undefined,
     claimSizes,
     claimSettings,
-    nudgedMs: parseTime(annotationOf(object, Annotation.nudged)),
+    retriedAtMs: parseTime(annotationOf(object, Annotation.touchedAt)),
     isMarkedInitialized: annotationOf(object, Annotation.initialized) !== undefined,
     firstId: Number.isInteger(firstId) ? firstId : undefined,
     isDeleting: metadata.deletionTimestamp !== undefined,

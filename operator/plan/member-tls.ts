@@ -72,11 +72,11 @@ function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
  * The stage to reach. If the Secret is missing, members keep what they use now, plaintext or TLS.
  * To change the Secret, they first return to plaintext.
  */
-function goalOf(observed: Observed, isPlaintextSpoken: boolean, secretName: string): Rank {
+function goalOf(observed: Observed, usesPlaintext: boolean, secretName: string): Rank {
   const members = observed.cluster.spec.tls?.members
   if (members === undefined) return PLAINTEXT
   const isMissing = missingSecret(observed, tlsSecrets({ members })) !== undefined
-  if (isMissing) return isPlaintextSpoken ? PLAINTEXT : REQUIRED
+  if (isMissing) return usesPlaintext ? PLAINTEXT : REQUIRED
   return members.secretName === secretName ? REQUIRED : PLAINTEXT
 }
 

@@ -16,8 +16,12 @@ export function sharedPlace(observed: Observed, margin: number): SharedPlace | u
     pod => pod.answer?.isServing === true && isCommittedVoter(observed, pod.id),
   )
   const places = [
-    ['SharedNode', crowdOf(synced, margin, 'node'), separateNodes !== 'Off'],
-    ['SharedZone', crowdOf(synced, margin, 'zone'), separateZones && separateNodes !== 'Off'],
+    ['SharedNode', describeColocation(synced, margin, 'node'), separateNodes !== 'Off'],
+    [
+      'SharedZone',
+      describeColocation(synced, margin, 'zone'),
+      separateZones && separateNodes !== 'Off',
+    ],
   ] as const
   const found = places.flatMap(([reason, text, isUnwanted]) =>
     text === undefined ? [] : [{ reason, text, isUnwanted }],
@@ -25,7 +29,7 @@ export function sharedPlace(observed: Observed, margin: number): SharedPlace | u
   return found.find(place => place.isUnwanted) ?? found[0]
 }
 
-function crowdOf(
+function describeColocation(
   pods: readonly ObservedPod[],
   margin: number,
   kind: 'node' | 'zone',

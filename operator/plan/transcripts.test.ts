@@ -13,7 +13,7 @@ import { listAt, textAt } from '../api/read.ts'
 import { TestWorld } from '../controller/testing/world.ts'
 
 const SEED = 3
-const LOOKS_MAX = 600
+const RECONCILES_MAX = 600
 
 class Story {
   #world: TestWorld | undefined
@@ -29,7 +29,7 @@ class Story {
         this.#here.edit(parse(argument))
         return []
       case 'run':
-        return this.#run(argument === '' ? LOOKS_MAX : Number(argument))
+        return this.#run(argument === '' ? RECONCILES_MAX : Number(argument))
       case 'kill':
         this.#here.deletePod(argument)
         return []
@@ -60,9 +60,9 @@ class Story {
   }
 
   /** Runs until the cluster is settled, or for this many reconciliations. */
-  async #run(looks: number): Promise<readonly string[]> {
+  async #run(reconciles: number): Promise<readonly string[]> {
     const lines: string[] = []
-    for (let i = 0; i < looks; i++) {
+    for (let i = 0; i < reconciles; i++) {
       this.#here.tick()
       await this.#here.reconcile()
       const { step, rule, gate } = this.#here.plan

@@ -67,7 +67,7 @@ export interface ObservedStatefulSet extends ObservedObject, PodSetup {
   readonly claimSettings: ReadonlyMap<string, ClaimSettings>
   readonly isMarkedInitialized: boolean
   /** When the operator last made the set's controller retry to create pods. */
-  readonly nudgedMs: number | undefined
+  readonly retriedAtMs: number | undefined
   /** Id of the first member, for pools of observers. */
   readonly firstId: number | undefined
   readonly isDeleting: boolean

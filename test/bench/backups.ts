@@ -89,7 +89,7 @@ async function archiverOf(
 }
 
 async function zxidOf(server: BenchServer): Promise<bigint> {
-  return BigInt((await server.look())?.zxid ?? 0)
+  return BigInt((await server.srvr())?.zxid ?? 0)
 }
 
 function ratioRow(name: string, unit: string, own: number, other: number, goal: number): Row {
@@ -121,9 +121,9 @@ async function startSide(work: string, nice: number | undefined): Promise<Side> 
 }
 
 async function costAndLoss(work: string): Promise<readonly Row[]> {
-  const [plain, twin] = [await startSide(work, undefined), await startSide(work, undefined)]
+  const [plain, control] = [await startSide(work, undefined), await startSide(work, undefined)]
   const [archived, humble] = [await startSide(work, 0), await startSide(work, LOWEST_PRIORITY)]
-  const sides = [plain, twin, archived, humble]
+  const sides = [plain, control, archived, humble]
   let roots = 0
   const load = ({ ensemble }: Side, name: string, timeMs: number): Promise<LoadResult> =>
     applyLoad(name, ensemble, `/${roots++}`, timeMs)
@@ -141,7 +141,7 @@ async function costAndLoss(work: string): Promise<readonly Row[]> {
       const of = ({ results }: Side): number => median(results.map(each => each[field]))
       const row = (what: string, side: Side): Row =>
         ratioRow(`${name}: ${figure}, ${what} ÷ without`, 'µs', of(side), of(plain), 1.05)
-      const [noiseName, noise] = row('a second ensemble without', twin)
+      const [noiseName, noise] = row('a second ensemble without', control)
       rows.push(row('with', archived), row('with an archiver under `nice -n 19`', humble))
       rows.push([noiseName, noise, 'shows the noise', undefined])
     }

@@ -155,7 +155,7 @@ async function counts(ensemble: BenchEnsemble): Promise<Counts> {
     sleeps: sleeps.reduce((sum, { all }) => sum + all, 0),
     loopSleeps: sleeps.reduce((sum, { mainThread }) => sum + mainThread, 0),
     syncs,
-    zxid: (await (await ensemble.leader()).look())?.zxid ?? Number.NaN,
+    zxid: (await (await ensemble.leader()).srvr())?.zxid ?? Number.NaN,
   }
 }
 
@@ -193,9 +193,9 @@ async function observers(kind: Kind, options: BenchOptions): Promise<Figures> {
   const middle = (which: 'with' | 'without', field: 'cpuUs' | 'operationsPerSecond'): number =>
     median(runs[which].map(run => run[field]))
   const slower = middle('without', 'operationsPerSecond') / middle('with', 'operationsPerSecond')
-  const dearer = middle('with', 'cpuUs') / middle('without', 'cpuUs')
+  const cpuRatio = middle('with', 'cpuUs') / middle('without', 'cpuUs')
   return {
-    'CPU of the voters per write and observer, %': ((dearer - 1) / count) * 100,
+    'CPU of the voters per write and observer, %': ((cpuRatio - 1) / count) * 100,
     'throughput of writes per observer, on shared cores, %': ((slower - 1) / count) * 100,
     'memory of an observer, MB': memoryMb / count,
   }

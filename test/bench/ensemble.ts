@@ -5,7 +5,7 @@ import { BenchServer, type LoadedKind } from './servers.ts'
 
 const LEADER_LIMIT_MS = 60_000
 const IN_SYNC_LIMIT_MS = 300_000
-const LOOK_EVERY_MS = 20
+const POLL_MS = 20
 
 export class BenchEnsemble {
   readonly kind: LoadedKind
@@ -76,10 +76,10 @@ export class BenchEnsemble {
     const endMs = performance.now() + LEADER_LIMIT_MS
     while (performance.now() < endMs) {
       for (const member of this.voters) {
-        const mode = member.isRunning ? (await member.look())?.mode : undefined
+        const mode = member.isRunning ? (await member.srvr())?.mode : undefined
         if (mode === 'leader' || mode === 'standalone') return member
       }
-      await pause(LOOK_EVERY_MS)
+      await pause(POLL_MS)
     }
     throw new Error(`${this.kind}: no member leads`)
   }
@@ -87,12 +87,12 @@ export class BenchEnsemble {
   /** Waits until `member` serves and has applied all that the leader had when this call began. */
   async awaitInSync(member: BenchServer): Promise<void> {
     const startedMs = performance.now()
-    const wanted = (await (await this.leader()).look())?.zxid ?? 0
+    const wanted = (await (await this.leader()).srvr())?.zxid ?? 0
     while (performance.now() - startedMs < IN_SYNC_LIMIT_MS) {
-      const seen = await member.look()
+      const seen = await member.srvr()
       if (seen !== undefined && seen.zxid >= wanted) return
       if (!member.isRunning) break
-      await pause(LOOK_EVERY_MS)
+      await pause(POLL_MS)
     }
     throw new Error(`${this.kind}: a member does not get in sync`)
   }

@@ -138,8 +138,8 @@ async function reconnect(server: BenchServer, { idleSessions }: BenchOptions): P
   const lanes = Array.from({ length: 40 }, async () => {
     for (let client = before[next++]; client !== undefined; client = before[next++]) {
       client.destroy()
-      const wish = { timeoutMs: 30_000, session: client.session, limitMs: 60_000 }
-      after.push(await Client.open(server.port, 0, SILENT, noFaults(), wish))
+      const request = { timeoutMs: 30_000, session: client.session, limitMs: 60_000 }
+      after.push(await Client.open(server.port, 0, SILENT, noFaults(), request))
     }
   })
   await Promise.all(lanes)

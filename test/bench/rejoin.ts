@@ -17,7 +17,7 @@ const LOAD_MS = 1000
 const SNAPSHOT_LIMIT_MS = 60_000
 /** Smaller data sets are replayed from the log. */
 const REPLAYED_MOST = 150_000
-const LOOK_EVERY_MS = 50
+const POLL_MS = 50
 
 /** Both kinds of servers load files that zkcluster has written, so that they have the same data. */
 export async function rejoin(kind: Kind, options: BenchOptions): Promise<Figures> {
@@ -71,7 +71,7 @@ async function makeSeed(folder: string, datasetNodes: number): Promise<readonly 
     const before = newest()
     await server.start()
     const endMs = performance.now() + SNAPSHOT_LIMIT_MS
-    while (newest() === before && performance.now() < endMs) await pause(LOOK_EVERY_MS)
+    while (newest() === before && performance.now() < endMs) await pause(POLL_MS)
     await server.stop()
   }
   const snapshot = newest()
@@ -100,9 +100,9 @@ async function missWrites(ensemble: BenchEnsemble, count: number): Promise<Rejoi
   const leader = await ensemble.leader()
   const away = ensemble.voters.find(member => member !== leader)!
   await away.stop()
-  const before = (await leader.look())?.zxid ?? 0
+  const before = (await leader.srvr())?.zxid ?? 0
   const ports = ensemble.members.filter(member => member !== away).map(({ port }) => port)
-  for (let round = 0; ((await leader.look())?.zxid ?? 0) - before < count; round++) {
+  for (let round = 0; ((await leader.srvr())?.zxid ?? 0) - before < count; round++) {
     await applyLoad('set-d16', { ports, pids: ensemble.pids }, `/missed-${round}`, LOAD_MS)
   }
   return comeBack(ensemble, leader, away)

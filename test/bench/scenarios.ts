@@ -174,7 +174,7 @@ async function fsync(kind: Kind, options: BenchOptions): Promise<Figures> {
 }
 
 async function counters(server: BenchServer): Promise<{ syncs: number; zxid: number }> {
-  return { syncs: await server.count('fsynctime'), zxid: (await server.look())?.zxid ?? Number.NaN }
+  return { syncs: await server.count('fsynctime'), zxid: (await server.srvr())?.zxid ?? Number.NaN }
 }
 
 function alone({ port, pid }: BenchServer): Pick<LoadOptions, 'ports' | 'pids'> {

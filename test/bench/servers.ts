@@ -126,7 +126,7 @@ export class BenchServer {
 
   /** Returns the milliseconds from exec to the first answer that names a role. */
   async awaitServing(): Promise<number> {
-    while ((await this.look()) === undefined) {
+    while ((await this.srvr()) === undefined) {
       if (!this.isRunning || performance.now() - this.#startedMs > START_LIMIT_MS) {
         throw new Error(`${this.kind} did not start:\n${this.#logTail()}`)
       }
@@ -136,7 +136,7 @@ export class BenchServer {
   }
 
   /** The answer to `srvr`. Undefined while the member does not serve. */
-  async look(): Promise<{ readonly mode: string; readonly zxid: number } | undefined> {
+  async srvr(): Promise<{ readonly mode: string; readonly zxid: number } | undefined> {
     const text = await this.#word('srvr')
     const mode = /^Mode: (\S+)/m.exec(text)?.[1]
     const zxid = /^Zxid: (0x[0-9a-f]+)/m.exec(text)?.[1]

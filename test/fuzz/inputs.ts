@@ -115,7 +115,7 @@ export class HostileInputs {
       case 6:
         return frameOf(this.#truncated(this.#body(isFresh)))
       default:
-        return frameOf(this.#bent(this.#body(isFresh)))
+        return frameOf(this.#mutated(this.#body(isFresh)))
     }
   }
 
@@ -253,7 +253,7 @@ export class HostileInputs {
   }
 
   /** Changes a few bytes, replaces words, or removes or repeats parts of a valid body. */
-  #bent(body: Uint8Array): Uint8Array {
+  #mutated(body: Uint8Array): Uint8Array {
     const random = this.#random
     let bytes: Uint8Array = body.slice()
     for (let i = random.between(1, 4); i > 0 && bytes.length >= 4; i--) {
@@ -301,7 +301,9 @@ export class HostileInputs {
     const random = this.#random
     const writer = new Writer()
     for (let i = random.int(random.oneIn(20) ? 500 : 12); i > 0; i--) {
-      writer.raw(frameOf(random.oneIn(6) ? this.#bent(this.#body(isFresh)) : this.#body(isFresh)))
+      writer.raw(
+        frameOf(random.oneIn(6) ? this.#mutated(this.#body(isFresh)) : this.#body(isFresh)),
+      )
     }
     return writer.copy()
   }

@@ -9,12 +9,12 @@ import { planOf } from './run.ts'
 const SEEDS = 200
 
 test('ensembles keep all promises under random faults', async () => {
-  const looks = new Map<string, number>()
+  const checks = new Map<string, number>()
   for (let seed = 1; seed <= SEEDS; seed++) {
     const result = await play({ seed })
-    for (const [name, more] of result.looks) looks.set(name, (looks.get(name) ?? 0) + more)
+    for (const [name, more] of result.checks) checks.set(name, (checks.get(name) ?? 0) + more)
   }
-  for (const [name, count] of looks) assert.ok(count > SEEDS, `${name} was checked ${count} times`)
+  for (const [name, count] of checks) assert.ok(count > SEEDS, `${name} was checked ${count} times`)
 })
 
 test("every fault and procedure occurs in some seed, and so do Apache's rules and a calm end", () => {

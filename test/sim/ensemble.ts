@@ -103,7 +103,7 @@ export class Ensemble implements Witness {
     const endMs = world.nowMs + ms
     const end = world.after(ms, () => undefined)
     return this.#pump(() => {
-      this.#look()
+      this.#afterEvent()
       if (isDone()) {
         end.cancel()
         return true
@@ -223,8 +223,8 @@ export class Ensemble implements Witness {
     for (const property of this.properties) property.onSessionEnd?.(session, isClosed)
   }
 
-  #look(): void {
-    for (const property of this.properties) property.look?.(this.seen)
+  #afterEvent(): void {
+    for (const property of this.properties) property.afterEvent?.(this.seen)
   }
 
   /** Calls `step` until it returns a result. Between two calls, all promises continue. */

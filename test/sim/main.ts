@@ -54,8 +54,8 @@ function play(
 async function run(seed: number, job: Job): Promise<Outcome> {
   const ensemble = await play(seed, job, false)
   const { machines, properties, world, writes } = ensemble
-  const looks = properties.reduce((sum, { looks }) => sum + looks, 0)
-  const text = `${machines.length} members, ${world.events} events, ${writes} writes, ${looks} looks`
+  const checks = properties.reduce((sum, { checks }) => sum + checks, 0)
+  const text = `${machines.length} members, ${world.events} events, ${writes} writes, ${checks} checks`
   return { seed, simulatedMs: world.nowMs, text, isFailed: false }
 }
 

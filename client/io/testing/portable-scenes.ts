@@ -121,9 +121,9 @@ async function trees({ connect, zk, root }: Stage): Promise<void> {
   await zk.delete(`${root}/a`, { recursive: true })
   assert.deepEqual(await namesOf(zk, root), [])
   await fails(zk.delete(`${root}/a`, { recursive: true }), 'noNode')
-  const homeless = await connect({}, `${root}/none`)
-  await fails(homeless.create('/a/b', null, { parents: true }), 'noNode')
-  await fails(new Lock(homeless, '/').acquire(), 'noNode')
+  const withoutRoot = await connect({}, `${root}/none`)
+  await fails(withoutRoot.create('/a/b', null, { parents: true }), 'noNode')
+  await fails(new Lock(withoutRoot, '/').acquire(), 'noNode')
 }
 
 async function json({ connect, zk, root }: Stage): Promise<void> {

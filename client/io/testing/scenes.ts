@@ -163,7 +163,7 @@ async function oneShot({ zk, root }: Stage): Promise<void> {
   assert.deepEqual(events.seen, [])
 }
 
-async function lasting({ zk, root }: Stage): Promise<void> {
+async function persistentWatches({ zk, root }: Stage): Promise<void> {
   const events = new Events()
   const own = await zk.addWatch(root, { watch: events.note })
   const all = await zk.addWatch(root, { recursive: true })
@@ -282,7 +282,7 @@ const SCENES: Scenes = {
   'ACLs and identities': identities,
   quotas,
   'one-shot watches': oneShot,
-  'persistent and recursive watches': lasting,
+  'persistent and recursive watches': persistentWatches,
   'a znode as it changes': following,
   'a chroot': chroots,
   'what is asked without waiting happens in order': pipelined,

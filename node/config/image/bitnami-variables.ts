@@ -29,13 +29,13 @@ export class BitnamiVariables {
    * missing file. Here that is a problem, because the file may hold a password or the servers.
    */
   text(name: string, otherwise: string = ''): string {
-    const twin = `${name}_FILE`
-    this.asked.add(name).add(twin)
-    const path = this.environment.get(twin)
+    const fileVariable = `${name}_FILE`
+    this.asked.add(name).add(fileVariable)
+    const path = this.environment.get(fileVariable)
     if (!path) return this.environment.get(name) || otherwise
     const text = this.#readFile(path)
     if (text === undefined)
-      this.#findings.problem(`${shown(twin, path)}: expected a file that exists`)
+      this.#findings.problem(`${shown(fileVariable, path)}: expected a file that exists`)
     return text?.replace(/(?<![\r\n])[\r\n]+$/, '') || otherwise
   }
 

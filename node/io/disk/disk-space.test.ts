@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { diskSpace, spaceOf } from './disk-space.ts'
 
 test('the report contains the free space and the size of the largest snapshot', t => {
-  const directory = mkdtempSync(join(tmpdir(), 'room-'))
+  const directory = mkdtempSync(join(tmpdir(), 'space-'))
   t.after(() => rmSync(directory, { recursive: true }))
   equal(diskSpace(directory, directory)?.snapshotBytes, 0)
   writeFileSync(join(directory, 'snapshot.1'), 'x'.repeat(300))

@@ -62,7 +62,7 @@ test('a page shows the leader, its failure, its successor, and its removal', {
     const shownMs = Math.round(performance.now() - killedAtMs)
     t.diagnostic(`the failure was shown after ${shownMs} ms`)
     assert.ok(shownMs < 1000, `${shownMs} ms`)
-    // The AdminServer that the probe finds for it is that of another member, which looks.
+    // The AdminServer that the probe finds for it is that of another member, which is LOOKING.
     assert.ok(!roles.has(`${leader.id} looking`))
     await until('another member leads', () => leads().length === 1 && leads()[0] !== leader.id)
     await until('the old leader has an event', () => events.includes(`down ${leader.id}`))

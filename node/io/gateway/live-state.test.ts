@@ -43,9 +43,9 @@ function scene(view: Partial<AdminView> = {}) {
       return { cancel: () => void alarms.delete(ring) }
     },
   }
-  let looks = 0
+  let calls = 0
   const known = { id: 1, isVoter: true, address: null, admin: null }
-  const self = () => ({ ...silentMember(known, 'leading', null), znodes: ++looks })
+  const self = () => ({ ...silentMember(known, 'leading', null), znodes: ++calls })
   const live = new LiveState({
     view: fakeView({ quorum: () => quorum, ...view }),
     probe: { self, others: () => {}, adminUrls: () => new Map() } as unknown as MemberProbe,
@@ -69,14 +69,14 @@ function scene(view: Partial<AdminView> = {}) {
     live.changed()
     for (const callback of soon.splice(0)) callback()
   }
-  return { add, alarms, change, looks: () => looks }
+  return { add, alarms, change, calls: () => calls }
 }
 
 test('a member without a connected page does not poll', () => {
-  const { add, alarms, looks } = scene()
-  equal(looks() + alarms.size, 0)
+  const { add, alarms, calls } = scene()
+  equal(calls() + alarms.size, 0)
   const [first, second] = [add(), add()]
-  equal(looks(), 1)
+  equal(calls(), 1)
   first.terminate()
   ok(alarms.size > 0)
   second.terminate()
@@ -87,16 +87,16 @@ test('a page that does not read is disconnected, and the others continue', () =>
   const { add, alarms } = scene()
   const [slow, quick] = [add(), add()]
   slow.bufferedAmount = 2 << 20
-  const [look] = alarms
-  look?.()
+  const [tick] = alarms
+  tick?.()
   deepEqual([slow.readyState, slow.sent.length], [3, 1])
   deepEqual([quick.readyState, quick.sent.length], [1, 2])
 })
 
 test('a change in the ensemble is reported at once, and kept for the next page', () => {
-  const { add, change, looks } = scene()
+  const { add, change, calls } = scene()
   change({ epoch: 7, leaderId: 4 })
-  equal(looks(), 0)
+  equal(calls(), 0)
   const page = add()
   const messages = (): readonly LiveMessage[] => page.sent.map(text => JSON.parse(text))
   const [state] = messages()
@@ -104,7 +104,7 @@ test('a change in the ensemble is reported at once, and kept for the next page',
     'member 4 was elected and leads',
   ])
   change({ phase: 'election', leaderId: undefined })
-  equal(looks(), 2)
+  equal(calls(), 2)
   change({ phase: 'broadcast', epoch: 8, leaderId: 1 })
   deepEqual(
     messages().flatMap(message => (message.type === 'event' ? message.event.text : [])),

@@ -16,7 +16,7 @@ const OPTIONS = {
   commandUrl: '/commands',
 }
 /** The header of a proxy that forwards a request from another machine. */
-const AFAR = { 'X-Forwarded-For': '10.0.0.7' }
+const REMOTE = { 'X-Forwarded-For': '10.0.0.7' }
 const ANY_USER = { Authorization: 'digest a:b' }
 const SUPER = { Authorization: 'digest super:x' }
 
@@ -70,8 +70,8 @@ const CHANGES = [
 test('changes from another machine need proven credentials', async t => {
   const { ask } = await start(t, fakeView())
   for (const [method, command] of CHANGES) {
-    equal((await ask(method, command, AFAR)).status, 401, command)
-    const refused = await ask(method, command, { ...AFAR, ...ANY_USER })
+    equal((await ask(method, command, REMOTE)).status, 401, command)
+    const refused = await ask(method, command, { ...REMOTE, ...ANY_USER })
     equal(refused.status, 403, command)
     match(String(refused.error), /from another machine this needs the super user/, command)
   }
@@ -129,7 +129,7 @@ test('from another machine, the super user may make one change per second', asyn
     ['GET', 'crst'],
   ] as const) {
     const get = async (): Promise<number> =>
-      (await ask(method, command, { ...AFAR, ...SUPER })).status
+      (await ask(method, command, { ...REMOTE, ...SUPER })).status
     deepEqual([await get(), await get()], [200, 429], command)
     now.ms += 1000
     equal(await get(), 200, command)
@@ -142,7 +142,7 @@ test('local changes need no credentials, as in Apache, and all machines may read
   for (let times = 0; times < 3; times++) {
     equal((await ask('POST', 'hand_over', ANY_USER)).status, 200)
     equal((await ask('GET', 'stat_reset', {})).status, 200)
-    equal((await ask('GET', 'monitor', AFAR)).status, 200)
+    equal((await ask('GET', 'monitor', REMOTE)).status, 200)
   }
 })
 

@@ -304,7 +304,7 @@ test('a connection without answers is replaced, from either side', async t => {
     const events = { onPeerUp: up.resolve, onPeerDown: NOTHING, onNotification: NOTHING }
     await mine.start(events as unknown as NetworkEvents, noneSeen)
     if (me < other) {
-      // The member with the larger id opens the lasting connection.
+      // The member with the larger id opens the permanent connection.
       connections++
       const socket = introduce(own, BigInt(other), `127.0.0.1:${peer}`)
       t.after(() => socket.destroy())

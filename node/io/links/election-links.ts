@@ -285,7 +285,7 @@ export class ElectionLinks {
     const host = candidates.at(-1)?.[0]?.host ?? ''
     this.#options.auth.opened(socket, host, () => {
       end()
-      // The member with the larger id opens the lasting connection. Ours only asked for it.
+      // The member with the larger id opens the permanent connection. Ours only asked for it.
       if (id > this.#options.me) this.#end(socket)
       else this.#establish(id, socket)
     })

@@ -208,7 +208,7 @@ export class QuorumOutput {
     return this.#isClosed || this.#socket.destroyed
   }
 
-  /** Resolves when the socket has room again or has closed. Other callbacks run in between. */
+  /** Resolves when the socket has drained or has closed. Other callbacks run in between. */
   async #taken(): Promise<void> {
     this.#events.onProgress()
     const socket = this.#socket

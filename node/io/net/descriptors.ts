@@ -7,7 +7,7 @@ import { maxDescriptors } from '../process/system-info.ts'
 
 /**
  * Descriptors that each kind of connection must leave free. The process itself uses 30 to 40.
- * Clients also leave room for probes and monitoring, and those leave room for other members.
+ * Clients also leave descriptors for probes and monitoring, and those leave some for other members.
  */
 export const LEFT_BY = { clients: 96, http: 80, members: 64 } as const
 

@@ -5,7 +5,7 @@ import { lookupMember } from './member-lookup.ts'
 
 type Answer = (error: Error | null, addresses: readonly LookupAddress[]) => void
 
-function look(name: string): Promise<unknown> {
+function resolveName(name: string): Promise<unknown> {
   return new Promise(resolve => {
     lookupMember(name, { all: true }, (error, addresses) => {
       resolve(error === null ? addresses : error.message)
@@ -18,21 +18,21 @@ test('a name that was resolved once works without DNS', async t => {
   const questions: Answer[] = []
   t.mock.method(dns, 'lookup', (_: string, __: unknown, answer: Answer) => questions.push(answer))
   const [old, fresh] = ['10.0.0.1', '10.0.0.2'].map(address => [{ address, family: 4 }])
-  const unknown = look('zk-0')
+  const unknown = resolveName('zk-0')
   questions.pop()?.(new Error('EAI_AGAIN'), [])
   equal(await unknown, 'EAI_AGAIN')
-  const first = look('zk-0')
+  const first = resolveName('zk-0')
   questions.pop()?.(null, old!)
   deepEqual(await first, old)
-  const refused = look('zk-0')
+  const refused = resolveName('zk-0')
   questions.pop()?.(new Error('EAI_AGAIN'), [])
   deepEqual(await refused, old)
-  const both = [look('zk-0'), look('zk-0')]
+  const both = [resolveName('zk-0'), resolveName('zk-0')]
   t.mock.timers.tick(500)
   deepEqual(await Promise.all(both), [old, old])
   equal(questions.length, 1, 'only one lookup runs at a time')
   questions.pop()?.(null, fresh!)
-  const last = look('zk-0')
+  const last = resolveName('zk-0')
   questions.pop()?.(null, fresh!)
   deepEqual(await last, fresh, 'a new address of a member is used')
 })

@@ -1,6 +1,6 @@
 /**
  * Resolves the names of members. A name that was resolved once stays known: members must reach
- * each other even when DNS fails, which happens when machines are in trouble.
+ * each other even when DNS fails, which happens when machines fail.
  */
 import dns, { type LookupAddress } from 'node:dns'
 import type { LookupFunction } from 'node:net'

@@ -6,14 +6,14 @@ import { collectAfterDeletions } from './full-collections.ts'
 function collections(sizesMb: number[], isHeapSmall = true) {
   const seconds: number[] = []
   let second = 0
-  let look = () => {}
+  let tick = () => {}
   const every = (_ms: number, callback: () => void) => {
-    look = callback
+    tick = callback
     return { cancel: () => {} }
   }
   const heap = { collectAll: () => void seconds.push(second), isHeapSmall: () => isHeapSmall }
   collectAfterDeletions(() => sizesMb[second]! * 2 ** 20, { every }, { info: () => {} }, heap)
-  for (second = 1; second < sizesMb.length; second++) look()
+  for (second = 1; second < sizesMb.length; second++) tick()
   return seconds
 }
 

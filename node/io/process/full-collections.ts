@@ -26,7 +26,7 @@ export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>)
     if (percent !== present) setFlagsFromString(`--heap-growing-percent=${percent}`)
     present = percent
   }
-  // A larger heap gets enough room from V8, and must not grow fourfold.
+  // A larger heap gets enough headroom from V8, and must not grow fourfold.
   const follow = (): void => allow(isHeapSmall() ? Growth.smallHeap : Growth.asV8Decides)
   allow(Growth.loading)
   return () => {

@@ -7,7 +7,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { whyNoMounts } from '../../../test/interop/harness/capabilities.ts'
+import { checkMountSupport } from '../../../test/interop/harness/capabilities.ts'
 import { freePorts } from '../dev/free-ports.ts'
 import { listen } from '../http/http-listen.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID, EXIT_UNEXPECTED } from './exit-codes.ts'
@@ -117,7 +117,7 @@ test('a member whose metrics port is taken ends before it joins its ensemble', a
 })
 
 /** Only root can mount a file system. */
-const MOUNTS = { skip: whyNoMounts() ?? false }
+const MOUNTS = { skip: checkMountSupport() ?? false }
 
 /**
  * Runs a shell script in which /conf is a new file system, and `"$@"` makes a zoo.cfg there from

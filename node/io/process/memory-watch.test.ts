@@ -9,12 +9,12 @@ test('a member warns before its memory is full, and again after it has recovered
   const silent = (): void => {}
   const log: Log = { trace: silent, debug: silent, info: silent, warn, error: silent }
   let used = 0
-  let look = silent
+  let tick = silent
   const every = (_ms: number, callback: () => void): { cancel(): void } => {
-    look = callback
+    tick = callback
     return { cancel: silent }
   }
   watchMemory({ name: 'heap', limitBytes: () => 100, usedBytes: () => used }, { every }, log)
-  for (used of [50, 85, 91, 95, 85, 92, 70, 93]) look()
+  for (used of [50, 85, 91, 95, 85, 92, 70, 93]) tick()
   deepEqual(told, [91, 93])
 })

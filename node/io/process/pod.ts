@@ -65,16 +65,16 @@ export async function preparePod(
       const { migrating } = world
       return { ...begin(start, paths, hasLog), ...(migrating === undefined ? {} : { migrating }) }
     }
-    if (start.do === 'refuse') refuse(start.why, EXIT_INVALID)
-    if (start.why !== said) process.stdout.write(`${start.why}\n`)
-    said = start.why
+    if (start.do === 'refuse') refuse(start.reason, EXIT_INVALID)
+    if (start.reason !== said) process.stdout.write(`${start.reason}\n`)
+    said = start.reason
     await new Promise(resolve => setTimeout(resolve, ASK_AGAIN_MS))
   }
 }
 
 /** Kubernetes passes the last output on, and the status of the cluster quotes it. */
-function refuse(why: string, code: number): never {
-  process.stderr.write(`${why}\n`)
+function refuse(reason: string, code: number): never {
+  process.stderr.write(`${reason}\n`)
   process.exit(code)
 }
 

@@ -28,9 +28,9 @@ test('users are added to and removed from the JAAS file while the member runs', 
   }
   const settings = { ...loaded, readAgain }
 
-  let look = (): void => undefined
+  let tick = (): void => undefined
   const every: Timers['every'] = (_ms, callback) => {
-    look = callback
+    tick = callback
     return { cancel: () => undefined }
   }
   const told: string[] = []
@@ -40,11 +40,11 @@ test('users are added to and removed from the JAAS file while the member runs', 
   const log = { trace() {}, debug() {}, info: tell, warn: tell, error: tell }
   const { passwordOf } = watchSaslUsers(settings, { every }, log)
 
-  look()
+  tick()
   equal(told.length, 0)
   writeFileSync(users, jaas({ bob: 'three', ann: 'four' }))
   equal(passwordOf?.('bob'), 'one')
-  look()
+  tick()
   equal(passwordOf?.('bob'), 'three')
   equal(passwordOf?.('ann'), 'four')
   equal(passwordOf?.('eve'), undefined)
@@ -52,25 +52,25 @@ test('users are added to and removed from the JAAS file while the member runs', 
 
   for (const broken of ['Server {', 'Client {\n};\n', jaas({})]) {
     writeFileSync(users, broken)
-    look()
-    look()
+    tick()
+    tick()
     equal(passwordOf?.('bob'), 'three', 'an invalid file changes nothing')
     match(told.pop() ?? '', /cannot be used/)
     equal(told.length, 0, 'it is logged once')
   }
   problem = new Error('EACCES: permission denied')
   writeFileSync(users, jaas({ bob: 'five' }))
-  look()
+  tick()
   equal(passwordOf?.('bob'), 'three')
   match(told.pop() ?? '', /cannot be used.*EACCES/)
-  look()
+  tick()
   equal(told.length, 0, 'it is logged once')
   problem = undefined
-  look()
+  tick()
   equal(passwordOf?.('bob'), 'five', 'another file was unreadable for a moment')
   match(told.pop() ?? '', /SASL users changed/)
   rmSync(users)
-  look()
+  tick()
   equal(passwordOf?.('bob'), 'five')
   equal(told.length, 0)
 })
@@ -93,15 +93,15 @@ test('previous passwords, the revision and the login of members follow the file'
   const settings = loadMemberConfig([cfg], new Map([['SERVER_JVMFLAGS', flags]]))
   // While the member starts, so the watch never sees the first content.
   write('user_bob="two" previous_bob="one" previous_eve="x" revision="2"', 'second')
-  let look = (): void => undefined
+  let tick = (): void => undefined
   const every: Timers['every'] = (_ms, callback) => {
-    look = callback
+    tick = callback
     return { cancel: () => undefined }
   }
   const log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
   const { passwordOf, revision, ofMembers } = watchSaslUsers(settings, { every }, log)
   equal(revision(), 1)
-  look()
+  tick()
   deepEqual([revision(), passwordOf?.('bob'), passwordOf?.('eve')], [2, ['two', 'one'], undefined])
   const { login, users } = ofMembers() ?? {}
   deepEqual([login?.password.reveal(), users?.get('zk')?.reveal()], ['second', 'second'])

@@ -95,7 +95,7 @@ class Acceptor {
       handshakeTimeout: HANDSHAKE_LIMIT_MS,
     })
     // This is the first event with the socket of a handshake. If OpenSSL does not accept the
-    // certificate, Node.js would close the socket without a reason. Instead, #objection decides.
+    // certificate, Node.js would close the socket without a reason. Instead, #verify decides.
     this.#server.on('keylog', (_line, socket) => {
       Object.assign(socket, { _rejectUnauthorized: false })
     })
@@ -165,8 +165,8 @@ class Acceptor {
     this.#options = options
     const more = { honorCipherOrder: true, sessionIdContext: 'zkcluster' }
     this.#context = createSecureContext({ ...options, ...more })
-    const isOlderSpoken = options.minVersion === 'TLSv1.2' && options.maxVersion === 'TLSv1.3'
-    this.#olderContext = isOlderSpoken
+    const allowsOlder = options.minVersion === 'TLSv1.2' && options.maxVersion === 'TLSv1.3'
+    this.#olderContext = allowsOlder
       ? createSecureContext({ ...options, ...more, maxVersion: 'TLSv1.2' })
       : this.#context
   }
@@ -183,21 +183,21 @@ class Acceptor {
     // No other listener exists until then.
     const fail = (): void => void socket.destroy()
     socket.on('error', fail)
-    const objection = await this.#objection(socket)
-    this.#handlers.onEnd?.(objection === undefined)
+    const rejection = await this.#verify(socket)
+    this.#handlers.onEnd?.(rejection === undefined)
     // Node.js cannot send an alert after the handshake, so only the log has the reason.
-    if (objection !== undefined) return this.#refuse(socket, objection)
+    if (rejection !== undefined) return this.#refuse(socket, rejection)
     socket.off('error', fail)
     if (!socket.destroyed) this.#handlers.onSecure(socket)
   }
 
-  async #objection(socket: TLSSocket): Promise<string | undefined> {
+  async #verify(socket: TLSSocket): Promise<string | undefined> {
     const { clientAuth, clientHostnameVerification } = this.#rules
     const { allowReverseDnsLookup } = this.#credentials.config
     const certificate = socket.getPeerX509Certificate()
     if (certificate === undefined) return clientAuth === 'need' ? this.#missing : undefined
-    const objection = this.#credentials.objectionTo(socket, 'client')
-    if (objection !== undefined) return `its certificate: ${objection}`
+    const rejection = this.#credentials.verifyPeer(socket, 'client')
+    if (rejection !== undefined) return `its certificate: ${rejection}`
     if (!clientHostnameVerification) return undefined
     const peer = { address: socket.remoteAddress ?? '', host: undefined }
     if (await isNamedBy(certificate, peer, allowReverseDnsLookup)) return undefined

@@ -15,7 +15,7 @@ function read({ certificate }: Holder): X509Certificate {
   return new X509Certificate(certificate)
 }
 
-/** The subjects on the certificate's path, or the objection. */
+/** The subjects on the certificate's path, or the rejection. */
 function judge(
   own: Holder,
   trusted: readonly Holder[],
@@ -25,7 +25,7 @@ function judge(
 ): string | readonly string[] {
   const trust = { authorities: trusted.map(read), strength }
   const verdict = judgeCertificate(read(own), shown.map(read), trust, side)
-  if ('objection' in verdict) return verdict.objection
+  if ('rejection' in verdict) return verdict.rejection
   return verdict.path.map(({ subject }) => subject)
 }
 
@@ -42,8 +42,8 @@ test('a certificate with the name of its authority is no authority itself', () =
   deepEqual(judge(old.issue({ name: NAME }), BOTH), ['CN=authority', 'CN=authority'])
   // `issue` signs with the authority of that name, which is not an authority here.
   const impostor = new Authority(NAME, renewed, { extensions: [] })
-  const objection = judge(impostor.issue({ name: 'mallory' }), BOTH, [impostor])
-  equal(objection, 'CN=authority is no authority')
+  const rejection = judge(impostor.issue({ name: 'mallory' }), BOTH, [impostor])
+  equal(rejection, 'CN=authority is no authority')
 })
 
 test('every intermediate authority that the peer sent is tried', () => {

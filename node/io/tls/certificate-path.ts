@@ -32,11 +32,11 @@ const LENGTH_MAX = 10
 const SIGNATURES_MAX = 30
 
 /** A valid path, or the problem with the first path found. */
-type Verdict = { readonly path: Path } | Objection
+type Verdict = { readonly path: Path } | Rejection
 
-export interface Objection {
+export interface Rejection {
   /** The problem in words, starting with the subject of a certificate. */
-  readonly objection: string
+  readonly rejection: string
   /** The certificate would be accepted if weak certificates were allowed. */
   readonly isAdmissible: boolean
 }
@@ -48,15 +48,15 @@ export function judgeCertificate(
   trust: Trust,
   side: Side,
 ): Verdict {
-  let first: Objection | undefined
+  let first: Rejection | undefined
   for (const path of pathsFrom([certificate], shown, trust.authorities, { left: SIGNATURES_MAX })) {
-    const objection = objectionTo(path, trust.strength, side)
-    if (objection === undefined) return { path }
-    first ??= objection
+    const rejection = validatePath(path, trust.strength, side)
+    if (rejection === undefined) return { path }
+    first ??= rejection
   }
   const { raw } = certificate
   const untrusted = `${subjectOf(raw)} is signed by no authority that is trusted here`
-  return first ?? { objection: untrusted, isAdmissible: false }
+  return first ?? { rejection: untrusted, isAdmissible: false }
 }
 
 function* pathsFrom(
@@ -97,22 +97,22 @@ export function isCurrent({ validFromDate, validToDate }: X509Certificate): bool
   return validFromDate.getTime() <= nowMs && nowMs <= validToDate.getTime()
 }
 
-function objectionTo(path: Path, strength: Strength, side: Side): Objection | undefined {
+function validatePath(path: Path, strength: Strength, side: Side): Rejection | undefined {
   for (const [at, certificate] of path.entries()) {
-    const objection =
-      objectionToDates(certificate) ??
-      objectionToUse(certificate, side, at === 0) ??
-      (at === 0 ? undefined : objectionToIssuer(path, at))
-    if (objection === undefined) continue
-    return { objection: `${subjectOf(certificate.raw)} ${objection}`, isAdmissible: false }
+    const rejection =
+      validityError(certificate) ??
+      usageError(certificate, side, at === 0) ??
+      (at === 0 ? undefined : issuerError(path, at))
+    if (rejection === undefined) continue
+    return { rejection: `${subjectOf(certificate.raw)} ${rejection}`, isAdmissible: false }
   }
-  const objection = weaknessOf(path, strength, path.at(-1))
-  if (objection === undefined) return undefined
+  const rejection = weaknessOf(path, strength, path.at(-1))
+  if (rejection === undefined) return undefined
   const isAdmissible = weaknessOf(path, AS_JAVA, path.at(-1)) === undefined
-  return { objection, isAdmissible }
+  return { rejection, isAdmissible }
 }
 
-function objectionToDates(certificate: X509Certificate): string | undefined {
+function validityError(certificate: X509Certificate): string | undefined {
   if (isCurrent(certificate)) return undefined
   const { validFromDate, validToDate } = certificate
   return `is valid from ${validFromDate.toISOString()} until ${validToDate.toISOString()}`
@@ -134,7 +134,7 @@ const KNOWN: ReadonlySet<string> = new Set(
   Object.values(ExtensionId).filter(id => id !== ExtensionId.nameConstraints),
 )
 
-function objectionToUse(
+function usageError(
   certificate: X509Certificate,
   side: Side,
   isHolder: boolean,
@@ -161,7 +161,7 @@ export function isFor({ keyUsage }: X509Certificate, side: Side): boolean {
   )
 }
 
-function objectionToIssuer(path: Path, at: number): string | undefined {
+function issuerError(path: Path, at: number): string | undefined {
   const issuer = path[at]!
   const facts = factsOf(issuer)
   // Old versions had no field for authorities, so a trusted root counts as one.

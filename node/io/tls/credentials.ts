@@ -88,8 +88,8 @@ export class TlsCredentials {
   }
 
   /** The problem with the peer's certificate; undefined: none. */
-  objectionTo(socket: TLSSocket, side: Side): string | undefined {
-    return this.#peers.objectionTo(socket, side)
+  verifyPeer(socket: TLSSocket, side: Side): string | undefined {
+    return this.#peers.verifyPeer(socket, side)
   }
 
   /** Loads changed files. If they cannot be used, the old ones stay in force. */
@@ -182,7 +182,7 @@ export class TlsCredentials {
     keyStore: StoreConfig,
   ): readonly Candidate[] {
     const candidates: Candidate[] = []
-    const objections: string[] = []
+    const reasons: string[] = []
     for (const { key, certificates } of identities) {
       const chain = certificates.map(pem => new X509Certificate(pem))
       // Clients do not check the signature of a root.
@@ -195,10 +195,10 @@ export class TlsCredentials {
       } catch (error) {
         const isAdmissible = weaknessOf(chain, AS_JAVA, root) === undefined
         const advice = isAdmissible ? `; renew it, or admit it with ${this.#weakKey}=true` : ''
-        objections.push(weakness === undefined ? reasonOf(error as Error) : weakness + advice)
+        reasons.push(weakness === undefined ? reasonOf(error as Error) : weakness + advice)
       }
     }
-    if (candidates.length === 0) throw new StoreError(`${keyStore.path}: ${objections[0]}`)
+    if (candidates.length === 0) throw new StoreError(`${keyStore.path}: ${reasons[0]}`)
     const isRight = ({ certificate }: Candidate): boolean =>
       this.#sides.every(side => isFor(certificate, side))
     return candidates.toSorted((a, b) => Number(isRight(b)) - Number(isRight(a)))

@@ -4,7 +4,7 @@ import type { TLSSocket } from 'node:tls'
 import {
   isSame,
   judgeCertificate,
-  type Objection,
+  type Rejection,
   type Side,
   type Trust,
 } from './certificate-path.ts'
@@ -32,7 +32,7 @@ export class PeerCertificates {
   }
 
   /** The problem with the certificate of a handshake; undefined: none. */
-  objectionTo(socket: TLSSocket, side: Side): string | undefined {
+  verifyPeer(socket: TLSSocket, side: Side): string | undefined {
     const certificate = socket.getPeerX509Certificate()
     if (certificate === undefined) return 'there is none'
     const { strength, weakKey, authorities } = this.#trust
@@ -45,11 +45,11 @@ export class PeerCertificates {
     }
     const verdict = this.#judge(certificate, shown, side)
     if (verdict === undefined) return undefined
-    const { objection, isAdmissible } = verdict
+    const { rejection, isAdmissible } = verdict
     const code = String(socket.authorizationError)
     const more = code === 'UNSPECIFIED' ? '' : ` (${code})`
     const advice = isAdmissible ? `; renew it, or admit it with ${weakKey}=true` : more
-    return objection + advice
+    return rejection + advice
   }
 
   /** Whether these authorities also certify a client that another check has accepted. */
@@ -63,14 +63,14 @@ export class PeerCertificates {
     certificate: X509Certificate,
     shown: readonly X509Certificate[],
     side: Side,
-  ): Objection | undefined {
+  ): Rejection | undefined {
     const verdict = judgeCertificate(
       certificate,
       [...shown, ...this.#known.values()],
       this.#trust,
       side,
     )
-    if ('objection' in verdict) return verdict
+    if ('rejection' in verdict) return verdict
     for (const each of verdict.path.slice(1, -1)) {
       if (this.#known.size < KNOWN_MAX) this.#known.set(each.fingerprint256, each)
     }

@@ -58,9 +58,9 @@ function openSecure(
 ): Socket {
   const { hostnameVerification, allowReverseDnsLookup } = credentials.config
   const verify = async (): Promise<void> => {
-    const objection = credentials.objectionTo(socket, 'server')
-    if (objection !== undefined) {
-      socket.destroy(new Error(`certificate of ${host}: ${objection}`))
+    const rejection = credentials.verifyPeer(socket, 'server')
+    if (rejection !== undefined) {
+      socket.destroy(new Error(`certificate of ${host}: ${rejection}`))
       return
     }
     const certificate = socket.getPeerX509Certificate()

@@ -308,7 +308,7 @@ export class Limits {
   /** Whether to take nothing more of this connection for now. */
   mustHold(connection: Connection): boolean {
     const { phase, waiting } = connection
-    if (connection.rests > 0) return true
+    if (connection.throttleCount > 0) return true
     // Requests that wait for nothing else are answered only when the connection is released.
     if (connection.weight > WEIGHT_MAX && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true

@@ -111,7 +111,7 @@ test('slow multis are answered in the same way, and later requests of their clie
 })
 
 test('the watches of connections that close together are removed over several rounds', () => {
-  /** Each look at the time takes a while, so that a round has an end. */
+  /** Each read of the clock takes a while, so that a round has an end. */
   class PassingClock extends TestClock {
     override monotonicMs(): number {
       this.nowMs += 0.25

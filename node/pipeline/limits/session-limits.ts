@@ -39,17 +39,17 @@ export class SessionLimits {
   readonly #metrics: Metrics
   readonly #ports: Ports
   readonly #warnings: WarningLimiter
-  readonly #onRested: () => void
+  readonly #onResume: () => void
   /** The ephemerals of the session whose transaction is being prepared, its own included. */
   readonly #owned = { zxid: NO_ZXID, count: 0, before: 0, isExact: false }
 
-  /** `onRested`: a connection that waited for its rate may go on. */
+  /** `onResume`: a connection that waited for its rate may go on. */
   constructor(
     keys: Config['limits']['perSession'],
     memory: MemoryBudget,
     metrics: Metrics,
     ports: Ports,
-    onRested: () => void,
+    onResume: () => void,
   ) {
     this.hasRate = keys.maxRequestsPerSecond > 0
     this.#keys = keys
@@ -57,7 +57,7 @@ export class SessionLimits {
     this.#metrics = metrics
     this.#ports = ports
     this.#warnings = new WarningLimiter(ports.log, ports.clock)
-    this.#onRested = onRested
+    this.#onResume = onResume
   }
 
   /** A role begins, which has no pending changes. */
@@ -97,7 +97,7 @@ export class SessionLimits {
     return this.knownTo(connection, ErrorCode.quotaExceeded)
   }
 
-  /** `ok`, or the error for the client. Deletes in the same multi make no room. */
+  /** `ok`, or the error for the client. Deletes in the same multi free no quota. */
   ephemeralRefusal(checks: WriteChecks, session: SessionId): ErrorCode {
     const { maxEphemerals, oldErrorCodes } = this.#keys
     if (maxEphemerals === 0) return ErrorCode.ok
@@ -122,7 +122,7 @@ export class SessionLimits {
 
   /**
    * Counts a request towards the rate of its session. Returns `ok`, or the error for its client.
-   * Without `session.refuseAboveRate` the request is taken, and the connection rests after it.
+   * Without `session.refuseAboveRate` the request is taken, and the connection pauses after it.
    */
   rateRefusal(connection: Connection, type: number, nowMs: number): ErrorCode {
     if (FREE.has(type)) return ErrorCode.ok
@@ -137,7 +137,7 @@ export class SessionLimits {
       this.#metrics.throttled_ops.value++
       return ErrorCode.throttledOp
     }
-    connection.rests++
+    connection.throttleCount++
     this.#ports.timers.after(Math.ceil(dueMs - nowMs), () => this.#wake(connection, limit))
     return ErrorCode.ok
   }
@@ -160,14 +160,14 @@ export class SessionLimits {
 
   #wake(connection: Connection, limit: string): void {
     const nowMs = this.#ports.clock.monotonicMs()
-    connection.rests--
+    connection.throttleCount--
     // This wait is the client's own, so it does not count as latency of the member.
     connection.cameAtMs = nowMs
     // Requests that wait would otherwise keep the session of a dead client alive.
     if (nowMs - connection.heardAtMs > (connection.session?.timeoutMs ?? 0) + BURST_MS) {
       connection.refuse(`its requests have waited longer than its session timeout for ${limit}`)
     }
-    this.#onRested()
+    this.#onResume()
   }
 
   #warn(limit: string, session: SessionId, connection: Connection | undefined): void {

@@ -1,14 +1,14 @@
 /**
  * Shares out the time of the member. Node.js reads up to 2 MB from one socket before it turns to
- * the next, which are 100,000 requests. So a connection rests when it has used its share of a round
- * of the event loop, and the others are served first.
+ * the next, which are 100,000 requests. So a connection pauses when it has used its share of a
+ * round of the event loop, and the others are served first.
  */
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
 import type { Connection } from '../connection.ts'
 import type { TurnTime } from '../turn.ts'
 
 export const SHARE_MS = 2
-/** However many connections rest, a round has only this many further shares. */
+/** However many connections wait, a round has only this many further shares. */
 const WOKEN_PER_ROUND = 2
 /** The clock is read for one of so many cheap requests. A power of two. */
 const REQUESTS_PER_CHECK = 16
@@ -18,16 +18,16 @@ const MUCH_OUTPUT_BYTES: number = 64 << 10
 export class Shares {
   readonly #clock: Clock
   readonly #timers: Pick<Timers, 'after' | 'nextRound'>
-  readonly #onRested: () => void
+  readonly #onResume: () => void
   /** Oldest first. */
-  readonly #resting: Connection[] = []
+  readonly #waiting: Connection[] = []
   #willWake = false
 
-  /** `onRested`: connections that rested may go on. */
-  constructor(clock: Clock, timers: Pick<Timers, 'after' | 'nextRound'>, onRested: () => void) {
+  /** `onResume`: connections that paused may go on. */
+  constructor(clock: Clock, timers: Pick<Timers, 'after' | 'nextRound'>, onResume: () => void) {
     this.#clock = clock
     this.#timers = timers
-    this.#onRested = onRested
+    this.#onResume = onResume
   }
 
   /** A request of the connection was executed in this turn. */
@@ -50,8 +50,8 @@ export class Shares {
     if (nowMs - share.beganMs < SHARE_MS) return
     share.turnMs = Number.NaN
     share.cameAtMs = Number.NaN
-    connection.rests++
-    this.#resting.push(connection)
+    connection.throttleCount++
+    this.#waiting.push(connection)
     this.#wakeNextRound()
   }
 
@@ -64,8 +64,8 @@ export class Shares {
 
   readonly #wake = (): void => {
     this.#willWake = false
-    for (const connection of this.#resting.splice(0, WOKEN_PER_ROUND)) connection.rests--
-    if (this.#resting.length > 0) this.#wakeNextRound()
-    this.#onRested()
+    for (const connection of this.#waiting.splice(0, WOKEN_PER_ROUND)) connection.throttleCount--
+    if (this.#waiting.length > 0) this.#wakeNextRound()
+    this.#onResume()
   }
 }

@@ -39,7 +39,7 @@ test('at most the maximum of requests is in process, and replies keep their orde
     }),
     { numRuns: 30, endOnFailure: true },
   )
-  assert.ok(throttled > 1000, 'a check that looked at nothing has not passed')
+  assert.ok(throttled > 1000, 'too few cases were checked')
 })
 
 test('the oldest waiting request of all clients is processed first', () => {

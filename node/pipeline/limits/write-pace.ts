@@ -65,9 +65,9 @@ export class WritePace {
     const dueMs = Math.min(latestMs, fromMs + (sizeBytes * 1000) / bytesPerSecond)
     this.#dueMs.set(connection, dueMs)
     if (dueMs <= nowMs) return
-    connection.rests++
+    connection.throttleCount++
     this.#timers.after(Math.ceil(dueMs - nowMs), () => {
-      connection.rests--
+      connection.throttleCount--
       this.#onResume()
     })
   }

@@ -12,7 +12,7 @@ import type { Database } from '../../tree/database.ts'
 import {
   addressesAbove,
   byBuffers,
-  byLasting,
+  byRetained,
   descending,
   type Holder,
   Holding,
@@ -29,7 +29,7 @@ import { TreeLimit } from './tree-limit.ts'
  * get no more. Above the second they are disconnected, so that requests and replies keep the rest.
  */
 const REFUSED_PART: number = 5 / 8
-const LASTING_PART: number = 3 / 4
+const RETAINED_PART: number = 3 / 4
 /** Clients are disconnected until the sum is below this part of its limit. */
 const LOW_WATERMARK: number = 7 / 8
 /** A holder with this part of what the largest one holds counts as one of the largest. */
@@ -76,7 +76,7 @@ export class MemoryBudget {
   #baseBytes = 0
   #largestWatchBytes = 0
   /** Addresses with too many connections, and those with too many that have no session. */
-  #crowded: ReadonlySet<string> = new Set()
+  #limitedAddresses: ReadonlySet<string> = new Set()
   #flooding: ReadonlySet<string> = new Set()
   /** A session from these may be the largest one, but many smaller ones are the cause. */
   #modest: ReadonlySet<string> = new Set()
@@ -113,7 +113,7 @@ export class MemoryBudget {
 
   /** From here on the largest holders get no further watch. */
   get watchesMaxBytes(): number {
-    const leastBytes = this.#maxBytes * (LASTING_PART - REFUSED_PART)
+    const leastBytes = this.#maxBytes * (RETAINED_PART - REFUSED_PART)
     return Math.floor(Math.max(leastBytes, this.#maxBytes * REFUSED_PART - this.#baseBytes))
   }
 
@@ -194,7 +194,8 @@ export class MemoryBudget {
 
   /** Whether a connection from this address may have a session. */
   admitsSession(address: string, isNew: boolean): boolean {
-    if (!this.#crowded.has(address) && (!isNew || this.#sessions.admits(address))) return true
+    if (!this.#limitedAddresses.has(address) && (!isNew || this.#sessions.admits(address)))
+      return true
     this.offenders.refusedAddress(address, 'sessions')
     return false
   }
@@ -211,10 +212,10 @@ export class MemoryBudget {
     const nowMs = this.#ports.clock.monotonicMs()
     this.#measure(nowMs)
     const maxBytes = this.#maxBytes
-    const lasting = this.#limit(
-      each => each.lastingBytes,
-      maxBytes * LASTING_PART,
-      all => byLasting(all, this.#smallBytes),
+    const retained = this.#limit(
+      each => each.retainedBytes,
+      maxBytes * RETAINED_PART,
+      all => byRetained(all, this.#smallBytes),
     )
     const unread = this.#limit(
       each => each.replyBytes,
@@ -223,14 +224,14 @@ export class MemoryBudget {
       all => descending(all, each => each.aged(each.replyBytes, nowMs)).slice(0, -1),
     )
     this.#usedBytes = this.#limit(
-      each => each.lastingBytes + each.bufferBytes,
-      this.#isCritical ? lasting + maxBytes * (1 - LASTING_PART) : maxBytes,
+      each => each.retainedBytes + each.bufferBytes,
+      this.#isCritical ? retained + maxBytes * (1 - RETAINED_PART) : maxBytes,
       all => byBuffers(all, maxBytes / 4, nowMs),
     )
-    this.#findLargest(lasting >= maxBytes * REFUSED_PART)
+    this.#findLargest(retained >= maxBytes * REFUSED_PART)
     this.#creditBytes = Math.min(
       this.#shares.clientBytes / 8,
-      Math.max(maxBytes * REFUSED_PART - lasting, maxBytes / 32),
+      Math.max(maxBytes * REFUSED_PART - retained, maxBytes / 32),
       Math.max(maxBytes - this.#usedBytes, maxBytes / 32),
       Math.max(this.unreadMaxBytes - unread, this.unreadMaxBytes / 128),
     )
@@ -262,7 +263,7 @@ export class MemoryBudget {
     let [heldBytes, kernelBytes] = [0, 0]
     for (const each of this.#holdings.values()) {
       each.measure(byPeer?.get(each.holder.client) ?? 0, nowMs)
-      heldBytes += each.lastingBytes + each.bufferBytes
+      heldBytes += each.retainedBytes + each.bufferBytes
       kernelBytes += each.kernelBytes
     }
     const othersBytes = this.#owner.database.tree.footprintBytes + this.#sessions.bytes
@@ -309,14 +310,17 @@ export class MemoryBudget {
     let ofSmallBytes = 0
     this.#baseBytes = 0
     this.#largestWatchBytes = 0
-    for (const { baseBytes, lastingBytes, watchBytes } of this.#holdings.values()) {
+    for (const { baseBytes, retainedBytes, watchBytes } of this.#holdings.values()) {
       this.#baseBytes += baseBytes
       this.#largestWatchBytes = Math.max(this.#largestWatchBytes, watchBytes)
-      if (watchBytes <= smallBytes) ofSmallBytes += lastingBytes
+      if (watchBytes <= smallBytes) ofSmallBytes += retainedBytes
     }
     const all = isFull ? [...this.#holdings.values()] : []
     const withoutSession = all.filter(each => each.holder.sessionId === 0n)
-    this.#crowded = addressesAbove(all, Math.max(this.#largestWatchBytes, this.#maxBytes / 4))
+    this.#limitedAddresses = addressesAbove(
+      all,
+      Math.max(this.#largestWatchBytes, this.#maxBytes / 4),
+    )
     this.#flooding = addressesAbove(withoutSession, this.#maxBytes / 16)
     const hasManyWatches = this.#owner.database.watches.heldBytes >= this.watchesMaxBytes / 2
     this.#modest = modestAddresses(hasManyWatches ? this.#holdings.values() : [])

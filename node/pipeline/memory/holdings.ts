@@ -47,7 +47,7 @@ export class Holding {
   }
 
   /** What stays until the connection ends. */
-  get lastingBytes(): number {
+  get retainedBytes(): number {
     return this.baseBytes + this.watchBytes
   }
 
@@ -83,8 +83,8 @@ export function sum(holdings: Iterable<Holding>, bytesOf: (each: Holding) => num
 /** The order in which holders pay for buffers. Watches count too above `giantBytes`. */
 export function byBuffers(all: readonly Holding[], giantBytes: number, nowMs: number): Holding[] {
   return descending(all, each => {
-    const lasting = each.lastingBytes > giantBytes ? each.lastingBytes * AGE_WEIGHT_MAX : 0
-    return lasting + each.aged(each.bufferBytes, nowMs)
+    const retained = each.retainedBytes > giantBytes ? each.retainedBytes * AGE_WEIGHT_MAX : 0
+    return retained + each.aged(each.bufferBytes, nowMs)
   })
 }
 
@@ -92,18 +92,18 @@ export function byBuffers(all: readonly Holding[], giantBytes: number, nowMs: nu
  * The order in which holders pay for connections and watches. The small ones of an address count
  * together. `all` is in the order of arrival.
  */
-export function byLasting(all: readonly Holding[], smallBytes: number): Holding[] {
+export function byRetained(all: readonly Holding[], smallBytes: number): Holding[] {
   const small = all.filter(each => each.watchBytes <= smallBytes)
   const sizeClass = (each: Holding): number => Math.floor(each.watchBytes / ALIKE_BYTES)
   const ofAddress = new Map<string, number>()
   const rank = new Map<Holding, number>()
   for (const each of small.sort((a, b) => sizeClass(a) - sizeClass(b))) {
     const { address } = each.holder.remote
-    const bytes = (ofAddress.get(address) ?? 0) + each.lastingBytes
+    const bytes = (ofAddress.get(address) ?? 0) + each.retainedBytes
     ofAddress.set(address, bytes)
     rank.set(each, bytes)
   }
-  return descending(all, each => rank.get(each) ?? each.lastingBytes * LARGE_WEIGHT)
+  return descending(all, each => rank.get(each) ?? each.retainedBytes * LARGE_WEIGHT)
 }
 
 /** The addresses whose connections need more than this. */

@@ -28,7 +28,7 @@ const UNPROVEN_MAX = 16
 /** A session may create more while all are below this part: Curator starts its recipes at once. */
 const UNCOUNTED_PART: number = 1 / 8
 /** All unproven parents may take half of the reserve. Those with this many siblings, a quarter. */
-const CROWD = 1000
+const MANY_CHILDREN = 1000
 
 interface Account {
   readonly session: SessionId
@@ -68,13 +68,13 @@ export class Reserve {
     const [ephemerals = [], parents = []] = [byUse.get('ephemeral'), byUse.get('parent')]
     if (byUse.has(undefined) || !this.#admitsParents(account, changes, parents)) return false
     for (const node of parents) {
-      const grant = this.#book(account, node)
+      const grant = this.#grant(account, node)
       account.unproven.add(grant)
       this.#unprovenBytes += grant.bytes
     }
-    for (const node of ephemerals) this.#book(account, node)
+    for (const node of ephemerals) this.#grant(account, node)
     if (ephemerals.length > 0) for (const grant of account.unproven) this.#prove(grant)
-    for (const node of byUse.get('existing') ?? []) this.#book(account, node)
+    for (const node of byUse.get('existing') ?? []) this.#grant(account, node)
     return true
   }
 
@@ -93,12 +93,12 @@ export class Reserve {
     nodes: readonly PendingNode[],
   ): boolean {
     if (nodes.length === 0) return true
-    const isCrowded = nodes.some(({ view, start, length }) => {
+    const hasManySiblings = nodes.some(({ view, start, length }) => {
       if (length === 0) return false
       const parent = changes.lookupBytes(view, start, parentLength(view, start, length))
-      return (parent?.childCount ?? 0) > CROWD
+      return (parent?.childCount ?? 0) > MANY_CHILDREN
     })
-    const isCounted = isCrowded || this.#unprovenBytes >= this.sizeBytes * UNCOUNTED_PART
+    const isCounted = hasManySiblings || this.#unprovenBytes >= this.sizeBytes * UNCOUNTED_PART
     const isTooMany = isCounted && account.unproven.size + nodes.length > UNPROVEN_MAX
     // Otherwise many locks at once would each create half of their path, and none its ephemeral.
     const continuesPath = ({ path }: PendingNode): boolean => {
@@ -107,11 +107,11 @@ export class Reserve {
       return changes.lookup(parentOf(path))?.childCount === 1
     }
     if (isTooMany && !nodes.every(continuesPath)) return false
-    return this.#unprovenBytes < this.sizeBytes / (isCrowded ? 4 : 2)
+    return this.#unprovenBytes < this.sizeBytes / (hasManySiblings ? 4 : 2)
   }
 
   /** The session that makes a znode larger takes over what others were granted for it. */
-  #book(account: Account, { growthBytes, path }: PendingNode): Grant {
+  #grant(account: Account, { growthBytes, path }: PendingNode): Grant {
     const grant = { account, bytes: growthBytes + this.#release(path, Number.POSITIVE_INFINITY) }
     account.bytes += grant.bytes
     this.#accounts.set(account.session, account)

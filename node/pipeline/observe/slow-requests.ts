@@ -90,7 +90,7 @@ export class SlowRequests {
     this.#write(connection, type, stages, () => ({ path: firstPath(type, bytes, start, end) }))
   }
 
-  /** False for most writes, without a look at the clock. See `written`. */
+  /** False for most writes, without reading the clock. See `written`. */
   mayBeSlow({ type, receivedAtMs }: WriteRequest | ForwardedWrite, committedMs: number): boolean {
     const mayApplyLong = type === OpCode.multi || type === OpCode.closeSession
     return committedMs >= this.notableMs || mayApplyLong || receivedAtMs <= this.#notedAtMs

@@ -189,7 +189,7 @@ export class RandomTxns {
     this.#random = random
   }
 
-  /** The next transaction, which the twin has applied when this returns. */
+  /** The next transaction, which the model has applied when this returns. */
   next(): Txn {
     const random = this.#random
     this.#zxid += BigInt(random.oneIn(20) ? random.between(1, 1000) : 1)

@@ -100,7 +100,7 @@ export class TestEnsemble implements EnsembleApi {
   leader: Process | undefined
   leaderSinceMs: number = 0
   /** Violations that the model found. Each one fails the test. */
-  readonly complaints: string[] = []
+  readonly violations: string[] = []
   handOverFails: boolean = false
   epoch: bigint = 0n
   /** Pods that were told to recover. */
@@ -179,7 +179,7 @@ export class TestEnsemble implements EnsembleApi {
         firstStartOf: disk.firstStartOf,
       },
     )
-    if (start.do === 'refuse') this.complaints.push(`${process.pod}: ${start.why}`)
+    if (start.do === 'refuse') this.violations.push(`${process.pod}: ${start.reason}`)
     if (start.do !== 'start') return
     process.id = start.id
     if (start.wipe !== undefined) {
@@ -193,7 +193,7 @@ export class TestEnsemble implements EnsembleApi {
     const far = disk.config.members.find(({ addresses }) =>
       addresses[0]?.host.includes('.original.'),
     )
-    if (far !== undefined) this.complaints.push(`${process.pod} contacts the original`)
+    if (far !== undefined) this.violations.push(`${process.pod} contacts the original`)
     if (start.initialize) {
       disk.hasData = true
       disk.zxid = 0n
@@ -239,8 +239,8 @@ export class TestEnsemble implements EnsembleApi {
     for (const one of alive) {
       const deaf = alive.find(each => each.isVoter && !understand(one.links, each.links))
       if (deaf === undefined || this.leader === undefined || !this.hasClients) continue
-      const complaint = `${one.pod} and ${deaf.pod} do not understand each other`
-      if (!this.complaints.includes(complaint)) this.complaints.push(complaint)
+      const violation = `${one.pod} and ${deaf.pod} do not understand each other`
+      if (!this.violations.includes(violation)) this.violations.push(violation)
     }
   }
 
@@ -289,7 +289,7 @@ export class TestEnsemble implements EnsembleApi {
     )
     if (!voters.every(voter => understand(voter.links, best.links))) return
     if (best.disk.zxid < this.acknowledged) {
-      this.complaints.push(
+      this.violations.push(
         `${best.pod} leads with ${best.disk.zxid}, but ${this.acknowledged} was acknowledged`,
       )
     }

@@ -80,7 +80,7 @@ export class TestKube implements KubeApi {
     selector: string,
   ): Promise<readonly LiveObject[]> {
     const wanted = selector.split(',').filter(term => term !== '')
-    const found = [...this.#sight(kind.kind).values()].filter(
+    const found = [...this.#visibleObjects(kind.kind).values()].filter(
       object =>
         object.kind === kind.kind &&
         (namespace === '' || object.metadata.namespace === namespace) &&
@@ -93,7 +93,7 @@ export class TestKube implements KubeApi {
   }
 
   /** The present state or, with `staleness`, sometimes an earlier one. */
-  #sight(kind: string): ReadonlyMap<string, LiveObject> {
+  #visibleObjects(kind: string): ReadonlyMap<string, LiveObject> {
     if (!SEEN_LATE.has(kind) || this.staleness === 0 || this.#random.int(4) > 0) return this.objects
     return (
       this.#past[Math.max(0, this.#past.length - 1 - this.#random.int(this.staleness))] ??

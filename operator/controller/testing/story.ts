@@ -11,10 +11,10 @@ export async function settled(spec: JsonObject = {}, seed: number = SEED): Promi
   return world
 }
 
-/** Throws unless the cluster is ready and the model has no complaint. */
+/** Throws unless the cluster is ready and the model has seen no violation. */
 export function assertHealthy(world: TestWorld): void {
-  const { complaints } = world.ensemble
-  if (complaints.length > 0) throw new Error([...complaints, ...world.log].join('\n'))
+  const { violations } = world.ensemble
+  if (violations.length > 0) throw new Error([...violations, ...world.log].join('\n'))
   const ready = world.condition('Ready')
   if (ready['status'] !== 'True') throw new Error(JSON.stringify(ready))
 }

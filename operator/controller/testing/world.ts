@@ -411,11 +411,11 @@ export class TestWorld {
     if (!margin.synced.includes(pod.metadata.name)) return
     const set = this.kube.find('StatefulSet', pod.metadata.ownerReferences?.[0]?.name ?? '')
     if (this.kube.staleness === 0 && !this.#hasSecrets(objectAt(set, 'spec', 'template'))) {
-      this.ensemble.complaints.push(`restart of ${pod.metadata.name}, which lacks a Secret`)
+      this.ensemble.violations.push(`restart of ${pod.metadata.name}, which lacks a Secret`)
     }
     const needed = Math.floor(margin.voters / 2) + 1
     if (margin.voters >= 3 && margin.synced.length - 1 < needed) {
-      this.ensemble.complaints.push(
+      this.ensemble.violations.push(
         `restart of ${pod.metadata.name} leaves ${margin.synced.length - 1} of ${margin.voters}`,
       )
     }
@@ -423,7 +423,7 @@ export class TestWorld {
       .all('Pod')
       .filter(each => each !== pod && this.ensemble.processes.get(each.metadata.uid)?.isVoter)
     if (others.some(each => each.metadata.deletionTimestamp !== undefined)) {
-      this.ensemble.complaints.push(`restart of ${pod.metadata.name} beside another`)
+      this.ensemble.violations.push(`restart of ${pod.metadata.name} beside another`)
     }
   }
 }

@@ -51,14 +51,14 @@ export interface ClientEvents {
 }
 
 /** The parameters of a new session. */
-export interface SessionWish {
+export interface SessionRequest {
   readonly timeoutMs: number
   readonly session: SessionTicket
   /** Timeout for the connection and the server's answer together. */
   readonly limitMs: number
 }
 
-const NEW_SESSION: SessionWish = {
+const NEW_SESSION: SessionRequest = {
   timeoutMs: SESSION_TIMEOUT_MS,
   session: NO_SESSION,
   limitMs: CONNECT_LIMIT_MS,
@@ -102,7 +102,7 @@ export class Client {
     index: number,
     events: ClientEvents,
     faults: Faults = noFaults(),
-    { timeoutMs, session, limitMs }: SessionWish = NEW_SESSION,
+    { timeoutMs, session, limitMs }: SessionRequest = NEW_SESSION,
   ): Promise<Client> {
     const { promise, resolve, reject } = Promise.withResolvers<Client>()
     const socket = connect({ port, host: '127.0.0.1' })

@@ -3,7 +3,13 @@
  * a connection loss. They show how failures and restarts of members affect clients.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import { Client, type ClientEvents, noFaults, SessionExpired, type SessionWish } from './client.ts'
+import {
+  Client,
+  type ClientEvents,
+  noFaults,
+  SessionExpired,
+  type SessionRequest,
+} from './client.ts'
 import {
   createFrame,
   type Frame,
@@ -131,14 +137,14 @@ export class Writers {
       lost: client => this.#onLost(index, client),
     }
     for (let at = index; !this.#isStopped; at++) {
-      const wish: SessionWish = {
+      const request: SessionRequest = {
         timeoutMs: SESSION_TIMEOUT_MS,
         session: this.#sessions[index]!,
         limitMs: CONNECT_LIMIT_MS,
       }
       try {
         const port = ports[at % ports.length]!
-        this.#clients[index] = await Client.open(port, index, events, noFaults(), wish)
+        this.#clients[index] = await Client.open(port, index, events, noFaults(), request)
         return
       } catch (error) {
         if (error instanceof SessionExpired) {

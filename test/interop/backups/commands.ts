@@ -67,12 +67,12 @@ export class ArchiverProcess {
 
   async until(what: string, isSo: (status: ArchiverStatus) => boolean): Promise<ArchiverStatus> {
     let last: ArchiverStatus | undefined
-    const look = async (): Promise<ArchiverStatus | undefined> => {
+    const matchingStatus = async (): Promise<ArchiverStatus | undefined> => {
       const answer = await http(this.#port, '/status').catch(() => undefined)
       last = answer && (JSON.parse(answer.text) as ArchiverStatus)
       return last !== undefined && isSo(last) ? last : undefined
     }
-    return await poll(what, look, STATUS_MS, 100).catch((cause: unknown) => {
+    return await poll(what, matchingStatus, STATUS_MS, 100).catch((cause: unknown) => {
       const log = readFileSync(this.#logFile, 'utf8').slice(-4000)
       throw new Error(`${what}: ${JSON.stringify(last)}\n${log}`, { cause })
     })

@@ -115,13 +115,13 @@ suite('our command line', { cfg: CFG }, item => {
       const { text } = await http(server.adminPort, `/commands/${command}`)
       return JSON.parse(text) as AdminAnswers['monitor']
     }
-    const look = async (atMs: number): Promise<Sample> => {
+    const sample = async (atMs: number): Promise<Sample> => {
       const words = { monitor: await ask('monitor'), zabState: await ask('zabstate') }
       return { atMs, id: 1, server: 'zk', srvr: '', failure: undefined, words }
     }
-    const before = await look(0)
+    const before = await sample(0)
     await typed(server.connectString, ['create /top', 'get /top', 'delete /top'])
-    const [load] = loadsOf([await look(1000)], [before])
+    const [load] = loadsOf([await sample(1000)], [before])
     assert.equal(load?.role, 'standalone')
     assert.ok((load.znodes ?? 0) >= 4, JSON.stringify(load))
     assert.ok((load.readsPerSecond ?? 0) >= 1, JSON.stringify(load))

@@ -20,10 +20,10 @@ for (const version of OLD_VERSIONS) {
     })
     after(async () => server?.stop())
     const addresses = (): string => server?.connectString ?? ''
-    const hasLastingWatches = !version.startsWith('3.5.')
-    const scenes = hasLastingWatches ? PORTABLE_SCENES : SCENES_OF_3_5
+    const hasPersistentWatches = !version.startsWith('3.5.')
+    const scenes = hasPersistentWatches ? PORTABLE_SCENES : SCENES_OF_3_5
     playScenes((name, play) => void test(name, play), addresses, scenes)
-    if (hasLastingWatches) return
+    if (hasPersistentWatches) return
     void test('a cache is refused, and the session goes on', async () => {
       await using zk = await connect(addresses())
       await assert.rejects(Cache.open(zk, '/'), { code: 'unimplemented' })

@@ -50,7 +50,7 @@ interface Seen {
   readonly audit: readonly string[]
 }
 
-async function look(kind: ServerKind): Promise<Seen> {
+async function observe(kind: ServerKind): Promise<Seen> {
   const auditFile = join(tmpdir(), `zkcluster-audit-${process.pid}-${kind}.log`)
   const cfg = {
     'admin.enableServer': true,
@@ -151,8 +151,8 @@ void describe('operators see the same values', () => {
   let ours: Seen
 
   before(async () => {
-    apache = await look('apache')
-    ours = await look('ours')
+    apache = await observe('apache')
+    ours = await observe('ours')
   })
 
   for (const word of [...WORDS, ...WATCH_WORDS]) {

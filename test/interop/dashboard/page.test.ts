@@ -12,13 +12,13 @@ import { hex } from '../../../lib/wire/ids.ts'
 import { isUpdating } from '../../../tools/transcript.ts'
 import type { Member } from '../ensemble/ensemble.ts'
 import { SmallDisks } from '../faults/disks.ts'
-import { whyNoDisks } from '../faults/small-disk.ts'
+import { checkDiskSupport } from '../faults/small-disk.ts'
 import { pause, until } from '../harness/wait.ts'
 import { startProxy } from './proxy.ts'
 import { Scene } from './scene.ts'
 
 const HOSTILE = '<img src=x onerror=alert(1)>'
-const noDisks = whyNoDisks()
+const noDisks = checkDiskSupport()
 
 void describe('the dashboard in a browser', () => {
   let scene: Scene
@@ -343,7 +343,7 @@ void describe('the dashboard in a browser', () => {
   })
 
   void test('no script ran that is not the page, and nothing broke its policy', () => {
-    equal(scene.complaints.join('\n'), '')
+    equal(scene.browserErrors.join('\n'), '')
   })
 
   void test('the page shows the failure of the leader, its successor, and its return', async t => {
@@ -392,7 +392,7 @@ void describe('the dashboard in a browser', () => {
     await isFolded()
   })
 
-  void test('every view shows the trouble of a full disk', { skip: noDisks ?? false }, async () => {
+  void test('every view reports a full disk', { skip: noDisks ?? false }, async () => {
     const observer = scene.ensemble.members.at(-1)!
     const alert = page.getByRole('alert').filter({ hasText: 'Member 4 has trouble with its disk' })
     disks.of(observer).fillUpTo(1 << 20)
@@ -403,7 +403,7 @@ void describe('the dashboard in a browser', () => {
       }
       await page.getByRole('heading', { name: 'Member 4 has trouble with its disk.' }).waitFor()
     } finally {
-      disks.of(observer).makeRoom()
+      disks.of(observer).freeSpace()
     }
     await alert.waitFor({ state: 'detached' })
   })
@@ -430,7 +430,8 @@ void describe('the dashboard in a browser', () => {
     match(page.url(), /\/dashboard\/#\/ensemble/)
     await page.getByRole('link', { name: 'Znodes' }).click()
     await page.getByRole('treeitem', { name: 'zookeeper' }).waitFor()
-    const violations = (): string[] => scene.complaints.filter(each => each.startsWith('violation'))
+    const violations = (): string[] =>
+      scene.browserErrors.filter(each => each.startsWith('violation'))
     equal(violations().join('\n'), '')
     // The policy is in force: a host of no member is refused before any connection.
     const { port } = scene.ensemble.members[0]!

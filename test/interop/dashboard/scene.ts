@@ -32,7 +32,7 @@ export class Scene {
   readonly ensemble: Ensemble
   readonly browser: Browser
   /** What browsers complain about, violations of the content security policy among it. */
-  readonly complaints: string[] = []
+  readonly browserErrors: string[] = []
   readonly #adminPorts: readonly number[]
 
   private constructor(ensemble: Ensemble, browser: Browser, adminPorts: readonly number[]) {
@@ -88,9 +88,9 @@ export class Scene {
     const page = await this.browser.newPage()
     page.setDefaultTimeout(TIMEOUT_MS)
     await page.addInitScript(REPORT_VIOLATIONS)
-    page.on('pageerror', error => this.complaints.push(String(error)))
+    page.on('pageerror', error => this.browserErrors.push(String(error)))
     page.on('console', message => {
-      if (message.type() === 'error') this.complaints.push(message.text())
+      if (message.type() === 'error') this.browserErrors.push(message.text())
     })
     await page.goto(`${this.urlOf(member)}/dashboard/#/${view}`)
     return page

@@ -130,7 +130,7 @@ export class Member implements Place {
   }
 
   /** The answer to `srvr`. Undefined if the member does not serve. */
-  async look(): Promise<{ readonly mode: Mode; readonly zxid: bigint } | undefined> {
+  async srvr(): Promise<{ readonly mode: Mode; readonly zxid: bigint } | undefined> {
     if (!this.server.isRunning) return undefined
     try {
       const text = await fourLetter(this.port, 'srvr', PROBE_MS)
@@ -234,7 +234,7 @@ export class Ensemble {
         `members ${member.id} and ${first.id} are connected`,
         async () =>
           isConnectedTo(caller.server.pid, callee.ports.election) ||
-          ((await member.look())?.mode ?? 'read-only') !== 'read-only',
+          ((await member.srvr())?.mode ?? 'read-only') !== 'read-only',
         ESTABLISH_MS,
       )
     }
@@ -271,10 +271,10 @@ export class Ensemble {
       return await poll(
         `members ${names} serve`,
         async () => {
-          const seen = await Promise.all(members.map(async member => member.look()))
+          const seen = await Promise.all(members.map(async member => member.srvr()))
           // A member without a connection to the others for two seconds serves read-only until it
           // has one.
-          if (seen.some(look => (look?.mode ?? 'read-only') === 'read-only')) return undefined
+          if (seen.some(each => (each?.mode ?? 'read-only') === 'read-only')) return undefined
           const leaders = members.filter((_, i) => seen[i]?.mode === 'leader')
           return leaders.length === 1 ? leaders[0] : undefined
         },
@@ -291,7 +291,7 @@ export class Ensemble {
       'a leader',
       async () => {
         for (const member of this.running) {
-          if (member !== former && (await member.look())?.mode === 'leader') return member
+          if (member !== former && (await member.srvr())?.mode === 'leader') return member
         }
         return undefined
       },
@@ -303,7 +303,7 @@ export class Ensemble {
   async inMode(mode: Mode): Promise<readonly Member[]> {
     const found: Member[] = []
     for (const member of this.running) {
-      if ((await member.look())?.mode === mode) found.push(member)
+      if ((await member.srvr())?.mode === mode) found.push(member)
     }
     return found
   }

@@ -104,7 +104,7 @@ async function giveRole(
   await client.close().catch(() => undefined)
   await until(
     `${member.id} is ${role}`,
-    async () => modes.includes((await member.look())?.mode ?? ''),
+    async () => modes.includes((await member.srvr())?.mode ?? ''),
     30_000,
   )
   await ensemble.awaitServing()

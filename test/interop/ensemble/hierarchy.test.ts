@@ -24,7 +24,7 @@ void test('groups and weights decide on the quorum, with leaders of both kinds',
     for (const member of ensemble.running) {
       await until(
         `member ${member.id} does not serve: 3 of 4 voters weigh 2 of 4`,
-        async () => (await member.look()) === undefined,
+        async () => (await member.srvr()) === undefined,
       )
     }
     await heavy.server.launch()

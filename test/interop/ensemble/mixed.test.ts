@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { ok } from '../harness/client.ts'
-import { apacheTool, files, look, write } from '../storage/disk.ts'
+import { apacheTool, dumpTree, files, write } from '../storage/disk.ts'
 import {
   APACHE,
   APACHE_OBSERVER,
@@ -42,7 +42,9 @@ void describe('two of ours and one Apache, then the data directories exchanged',
         assert.notDeepEqual(await files(dataDir, 'log'), [], `member ${id} has a log to exchange`)
       }
       await ensemble.startUnder(ensemble.member(3))
-      assert.ok((await look(ensemble.member(3).port)).some(line => line.startsWith('/disk/acl ')))
+      assert.ok(
+        (await dumpTree(ensemble.member(3).port)).some(line => line.startsWith('/disk/acl ')),
+      )
       await everyFault(ensemble, 'second')
       await readWithApachesTools(ensemble.member(3))
     })
@@ -104,7 +106,7 @@ void describe('observers', () => {
 })
 
 async function observe(ensemble: Ensemble, observer: Member): Promise<void> {
-  assert.equal((await observer.look())?.mode, 'observer')
+  assert.equal((await observer.srvr())?.mode, 'observer')
   await write(observer.port)
   await assertSameState(ensemble)
   await observer.server.kill()

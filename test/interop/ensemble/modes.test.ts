@@ -25,10 +25,10 @@ const NO_UPGRADE = { localSessionsEnabled: true, localSessionsUpgradingEnabled: 
 ensembleSuite('local sessions', { own: [LOCAL, NO_UPGRADE] }, item => {
   item('160: only its own member knows a local session', async ({ ensemble, connect }) => {
     const [one, two] = [ensemble.member(1), ensemble.member(2)]
-    const before = await one.look()
+    const before = await one.srvr()
     const client = await connect(one)
     ok(await client.getData('/'))
-    assert.equal((await one.look())?.zxid, before?.zxid)
+    assert.equal((await one.srvr())?.zxid, before?.zxid)
     const elsewhere = await connect(two, client.credentials)
     assert.equal(elsewhere.session.timeOut, 0)
     client.destroy()
@@ -197,7 +197,7 @@ for (const kind of serverKinds()) {
       for (const { server } of ensemble.members) await server.launch()
       const follower = await poll('a follower serves', async () => {
         for (const member of ensemble.members) {
-          if ((await member.look())?.mode === 'follower') return member
+          if ((await member.srvr())?.mode === 'follower') return member
         }
         return undefined
       })

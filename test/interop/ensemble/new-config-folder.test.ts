@@ -40,8 +40,8 @@ async function makeAllVote(ensemble: Ensemble): Promise<void> {
   // the answer.
   await client.reconfig({ newMembers: lines.join(',') }).catch(() => undefined)
   await until('all vote', async () => {
-    const seen = await Promise.all(ensemble.members.map(async member => member.look()))
-    return seen.filter(look => look?.mode === 'follower').length === 2
+    const seen = await Promise.all(ensemble.members.map(async member => member.srvr()))
+    return seen.filter(each => each?.mode === 'follower').length === 2
   })
 }
 

@@ -101,11 +101,11 @@ async function oneAfterTheOther(ensemble: Ensemble, say: Say): Promise<void> {
 async function assertSilent(survivor: Member): Promise<void> {
   await until(
     `member ${survivor.id} stops serving`,
-    async () => (await survivor.look()) === undefined,
+    async () => (await survivor.srvr()) === undefined,
   )
   await pause(SILENCE_MS)
   assert.equal(
-    await survivor.look(),
+    await survivor.srvr(),
     undefined,
     "the member does not serve without the oracle's permission",
   )

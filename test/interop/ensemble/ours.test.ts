@@ -199,7 +199,7 @@ void describe('ours: five voters', () => {
       const rest = ensemble.running
       assert.equal(rest.length, 2)
       for (const member of rest) {
-        await until('the member stops serving', async () => (await member.look()) === undefined)
+        await until('the member stops serving', async () => (await member.srvr()) === undefined)
         await assert.rejects(member.connect(), ClosedError)
       }
       await victims[0]!.server.launch()

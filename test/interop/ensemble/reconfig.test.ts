@@ -68,7 +68,7 @@ async function reconfigure(ensemble: Ensemble): Promise<void> {
 }
 
 async function awaitMode(member: Member, mode: Mode): Promise<void> {
-  await until(`member ${member.id} is ${mode}`, async () => (await member.look())?.mode === mode)
+  await until(`member ${member.id} is ${mode}`, async () => (await member.srvr())?.mode === mode)
 }
 
 async function refusals(ensemble: Ensemble): Promise<void> {
@@ -262,7 +262,7 @@ async function handOver(from: Member, to: Member): Promise<void> {
     { method: 'POST', headers: { Authorization: `digest ${SECRET}` } },
   )
   assert.equal(status, 200)
-  await until(`member ${to.id} leads`, async () => (await to.look())?.mode === 'leader')
+  await until(`member ${to.id} leads`, async () => (await to.srvr())?.mode === 'leader')
 }
 
 async function removeFollower(ensemble: Ensemble): Promise<void> {

@@ -94,7 +94,7 @@ void describe('a member with the wrong password', () => {
           await poll(`member ${member.id} logs the refusal`, async () => member.logged(REFUSALS))
         }
         for (const member of [one, two]) await writeSome(member, `/without-${member.id}`)
-        assert.equal(await three.look(), undefined)
+        assert.equal(await three.srvr(), undefined)
       })
     })
   }

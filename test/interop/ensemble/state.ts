@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import { Client, ok } from '../harness/client.ts'
 import { fourLetter } from '../harness/four-letter.ts'
-import { look } from '../storage/disk.ts'
+import { dumpTree } from '../storage/disk.ts'
 import type { Ensemble, Member } from './ensemble.ts'
 
 /** Members log the digest of every 128th transaction, so this many writes produce another one. */
@@ -58,7 +58,7 @@ export async function syncWith(member: Member): Promise<void> {
  * its own. So is its text if members know each other by different addresses.
  */
 export async function picture(member: Member, isSameConfig: boolean): Promise<readonly string[]> {
-  const lines = await look(member.port)
+  const lines = await dumpTree(member.port)
   return lines.map(line => {
     if (!line.startsWith('/zookeeper/config ')) return line
     return isSameConfig ? line.replace(/ \{.*/, '') : '/zookeeper/config'

@@ -153,15 +153,15 @@ test('members accept certificates of two authorities with the same name, issued 
 })
 
 /** Two members serve. They refuse the third, and one of them logs the reason. */
-async function keepsOut(stranger: Settings, cfg: Settings, why: RegExp): Promise<void> {
+async function keepsOut(stranger: Settings, cfg: Settings, reason: RegExp): Promise<void> {
   const plans = [OURS, OURS, { ...OURS, cfg: stranger }]
   const ensemble = await Ensemble.prepare(plans, { cfg: { ...KEYS, ...cfg, sslQuorum: true } })
   await ensemble.during(async () => {
     const [one, two, three] = [ensemble.member(1), ensemble.member(2), ensemble.member(3)]
     for (const { server } of [one, two, three]) await server.launch()
     await ensemble.awaitServing([one, two])
-    await until('the reason', () => one.logged(why) !== undefined)
-    assert.equal(await three.look(), undefined)
+    await until('the reason', () => one.logged(reason) !== undefined)
+    assert.equal(await three.srvr(), undefined)
   })
 }
 

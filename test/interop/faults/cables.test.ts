@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { type Ensemble, OURS } from '../ensemble/ensemble.ts'
-import { whyNoNamespaces } from '../harness/namespace.ts'
+import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { pause, until } from '../harness/wait.ts'
 import { Cables } from './cables.ts'
 import type { FaultInjector } from './nemesis.ts'
@@ -45,12 +45,12 @@ class PulledCable implements FaultInjector {
     this.done.push(`${next.id} leads after ${Math.round(performance.now() - since)} ms`)
     await awaitProgress(scene, 50)
     await pause(AWAY_MS - (performance.now() - since))
-    assert.equal(await victim.look(), undefined, 'an isolated member serves no client')
+    assert.equal(await victim.srvr(), undefined, 'an isolated member serves no client')
     await this.#cables.plug(victim.id)
     const back = performance.now()
     await until(
       `member ${victim.id} follows`,
-      async () => (await victim.look())?.mode === 'follower',
+      async () => (await victim.srvr())?.mode === 'follower',
       REJOINS_MS,
     )
     this.done.push(
@@ -65,7 +65,7 @@ class PulledCable implements FaultInjector {
   }
 }
 
-const reason = whyNoNamespaces()
+const reason = checkNamespaceSupport()
 void describe('cables of members', reason === undefined ? {} : { skip: reason }, () => {
   void test(`a leader without a cable is replaced and rejoins, seed ${SEED}`, async context => {
     const cables = new Cables(1)

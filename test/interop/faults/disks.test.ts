@@ -7,10 +7,10 @@ import { describe, test } from 'node:test'
 import { OURS } from '../ensemble/ensemble.ts'
 import { FullDisks, SLOW_WRITE_MS, SlowDisks, SmallDisks } from './disks.ts'
 import { runFaults } from './run.ts'
-import { whyNoDisks } from './small-disk.ts'
+import { checkDiskSupport } from './small-disk.ts'
 
 const SEED = Number(process.env['ZKCLUSTER_SEED'] ?? Date.now() % 1_000_000)
-const reason = whyNoDisks()
+const reason = checkDiskSupport()
 const options = reason === undefined ? {} : { skip: reason }
 
 void describe('disks of members', options, () => {

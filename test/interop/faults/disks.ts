@@ -79,7 +79,7 @@ export class FullDisks implements FaultInjector {
     await poll(`member ${id} logs the reason`, async () => victim.logged(/the disk is nearly full/))
     await ensemble.awaitServing(ensemble.members.filter(member => member !== victim))
     await awaitProgress(this.#scene, 100)
-    disks.of(victim).makeRoom()
+    disks.of(victim).freeSpace()
     await ensemble.awaitServing(ensemble.members)
     await awaitProgress(this.#scene, 100)
     assert.equal(server.pid, pid, `member ${id} was not restarted`)

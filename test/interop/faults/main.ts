@@ -4,7 +4,7 @@
  */
 import { readOptions } from '../../../lib/base/io/options.ts'
 import type { MemberPlan } from '../ensemble/ensemble.ts'
-import { whyNoNamespaces } from '../harness/namespace.ts'
+import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { checkLeases } from '../leases/check.ts'
 import { printTable } from '../wrong-disks/table.ts'
 import { runFaults } from './run.ts'
@@ -70,7 +70,7 @@ for (let { seed } = options; performance.now() < endMs; seed++) {
 }
 
 if (process.argv.length === 2) {
-  const obstacle = whyNoNamespaces()
+  const obstacle = checkNamespaceSupport()
   if (obstacle === undefined) process.exit((await checkLeases(options)) ? 0 : 1)
   process.stdout.write(`The scenes of --leases did not run: ${obstacle}\n`)
 }

@@ -70,7 +70,7 @@ export class Nemesis implements FaultInjector {
   async #victim(): Promise<Member> {
     const { members } = this.#ensemble
     if (this.#random.oneIn(2)) {
-      for (const member of members) if ((await member.look())?.mode === 'leader') return member
+      for (const member of members) if ((await member.srvr())?.mode === 'leader') return member
     }
     return this.#random.pick(members)
   }

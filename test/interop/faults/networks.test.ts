@@ -17,7 +17,7 @@ import {
 import { assertSameState } from '../ensemble/state.ts'
 import { type Client, ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
-import { whyNoNamespaces } from '../harness/namespace.ts'
+import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { until, within } from '../harness/wait.ts'
 import { Cables, hostOf } from './cables.ts'
 
@@ -38,7 +38,7 @@ const CASES: readonly (readonly [string, readonly MemberPlan[]])[] = [
   ['Apache leads ours', [OURS, OURS, APACHE]],
 ]
 
-const reason = whyNoNamespaces()
+const reason = checkNamespaceSupport()
 void describe('one of two networks fails', reason === undefined ? {} : { skip: reason }, () => {
   for (const [name, plans] of CASES) {
     void test(name, async context => {

@@ -35,7 +35,7 @@ async function withPaths(work: (scene: Scene) => Promise<void>): Promise<void> {
 async function awaitSilent(member: Member): Promise<void> {
   await until(
     `member ${member.id} stops serving`,
-    async () => (await member.look()) === undefined,
+    async () => (await member.srvr()) === undefined,
     NOTICED_MS,
   )
 }

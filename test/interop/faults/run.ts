@@ -32,7 +32,7 @@ interface FaultReport {
 
 const WORKERS = 6
 /** Without faults, every worker completes a request within this time. */
-const PEACE_MS = 10_000
+const RECOVERY_MS = 10_000
 /** Sessions of workers that disconnected have expired after this time. */
 const EXPIRED_MS = 20_000
 
@@ -117,7 +117,7 @@ function assertNothing(what: string, wrong: readonly string[]): void {
 async function assertProgress(workers: readonly Worker[]): Promise<void> {
   const before = workers.map(worker => worker.acknowledged)
   const hasWritten = (worker: Worker, i: number): boolean => worker.acknowledged > before[i]! + 3
-  await until('every worker writes again', () => workers.every(hasWritten), PEACE_MS)
+  await until('every worker writes again', () => workers.every(hasWritten), RECOVERY_MS)
 }
 
 /** All sessions have ended, so every member must have deleted their ephemerals. */

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { ok } from '../harness/client.ts'
-import { SmallDisk, whyNoDisks } from './small-disk.ts'
+import { checkDiskSupport, SmallDisk } from './small-disk.ts'
 
-const reason = whyNoDisks()
+const reason = checkDiskSupport()
 const OPTIONS = { cfg: { initLimit: 8 }, jvm: { 'zookeeper.forceSnapshotSync': true } }
 
 void test('a snapshot of 40 MB on a disk of 5 MB/s', { skip: reason ?? false }, async () => {

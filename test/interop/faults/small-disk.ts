@@ -20,7 +20,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { whyNoMounts, whyNotWritable } from '../harness/capabilities.ts'
+import { checkMountSupport, checkWritable } from '../harness/capabilities.ts'
 import { needProgram, run } from '../peers/command.ts'
 
 /** Limit of a member's writes per second. */
@@ -32,9 +32,9 @@ const V1_ROOT = '/sys/fs/cgroup/blkio'
 const V2_ROOT = '/sys/fs/cgroup'
 
 /** Why this process cannot create such disks. Undefined if it can. */
-export function whyNoDisks(): string | undefined {
+export function checkDiskSupport(): string | undefined {
   const groups = existsSync(V1_ROOT) ? V1_ROOT : V2_ROOT
-  return whyNoMounts() ?? whyNotWritable('/dev/loop-control') ?? whyNotWritable(groups)
+  return checkMountSupport() ?? checkWritable('/dev/loop-control') ?? checkWritable(groups)
 }
 
 export class SmallDisk {
@@ -95,7 +95,7 @@ export class SmallDisk {
     spawnSync('fsfreeze', ['--unfreeze', this.folder])
   }
 
-  makeRoom(): void {
+  freeSpace(): void {
     rmSync(this.#ballast)
   }
 

@@ -3,13 +3,13 @@ import { spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
 
 /** Undefined if this process can mount file systems. The trial leaves no mount behind. */
-export function whyNoMounts(): string | undefined {
+export function checkMountSupport(): string | undefined {
   const { status } = spawnSync('unshare', ['--mount', 'mount', '-t', 'tmpfs', 'none', '/tmp'])
   return status === 0 ? undefined : 'mounts need Linux and CAP_SYS_ADMIN'
 }
 
 /** Undefined if this process can write a device, or a folder of control groups. */
-export function whyNotWritable(path: string): string | undefined {
+export function checkWritable(path: string): string | undefined {
   try {
     accessSync(path, constants.W_OK)
     return undefined

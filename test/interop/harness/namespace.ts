@@ -10,7 +10,7 @@ import { needProgram, run } from '../peers/command.ts'
 import { within } from './wait.ts'
 
 /** Why this process cannot create namespaces. Undefined if it can. */
-export function whyNoNamespaces(): string | undefined {
+export function checkNamespaceSupport(): string | undefined {
   if (process.getuid?.() !== 0) return 'network namespaces need root'
   const { status, stderr, error } = spawnSync('unshare', ['--net', 'true'], { encoding: 'utf8' })
   if (status === 0) return undefined

@@ -1,6 +1,6 @@
 /** `npm run faults -- --leases`: plays scenes on zkcluster and on Apache, and judges them. */
 import { join } from 'node:path'
-import { whyNoNamespaces } from '../harness/namespace.ts'
+import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { type ServerKind, startServer } from '../harness/server.ts'
 import { needProgram, run } from '../peers/command.ts'
 import { CLIENT_SCENES } from './client-scenes.ts'
@@ -29,7 +29,7 @@ interface Options {
 
 /** Prints the results. Returns whether all scenes have passed. */
 export async function checkLeases(options: Options): Promise<boolean> {
-  const obstacle = whyNoNamespaces()
+  const obstacle = checkNamespaceSupport()
   if (obstacle !== undefined) throw new Error(obstacle)
   const scenes = select('--only', options.only, SCENES, scene => scene.name)
   const kinds = select('--peer', options.peer, KINDS, kind => kind)

@@ -4,21 +4,21 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { whyNoNamespaces } from '../harness/namespace.ts'
+import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { needProgram } from '../peers/command.ts'
-import { cut, lasting } from './member-scenes.ts'
+import { cut, timedFault } from './member-scenes.ts'
 import { isLost } from './outcome.ts'
 import { play } from './play.ts'
 import { tableOf } from './table.ts'
 
 const SEED = Number(process.env['ZKCLUSTER_SEED'] ?? Date.now() % 1_000_000)
-const skip = whyNoNamespaces() ?? false
+const skip = checkNamespaceSupport() ?? false
 
 void test(`the clients of a leader that is cut off move in time, seed ${SEED}`, {
   skip,
 }, async () => {
   await needProgram('nft', ['nftables'])
-  const outcome = await play(lasting('leader-cut', 15, cut(3)), 'ours', SEED)
+  const outcome = await play(timedFault('leader-cut', 15, cut(3)), 'ours', SEED)
   const table = tableOf(new Map([['ours', outcome]])).join('\n')
   assert.deepEqual(outcome.violations, [], `${outcome.violations.join('\n')}\n${table}`)
   // Curator gives up a shorter session by itself if its random waits are long.

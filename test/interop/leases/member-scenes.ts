@@ -29,7 +29,7 @@ function sessions(members: readonly number[], random: Random): readonly SessionP
 type Fault = Scene['play']
 
 /** A scene whose fault lasts for a time. */
-export function lasting(
+export function timedFault(
   name: string,
   seconds: number,
   fault: Fault,
@@ -86,27 +86,27 @@ async function killClients({ clients }: Stage): Promise<void> {
 function scenesOf(role: string, id: number, shortCuts: readonly number[]): readonly Scene[] {
   const others = ALL.filter(other => other !== id)
   return [
-    lasting(`${role}-cut`, 30, cut(id)),
-    ...shortCuts.map(seconds => lasting(`${role}-cut-${seconds}s`, seconds, cut(id))),
-    lasting(`${role}-deaf`, 25, ({ network }) => network.block(others, [id])),
-    lasting(`${role}-mute`, 25, ({ network }) => network.block([id], others)),
-    lasting(`${role}-with-clients-7s`, 7, cutWithClients(id)),
-    lasting(`${role}-with-clients`, 45, cutWithClients(id)),
-    lasting(`${role}-paused-3s`, 3, suspend(id), { silent: [id] }),
-    lasting(`${role}-paused`, 25, suspend(id), { silent: [id] }),
+    timedFault(`${role}-cut`, 30, cut(id)),
+    ...shortCuts.map(seconds => timedFault(`${role}-cut-${seconds}s`, seconds, cut(id))),
+    timedFault(`${role}-deaf`, 25, ({ network }) => network.block(others, [id])),
+    timedFault(`${role}-mute`, 25, ({ network }) => network.block([id], others)),
+    timedFault(`${role}-with-clients-7s`, 7, cutWithClients(id)),
+    timedFault(`${role}-with-clients`, 45, cutWithClients(id)),
+    timedFault(`${role}-paused-3s`, 3, suspend(id), { silent: [id] }),
+    timedFault(`${role}-paused`, 25, suspend(id), { silent: [id] }),
   ]
 }
 
 export const MEMBER_SCENES: readonly Scene[] = [
   ...scenesOf('leader', 3, [1, 3, 5, 8]),
   ...scenesOf('follower', 2, [3, 8]),
-  lasting('observer-cut', 25, cut(4), { observer: 'of the leader' }),
-  lasting('observer-master-cut', 25, cut(2), { observer: 'of member 2' }),
-  lasting('master-with-observer', 25, cut(2, 4), { observer: 'of member 2' }),
-  lasting('broken-link', 25, ({ network }) => network.split([3], [2])),
-  lasting('leader-killed', 8, ({ ensemble }) => ensemble.member(3).server.kill()),
-  lasting('quorum-lost', 15, loseQuorum),
-  lasting('minority-of-five', 30, cut(4, 5), { voters: 5 }),
-  lasting('successor-vanished', 25, loseSuccessor, { voters: 5, silent: [4], startsIdle: true }),
-  lasting('clients-killed', 0, killClients, { expects: 'ends' }),
+  timedFault('observer-cut', 25, cut(4), { observer: 'of the leader' }),
+  timedFault('observer-master-cut', 25, cut(2), { observer: 'of member 2' }),
+  timedFault('master-with-observer', 25, cut(2, 4), { observer: 'of member 2' }),
+  timedFault('broken-link', 25, ({ network }) => network.split([3], [2])),
+  timedFault('leader-killed', 8, ({ ensemble }) => ensemble.member(3).server.kill()),
+  timedFault('quorum-lost', 15, loseQuorum),
+  timedFault('minority-of-five', 30, cut(4, 5), { voters: 5 }),
+  timedFault('successor-vanished', 25, loseSuccessor, { voters: 5, silent: [4], startsIdle: true }),
+  timedFault('clients-killed', 0, killClients, { expects: 'ends' }),
 ]

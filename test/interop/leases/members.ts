@@ -45,7 +45,7 @@ export async function startMembers(
 async function start(members: readonly Member[]): Promise<void> {
   for (const { server } of members) await server.launch()
   for (const member of members)
-    await poll(`member ${member.id} serves`, () => member.look(), 60_000, 250)
+    await poll(`member ${member.id} serves`, () => member.srvr(), 60_000, 250)
 }
 
 /** Unlike in other tests, the client port listens on all addresses of the member's machine. */

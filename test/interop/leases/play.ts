@@ -111,7 +111,7 @@ async function strike(
   await pause(AFTERMATH_MS)
   await Promise.all(clients.holders.map(holder => settle(holder, witnesses)))
   for (const member of ensemble.running) {
-    await poll(`member ${member.id} serves again`, () => member.look(), SETTLE_MS, 250)
+    await poll(`member ${member.id} serves again`, () => member.srvr(), SETTLE_MS, 250)
   }
   clients.assertNoCrash()
   for (const { id, kind, server } of ensemble.members) {

@@ -6,7 +6,7 @@ import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { QuorumAddress } from '../../../lib/wire/config-string.ts'
 import { loopback, type Place, type Route } from '../ensemble/ensemble.ts'
 import { ALLOCATOR_SETTING } from '../harness/allocator.ts'
-import { whyNotWritable } from '../harness/capabilities.ts'
+import { checkWritable } from '../harness/capabilities.ts'
 
 const ROOT = '/sys/fs/cgroup'
 const IS_VERSION_1 = existsSync(join(ROOT, 'memory'))
@@ -16,7 +16,7 @@ export const WITH_GROUPS: { skip: string | false } = { skip: skipReason() ?? fal
 
 function skipReason(): string | undefined {
   if (process.getuid?.() !== 0 || !existsSync(ROOT)) return 'control groups need Linux and root'
-  const readOnly = whyNotWritable(parentGroup())
+  const readOnly = checkWritable(parentGroup())
   if (IS_VERSION_1 || readOnly !== undefined) return readOnly
   const controllers = readFileSync(join(ROOT, 'cgroup.subtree_control'), 'utf8')
   return controllers.includes('memory') ? undefined : 'control groups have no memory controller'

@@ -10,7 +10,7 @@ import { Client, ok, op } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { until } from '../harness/wait.ts'
-import { apacheTool, files, look, over, type Picture, reattach, write } from './disk.ts'
+import { apacheTool, dumpTree, files, over, type Picture, reattach, write } from './disk.ts'
 
 const folders: string[] = []
 after(() => {
@@ -69,7 +69,7 @@ for (const [writer, reader] of WAYS) {
         else assert.deepEqual(snapshots.length, 1, 'only the empty snapshot.0')
         await over(reader, dataDir, {}, async port => {
           await reattach(port, written)
-          samePicture(await look(port), written.picture)
+          samePicture(await dumpTree(port), written.picture)
           await assertWritesContinue(port)
         })
         // Back to the writer, which must read what the reader has appended.

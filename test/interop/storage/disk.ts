@@ -76,26 +76,26 @@ export async function write(port: number): Promise<Written> {
   ok(await closing.create('/disk/gone', { flags: CreateMode.ephemeral }))
   await closing.close()
   const { sessionId, passwd } = client.session
-  const picture = await look(port)
+  const picture = await dumpTree(port)
   const lastZxid = (await client.ask('ping')).zxid
   client.destroy()
   return { picture, sessionId, passwd, lastZxid }
 }
 
 /** Reads everything below `/`, with a client that may read all of it. */
-export async function look(port: number): Promise<Picture> {
+export async function dumpTree(port: number): Promise<Picture> {
   const client = await Client.connect(port)
   try {
     ok(await client.auth('digest', 'u:p'))
     const lines: string[] = []
-    await lookAt(client, '/', lines)
+    await dumpSubtree(client, '/', lines)
     return lines
   } finally {
     await client.close()
   }
 }
 
-async function lookAt(client: Client, path: string, lines: string[]): Promise<void> {
+async function dumpSubtree(client: Client, path: string, lines: string[]): Promise<void> {
   const { data, stat } = ok(await client.getData(path))
   const list = ok(await client.getAcl(path)).acl
   const bytes = data === null ? 'null' : Buffer.from(data).toString('hex').slice(0, 64)
@@ -104,7 +104,7 @@ async function lookAt(client: Client, path: string, lines: string[]): Promise<vo
   )
   lines.push(`${path} ${bytes} ${facts}`)
   for (const name of ok(await client.getChildren(path))) {
-    await lookAt(client, path === '/' ? `/${name}` : `${path}/${name}`, lines)
+    await dumpSubtree(client, path === '/' ? `/${name}` : `${path}/${name}`, lines)
   }
 }
 

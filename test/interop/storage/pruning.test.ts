@@ -159,7 +159,7 @@ void test('a hole on two voters is filled by the third; on all three they wait f
         const isAsking = async (): Promise<boolean> =>
           String((await zabState(member))['refusal']).includes('zk recover')
         await until(`member ${member.id} names the remedy`, isAsking, 40_000, 100)
-        assert.equal(await member.look(), undefined)
+        assert.equal(await member.srvr(), undefined)
         assert.match(member.server.log, /data is lost.*zk recover/)
       }
       const order = { method: 'POST', headers: { Authorization: 'digest a:b' } }

@@ -17,7 +17,7 @@ import { setAside } from '../../../node/storage/set-aside.ts'
 import { newDatabase, RecordingLog } from '../../../node/storage/testing/world.ts'
 import { truncate } from '../../../node/storage/truncate.ts'
 import { Client, ok } from '../harness/client.ts'
-import { look, over, write } from './disk.ts'
+import { dumpTree, over, write } from './disk.ts'
 
 void test('a history that was set aside can be opened as a data directory', async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'zkcluster-aside-'))
@@ -46,7 +46,7 @@ void test('a history that was set aside can be opened as a data directory', asyn
     assert.ok(cut.database.tree.find('/disk') > 0)
     const [folder = ''] = readdirSync(join(dataDir, 'set-aside'))
     for (const kind of ['apache', 'ours'] as const) {
-      const aside = await over(kind, join(dataDir, 'set-aside', folder), {}, look)
+      const aside = await over(kind, join(dataDir, 'set-aside', folder), {}, dumpTree)
       assert.deepEqual(aside, written.picture)
       await over(kind, dataDir, {}, async port => {
         const client = await Client.connect(port)

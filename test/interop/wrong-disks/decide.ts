@@ -12,7 +12,7 @@ import type { Stage } from './stage.ts'
 export const ZK: string = join(import.meta.dirname, '..', '..', '..', 'cli', 'io', 'zk.ts')
 const COMMAND = 'zk recover'
 /** A question may end by itself when one more member has started. */
-const LASTING_MS = 2000
+const STABLE_MS = 2000
 
 /** A member that does not serve, and its message with the remedy. */
 export interface Question {
@@ -29,16 +29,16 @@ export async function awaitQuestion(
   messageOf: (member: Member) => Promise<string | undefined> = refusalOf,
 ): Promise<Question | undefined> {
   const endMs = performance.now() + SERVICE_MS
-  let lastingMs = Number.POSITIVE_INFINITY
+  let stableAtMs = Number.POSITIVE_INFINITY
   while (performance.now() < endMs) {
     const serving = await servingOf(ensemble)
     const waiting = ensemble.running.filter(member => !serving.includes(member))
     if (waiting.length === 0) return undefined
     const texts = await Promise.all(waiting.map(messageOf))
     const at = texts.findIndex(text => text !== undefined)
-    if (at < 0 || !waiting.every(isReachable)) lastingMs = Number.POSITIVE_INFINITY
-    else if (performance.now() > lastingMs) return { member: waiting[at]!, text: texts[at]! }
-    else lastingMs = Math.min(lastingMs, performance.now() + LASTING_MS)
+    if (at < 0 || !waiting.every(isReachable)) stableAtMs = Number.POSITIVE_INFINITY
+    else if (performance.now() > stableAtMs) return { member: waiting[at]!, text: texts[at]! }
+    else stableAtMs = Math.min(stableAtMs, performance.now() + STABLE_MS)
     await pause(200)
   }
   return undefined
@@ -93,7 +93,7 @@ export async function decide(stage: Stage): Promise<void> {
     const warning = member.logged(/"level":"warn".*zk recover/)
     assert.ok(warning !== undefined, `the log of member ${member.id} names ${COMMAND}`)
     const [leader] = await ensemble.inMode('leader')
-    const right = leader ?? richest(stage)
+    const right = leader ?? mostAdvanced(stage)
     const kept = stage.batches.filter(each => each.home === 'somewhere' && stage.has(right, each))
     if (leader === undefined) stage.move('ensemble', ...kept)
     await recover(ensemble, right)
@@ -102,7 +102,7 @@ export async function decide(stage: Stage): Promise<void> {
 }
 
 /** Of the members with every write that the ensemble must keep, the one with the most others. */
-function richest(stage: Stage): Member {
+function mostAdvanced(stage: Stage): Member {
   const countOf = (member: Member): number =>
     stage.batches.filter(each => each.home === 'somewhere' && stage.has(member, each)).length
   const [right] = stage.ensemble.running

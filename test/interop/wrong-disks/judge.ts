@@ -64,7 +64,7 @@ export function isReachable({ server, ports }: Member): boolean {
 
 export async function servingOf(ensemble: Ensemble): Promise<readonly Member[]> {
   const members = ensemble.running
-  const seen = await Promise.all(members.map(async member => member.look()))
+  const seen = await Promise.all(members.map(async member => member.srvr()))
   return members.filter((_, i) => (seen[i]?.mode ?? 'read-only') !== 'read-only')
 }
 
@@ -81,7 +81,7 @@ export async function judge(
       trees.set(member.id, await picture(member, ensemble.isSameConfig))
     } catch (error) {
       // The member may have lost its role in the meantime. Then it no longer serves.
-      if ((await member.look()) === undefined) continue
+      if ((await member.srvr()) === undefined) continue
       faults.push({ who: `${member.id}`, what: String(error) })
     }
   }
@@ -147,7 +147,7 @@ async function summaryOf(ensemble: Ensemble): Promise<string> {
     const { id, server } = member
     if (hasFailed(member)) return `${id} ended with ${server.exitCode}${says(member)}`
     if (!server.isRunning) return `${id} stopped`
-    const mode = (await member.look())?.mode ?? 'read-only'
+    const mode = (await member.srvr())?.mode ?? 'read-only'
     return mode === 'read-only' ? `${id} out${says(member)}` : `${id} ${mode}`
   })
   return (await Promise.all(words)).join(', ')

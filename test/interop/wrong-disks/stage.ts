@@ -76,14 +76,14 @@ export class Stage {
     const { others = [], logVolumes = false, ...rest } = options
     const folder = mkdtempSync(join(tmpdir(), 'zkcluster-disks-'))
     const plans = [...cast.kinds.map((kind): MemberPlan => ({ kind })), ...others]
-    const housed = plans.map((plan, i): MemberPlan => {
+    const withDirectories = plans.map((plan, i): MemberPlan => {
       const cfg = { ...(plan.kind === 'ours' ? ADMIN_SERVER : {}), ...plan.cfg }
       if (!logVolumes) return { ...plan, cfg }
       const dataLogDir = logVolume(folder, i + 1)
       mkdirSync(dataLogDir)
       return { ...plan, cfg: { ...cfg, dataLogDir } }
     })
-    return new Stage(await Ensemble.prepare(housed, rest), cast, folder)
+    return new Stage(await Ensemble.prepare(withDirectories, rest), cast, folder)
   }
 
   /** A second ensemble with the same kinds of members. The caller closes it. */
@@ -152,7 +152,7 @@ export class Stage {
       `${name} is acknowledged`,
       async () => {
         for (const member of this.ensemble.running) {
-          const mode = (await member.look())?.mode ?? 'read-only'
+          const mode = (await member.srvr())?.mode ?? 'read-only'
           if (mode === 'read-only') continue
           try {
             // The outcome of an earlier attempt is unknown, so its paths are not used again.

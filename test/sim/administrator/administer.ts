@@ -1,5 +1,5 @@
 import type { Ensemble, EnsembleOptions } from '../ensemble.ts'
-import { Desk } from './desk.ts'
+import { Administrator } from './administrator.ts'
 import type { Procedure } from './procedures.ts'
 
 /** Plays a procedure on an ensemble that has its first configuration, with or without reconfig. */
@@ -14,13 +14,13 @@ export async function administer(
   await ensemble.rest()
   const isStatic = world.random.chance(50)
 
-  const desk = new Desk(ensemble, [...settings, `reconfigEnabled=${!isStatic}`], voters)
+  const admin = new Administrator(ensemble, [...settings, `reconfigEnabled=${!isStatic}`], voters)
   if (isStatic) {
-    desk.kill()
-    desk.restoreConfig()
+    admin.kill()
+    admin.restoreConfig()
     await ensemble.rest()
   }
-  await play(desk)
+  await play(admin)
   await ensemble.rest()
   for (const machine of machines) machine.isHarmed = false
 }

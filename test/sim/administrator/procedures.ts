@@ -8,16 +8,16 @@ import { isDurable } from '../machine/logged.ts'
 import { MARKER_PATH, type Machine, VERSION_DIR } from '../machine/machine.ts'
 import type { Volume } from '../machine/volume.ts'
 import { isolate, leaderOf, others, serve } from '../scenes/stage.ts'
-import { type Desk, pictureOf } from './desk.ts'
+import { type Administrator, pictureOf } from './administrator.ts'
 
 export interface Procedure {
   readonly name: string
-  readonly play: (desk: Desk) => Promise<void>
+  readonly play: (admin: Administrator) => Promise<void>
 }
 
 /** One member is cut off and goes on alone, after an edit of its zoo.cfg. Then all return. */
-async function shrinkAndFailBack(desk: Desk): Promise<void> {
-  const { ensemble, random, voters } = desk
+async function shrinkAndFailBack(admin: Administrator): Promise<void> {
+  const { ensemble, random, voters } = admin
   const alone = random.pick(ensemble.machines)
   const rest = voters.filter(voter => voter !== alone)
   const hasQuorum = rest.length * 2 > voters.length
@@ -26,15 +26,15 @@ async function shrinkAndFailBack(desk: Desk): Promise<void> {
     isolate(ensemble, alone)
     alone.keepOff(false)
     await serve(ensemble, ...rest)
-    theirs = await desk.work(rest[0]!)
+    theirs = await admin.work(rest[0]!)
   }
   const isBehind = rest.some(({ lastLogged }) => {
     return !isDurable(alone.volume, VERSION_DIR, zxid(lastLogged))
   })
-  desk.kill()
+  admin.kill()
   ensemble.net.heal()
-  desk.forget()
-  desk.edit(
+  admin.forget()
+  admin.edit(
     [alone],
     [alone],
     [],
@@ -42,108 +42,108 @@ async function shrinkAndFailBack(desk: Desk): Promise<void> {
   )
   alone.start()
   await ensemble.until('it serves', () => alone.server?.pipeline.isServing === true)
-  const outage = await desk.work(alone)
-  desk.kill()
-  desk.forget()
-  desk.restoreConfig()
-  await desk.startTogether()
+  const outage = await admin.work(alone)
+  admin.kill()
+  admin.forget()
+  admin.restoreConfig()
+  await admin.startTogether()
   if (theirs === undefined && voters.includes(alone)) {
     // The others may have committed writes that were still on their way to this member.
-    if (isBehind && (await desk.isAsked())) await desk.recover(alone)
-    return desk.expectTree(outage)
+    if (isBehind && (await admin.isAsked())) await admin.recover(alone)
+    return admin.expectTree(outage)
   }
-  await desk.expectQuestion(voters)
+  await admin.expectQuestion(voters)
   if (theirs !== undefined && random.chance(50)) {
-    await desk.recover(rest[0]!)
-    return desk.expectTree(theirs)
+    await admin.recover(rest[0]!)
+    return admin.expectTree(theirs)
   }
-  await desk.recover(alone, voters.includes(alone) ? undefined : [...voters, alone])
-  await desk.expectTree(outage)
+  await admin.recover(alone, voters.includes(alone) ? undefined : [...voters, alone])
+  await admin.expectTree(outage)
 }
 
 /** A standalone run without writes, in which sessions begin and expire, changes no znode. */
-async function lookStandalone(desk: Desk): Promise<void> {
-  const { ensemble, random } = desk
-  const [looked, ...rest] = random.pick([desk.voters, desk.voters.toReversed()]) as Machine[]
-  if (looked === undefined) return
-  let picture = pictureOf(looked)
-  looked.keepOff(false)
+async function inspectStandalone(admin: Administrator): Promise<void> {
+  const { ensemble, random } = admin
+  const [inspected, ...rest] = random.pick([admin.voters, admin.voters.toReversed()]) as Machine[]
+  if (inspected === undefined) return
+  let picture = pictureOf(inspected)
+  inspected.keepOff(false)
   if (rest.length > 1) {
     await serve(ensemble, ...rest)
-    picture = await desk.work(rest[0]!)
+    picture = await admin.work(rest[0]!)
   }
-  desk.kill()
-  desk.forget()
-  const before = listOf(looked.volume, 'snapshot').join()
-  desk.edit([looked], [looked], [], ['reconfigEnabled=false'])
-  looked.start()
+  admin.kill()
+  admin.forget()
+  const before = listOf(inspected.volume, 'snapshot').join()
+  admin.edit([inspected], [inspected], [], ['reconfigEnabled=false'])
+  inspected.start()
   await ensemble.run(random.pick([500, 8000]))
-  desk.kill()
-  desk.forget()
-  desk.restoreConfig()
-  await desk.startTogether()
+  admin.kill()
+  admin.forget()
+  admin.restoreConfig()
+  await admin.startTogether()
   // A snapshot does not tell the end of a session from the delete of a client.
-  const snapshots = listOf(looked.volume, 'snapshot').join()
-  if (snapshots !== before && (await desk.isAsked())) await desk.recover(rest[0]!)
-  await desk.expectTree(picture)
+  const snapshots = listOf(inspected.volume, 'snapshot').join()
+  if (snapshots !== before && (await admin.isAsked())) await admin.recover(rest[0]!)
+  await admin.expectTree(picture)
 }
 
 /** Most machines die. One voter goes on alone, until they return and get their votes again. */
-async function recoverWithFewerVoters(desk: Desk): Promise<void> {
-  const { ensemble, random, voters } = desk
+async function recoverWithFewerVoters(admin: Administrator): Promise<void> {
+  const { ensemble, random, voters } = admin
   const chosen = random.pick(voters)
   const dead = others(ensemble, chosen)
-  desk.kill(dead)
-  await desk.recover(chosen, [chosen])
+  admin.kill(dead)
+  await admin.recover(chosen, [chosen])
   await serve(ensemble, chosen)
-  const picture = await desk.work(chosen)
+  const picture = await admin.work(chosen)
   if (random.chance(50)) chosen.end(true)
   await serve(ensemble, chosen)
-  await desk.startTogether(dead)
-  await desk.expectTree(picture)
-  await desk.recover(chosen, voters)
-  await desk.expectTree(picture)
+  await admin.startTogether(dead)
+  await admin.expectTree(picture)
+  await admin.recover(chosen, voters)
+  await admin.expectTree(picture)
 }
 
 /** Logs and snapshots of a backup replace those of a quorum. The other members return later. */
-async function restoreInPlace(desk: Desk): Promise<void> {
-  const { ensemble, random, voters } = desk
+async function restoreInPlace(admin: Administrator): Promise<void> {
+  const { ensemble, random, voters } = admin
   const restored = voters.slice(0, (voters.length >> 1) + 1)
   const away = ensemble.machines.filter(machine => !restored.includes(machine))
   const old = pictureOf(leaderOf(ensemble))
   const backup = leaderOf(ensemble).volume.copy()
-  const newer = await desk.work(voters[0]!)
+  const newer = await admin.work(voters[0]!)
   await ensemble.run(1000)
-  desk.kill()
-  desk.forget()
+  admin.kill()
+  admin.forget()
   const hasMarker = random.chance(50)
   for (const { volume } of restored) {
     putData(volume, backup)
     if (hasMarker) volume.create(MARKER_PATH).sync()
   }
-  await desk.startTogether(restored)
+  await admin.startTogether(restored)
   if (!hasMarker && restored.length < voters.length) {
-    await desk.expectQuestion(restored)
-    await desk.recover(restored[0]!)
+    await admin.expectQuestion(restored)
+    await admin.recover(restored[0]!)
   }
-  await desk.expectTree(old, restored)
-  const since = await desk.work(restored[0]!)
-  await desk.startTogether(away)
+  await admin.expectTree(old, restored)
+  const since = await admin.work(restored[0]!)
+  await admin.startTogether(away)
   // A recovery has decided for the members that were away, too.
   const isDecided = !hasMarker && restored.length < voters.length
-  if (isDecided || away.length === 0) return desk.expectTree(since)
-  await desk.expectQuestion(away)
+  if (isDecided || away.length === 0) return admin.expectTree(since)
+  await admin.expectQuestion(away)
   const chosen = random.pick([leaderOf(ensemble), ...away.filter(each => voters.includes(each))])
-  desk.forget()
-  await desk.recover(chosen)
+  admin.forget()
+  await admin.recover(chosen)
   await ensemble.until('it leads', () => chosen.serving !== undefined)
   if (away.includes(chosen)) {
     await ensemble.until('all follow', () =>
       ensemble.machines.every(each => pictureOf(each) === newer),
     )
-    desk.forget()
+    admin.forget()
   }
-  await desk.expectTree(away.includes(chosen) ? newer : since)
+  await admin.expectTree(away.includes(chosen) ? newer : since)
 }
 
 function putData(volume: Volume, backup: Volume): void {
@@ -156,37 +156,37 @@ function putData(volume: Volume, backup: Volume): void {
 }
 
 /** A clone of the ensemble goes on elsewhere. Some of its disks end up in the original. */
-async function mixWithClone(desk: Desk): Promise<void> {
-  const { ensemble, random, voters } = desk
+async function mixWithClone(admin: Administrator): Promise<void> {
+  const { ensemble, random, voters } = admin
   const { machines } = ensemble
   const before = machines.map(({ volume }) => volume.copy())
-  desk.kill()
-  await desk.startTogether()
+  admin.kill()
+  await admin.startTogether()
   await serve(ensemble, ...machines)
-  const cloned = await desk.work(voters[0]!)
-  desk.kill()
-  desk.forget()
+  const cloned = await admin.work(voters[0]!)
+  admin.kill()
+  admin.forget()
   const clones = machines.map(({ volume }) => volume.copy())
   for (const [at, { volume }] of machines.entries()) volume.become(before[at]!)
-  await desk.startTogether()
+  await admin.startTogether()
   await serve(ensemble, ...machines)
-  const original = await desk.work(voters[0]!)
-  desk.kill()
-  desk.forget()
+  const original = await admin.work(voters[0]!)
+  admin.kill()
+  admin.forget()
   const mixed = voters.slice(0, random.between(1, voters.length - 1))
   for (const { id, volume } of mixed) volume.become(clones[id - 1]!)
-  await desk.startTogether()
-  await desk.expectQuestion(voters)
+  await admin.startTogether()
+  await admin.expectQuestion(voters)
   const chosen = random.pick(voters)
-  await desk.recover(chosen)
-  await desk.expectTree(mixed.includes(chosen) ? cloned : original)
+  await admin.recover(chosen)
+  await admin.expectTree(mixed.includes(chosen) ? cloned : original)
 }
 
 /** A cron job keeps the newest few files of each kind on one voter, and all restart. */
-async function pruneFiles(desk: Desk): Promise<void> {
-  const { ensemble, random, voters } = desk
-  const picture = await desk.work(voters[0]!)
-  desk.kill()
+async function pruneFiles(admin: Administrator): Promise<void> {
+  const { ensemble, random, voters } = admin
+  const picture = await admin.work(voters[0]!)
+  admin.kill()
   const pruned = random.pick(voters)
   pruned.isHarmed = true
   const result = pruned.volume.copy()
@@ -195,13 +195,13 @@ async function pruneFiles(desk: Desk): Promise<void> {
     for (const path of listOf(result, kind).slice(0, -kept)) result.remove(path)
   }
   pruned.volume.become(result)
-  await desk.startTogether()
-  await desk.expectTree(picture, ensemble.machines)
+  await admin.startTogether()
+  await admin.expectTree(picture, ensemble.machines)
 }
 
 export const PROCEDURES: readonly Procedure[] = [
   { name: 'shrink by hand and fail back', play: shrinkAndFailBack },
-  { name: 'look at the data standalone', play: lookStandalone },
+  { name: 'look at the data standalone', play: inspectStandalone },
   { name: 'recover with fewer voters', play: recoverWithFewerVoters },
   { name: 'restore in place', play: restoreInPlace },
   { name: 'mix with a clone', play: mixWithClone },

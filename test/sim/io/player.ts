@@ -19,7 +19,7 @@ export interface Result {
   /** Acknowledged writes. */
   readonly writes: number
   /** How often each property was checked. */
-  readonly looks: ReadonlyMap<string, number>
+  readonly checks: ReadonlyMap<string, number>
 }
 
 // A violation is not caught: it ends the thread, and `play` rejects with it.
@@ -27,8 +27,8 @@ parentPort?.on('message', (job: Job) => void answer(job))
 
 async function answer(job: Job): Promise<void> {
   const { properties, world, writes } = await run(job)
-  const looks = new Map(properties.map(({ name, looks }) => [name, looks]))
-  const result: Result = { traceHash: world.traceHash, events: world.events, writes, looks }
+  const checks = new Map(properties.map(({ name, checks }) => [name, checks]))
+  const result: Result = { traceHash: world.traceHash, events: world.events, writes, checks }
   parentPort?.postMessage(result, [])
 }
 

@@ -83,14 +83,14 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a full store is not pruned for a new timeline',
-    file: 'archive/io/upkeep.ts',
+    file: 'archive/io/maintenance.ts',
     find: 'if (catalog && parent)',
     replace: 'if (false)',
     scene: 'is full',
   },
   {
     name: 'the store is checked once a day',
-    file: 'archive/io/upkeep.ts',
+    file: 'archive/io/maintenance.ts',
     find: 'this.#checkBackoff.reset()',
     replace: 'return void (notBeforeMs.check = performance.now() + 86_400_000)',
     scene: 'all objects',

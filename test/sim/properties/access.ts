@@ -8,12 +8,12 @@ import type { Property } from './property.ts'
 
 export class Access implements Property {
   readonly name = 'ACLs hold'
-  looks = 0
+  checks = 0
 
   onAnswer({ client, error, isSuper, kind, path }: Answer): void {
     const isForbidden = path === SEALED ? kind === 'set' : path === SECRET && kind === 'read'
     if (!isForbidden || isSuper || error === undefined) return
-    this.looks++
+    this.checks++
     if (error !== ErrorCode.ok) return
     throw new Violation(this.name, `client ${client} may not ${kind} ${path}`)
   }

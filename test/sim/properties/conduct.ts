@@ -23,11 +23,11 @@ const BLAME = [
 
 export class Conduct implements Property {
   readonly name = 'no member gets a packet that does not fit'
-  looks = 0
+  checks = 0
 
   onLog({ id }: Machine, event: string, { reason }: LogFacts): void {
     if (event !== 'quorum link closed' && event !== 'role') return
-    this.looks++
+    this.checks++
     const text = String(reason)
     if (BLAME.some(words => text.includes(words))) {
       throw new Violation(this.name, `member ${id}: ${text}`)

@@ -8,7 +8,7 @@ import type { Property } from './property.ts'
 
 export class Ephemerals implements Property {
   readonly name = 'ephemeral znodes live as long as their session'
-  looks = 0
+  checks = 0
   #made: { readonly path: string; readonly session: SessionId }[] = []
   readonly #closed = new Set<bigint>()
   /** Members may still wait for these to expire. */
@@ -22,7 +22,7 @@ export class Ephemerals implements Property {
   /** A member hears of its own clients only, so the leader decides which sessions have expired. */
   onLog({ id, peer }: Machine, event: string, { isLocal, session }: LogFacts): void {
     if (event !== 'session expired' || isLocal === true) return
-    this.looks++
+    this.checks++
     // A standalone member has no peer.
     if (peer === undefined || peer.role === 'leading') return
     throw new Violation(this.name, `member ${id} lets ${String(session)} expire, and does not lead`)
@@ -49,7 +49,7 @@ export class Ephemerals implements Property {
         if (isAlive && this.#closed.has(session)) {
           throw new Violation(this.name, `member ${id} has session ${session} after its end`)
         }
-        this.looks++
+        this.checks++
         if (tree.find(path) >= 0 === isAlive) continue
         const what = isAlive ? 'lacks' : 'still has'
         throw new Violation(this.name, `member ${id} ${what} ${path} of session ${session}`)

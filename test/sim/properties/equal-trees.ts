@@ -6,12 +6,12 @@ import type { Property } from './property.ts'
 
 export class EqualTrees implements Property {
   readonly name = 'equal trees at equal zxid'
-  looks = 0
+  checks = 0
   #digests = new Map<Zxid, bigint>()
-  /** The last zxid at which each member was looked at. */
+  /** The last zxid at which each member was checked. */
   readonly #seen = new Map<Machine, Zxid>()
 
-  look(machines: readonly Machine[]): void {
+  afterEvent(machines: readonly Machine[]): void {
     for (const machine of machines) {
       const { serving } = machine
       if (serving === undefined) {
@@ -23,7 +23,7 @@ export class EqualTrees implements Property {
       this.#seen.set(machine, lastZxid)
       const known = this.#digests.get(lastZxid)
       if (known === undefined) this.#digests.set(lastZxid, tree.digest)
-      else if (known === tree.digest) this.looks++
+      else if (known === tree.digest) this.checks++
       else throw new Violation(this.name, `member ${machine.id} at ${hex(lastZxid)}`)
     }
   }

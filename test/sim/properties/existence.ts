@@ -7,7 +7,7 @@ import type { Property } from './property.ts'
 
 export class Existence implements Property {
   readonly name = 'znodes exist until they are deleted'
-  looks = 0
+  checks = 0
   /** Whether a path must exist; undefined: the outcome of its deletion is unknown. */
   readonly #must = new Map<string, boolean | undefined>()
 
@@ -25,7 +25,7 @@ export class Existence implements Property {
       const { tree } = serving.pipeline.database
       for (const [path, must] of this.#must) {
         if (must === undefined) continue
-        this.looks++
+        this.checks++
         if (tree.find(path) >= 0 === must) continue
         throw new Violation(this.name, `member ${id} ${must ? 'lacks' : 'still has'} ${path}`)
       }

@@ -10,7 +10,7 @@ import type { Property } from './property.ts'
 
 export class Linearizable implements Property {
   readonly name = 'linearizable'
-  looks = 0
+  checks = 0
   readonly #writes = new Map<bigint, string>()
 
   onAnswer(answer: Answer): void {
@@ -21,14 +21,14 @@ export class Linearizable implements Property {
       if (isSynced && zxid < known) {
         throw new Violation(this.name, `${what}, after ${hex(known)} was acknowledged`)
       }
-      this.looks++
+      this.checks++
       return
     }
     if (zxid <= known) throw new Violation(this.name, `${what}, asked after ${hex(known)}`)
     const other = this.#writes.get(zxid)
     if (other !== undefined) throw new Violation(this.name, `${what} and ${other}`)
     this.#writes.set(zxid, what)
-    this.looks++
+    this.checks++
   }
 
   forget(): void {

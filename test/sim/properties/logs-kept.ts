@@ -13,7 +13,7 @@ import type { Property } from './property.ts'
 
 export class LogsKept implements Property {
   readonly name = 'a purge keeps the log behind each snapshot'
-  looks = 0
+  checks = 0
   /** What each member has acknowledged since it began to follow its leader. */
   readonly #acked = new Map<Machine, Zxid[]>()
   readonly #purged = new Set<Machine>()
@@ -32,7 +32,7 @@ export class LogsKept implements Property {
     this.#acked.clear()
   }
 
-  look(): void {
+  afterEvent(): void {
     if (this.#purged.size === 0) return
     for (const machine of this.#purged) this.#judge(machine)
     this.#purged.clear()
@@ -42,7 +42,7 @@ export class LogsKept implements Property {
     const { hasRot, id, isHarmed, volume } = machine
     const acked = this.#acked.get(machine)
     if (acked === undefined || hasRot || isHarmed) return
-    this.looks++
+    this.checks++
     const names = [...volume.files.keys()].map(path => path.slice(VERSION_DIR.length + 1))
     const snapshots = names.map(zxidOfName).filter(zxid => zxid !== null)
     const oldest = snapshots.reduce((least, zxid) => (zxid < least ? zxid : least))

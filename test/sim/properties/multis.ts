@@ -8,14 +8,14 @@ import type { Property } from './property.ts'
 
 export class Multis implements Property {
   readonly name = 'multis are whole'
-  looks = 0
+  checks = 0
   /** Values of multis that must not be applied. */
   readonly #refused = new Set<string>()
 
   onAnswer({ kind, mustFail, path, value = '', data = '' }: Answer): void {
     if (kind === 'multi' && mustFail !== undefined) this.#refused.add(value)
     if (kind !== 'read' || !PAIR.includes(path)) return
-    this.looks++
+    this.checks++
     if (this.#refused.has(data)) throw new Violation(this.name, `${path} has ${data}, which failed`)
   }
 
@@ -27,7 +27,7 @@ export class Multis implements Property {
         const bytes = tree.data(tree.find(path)) ?? new Uint8Array(0)
         return decodeUtf8(bytes, 0, bytes.length)
       })
-      this.looks++
+      this.checks++
       if (first === second) continue
       throw new Violation(this.name, `member ${id} has ${first} and ${second}`)
     }

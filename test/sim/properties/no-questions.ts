@@ -8,7 +8,7 @@ import type { Property } from './property.ts'
 
 export class NoQuestions implements Property {
   readonly name = 'members ask only after an intervention'
-  looks = 0
+  checks = 0
   #machines: readonly Machine[] = []
   #hasIntervened = false
   #hasLostData = false
@@ -16,7 +16,7 @@ export class NoQuestions implements Property {
 
   onLog({ id }: Machine, event: string, { why }: LogFacts): void {
     if (this.#hasIntervened) return
-    this.looks++
+    this.checks++
     const isWrong =
       event === 'data is lost'
         ? !this.#hasLostData
@@ -24,7 +24,7 @@ export class NoQuestions implements Property {
     if (isWrong) this.#question = `${id}: ${String(why)}`
   }
 
-  look(machines: readonly Machine[]): void {
+  afterEvent(machines: readonly Machine[]): void {
     this.#machines = machines
     // A remedy waits for the disk of another ensemble.
     if (machines.some(({ remedy }) => remedy !== undefined)) this.#hasIntervened = true

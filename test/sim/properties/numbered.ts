@@ -7,7 +7,7 @@ import type { Property } from './property.ts'
 
 export class Numbered implements Property {
   readonly name = 'numbers of sequential znodes'
-  looks = 0
+  checks = 0
   #made: Answer[] = []
 
   onAnswer(answer: Answer): void {
@@ -21,7 +21,7 @@ export class Numbered implements Property {
     for (const { madePath = '' } of made) {
       if (madePath <= last) throw new Violation(this.name, `${madePath} came after ${last}`)
       last = madePath
-      this.looks++
+      this.checks++
     }
   }
 

@@ -24,7 +24,7 @@ interface Claim {
 
 export class OnDisks implements Property {
   readonly name = 'acknowledged is durable'
-  looks = 0
+  checks = 0
   readonly #new: Claim[] = []
   /** The newest commit of each leader, and the configuration that was in force then. */
   readonly #commits = new Map<Machine, { at: Zxid; epoch: number; config: Membership }>()
@@ -49,7 +49,7 @@ export class OnDisks implements Property {
     this.#new.push({ what: `commit by ${machine.id}`, at, configs })
   }
 
-  look(machines: readonly Machine[]): void {
+  afterEvent(machines: readonly Machine[]): void {
     if (this.#new.length === 0) return
     for (const claim of this.#new.splice(0)) this.#judge(claim, machines)
   }
@@ -65,7 +65,7 @@ export class OnDisks implements Property {
     // An oracle lets one of two voters commit alone.
     if (known.length === 0 || machines.some(({ mayLeadAlone }) => mayLeadAlone !== undefined))
       return
-    this.looks++
+    this.checks++
     // The ack of a disk that was replaced since then was right when it was sent.
     const holders = machines.filter(
       ({ hasRot, isHarmed, volume }) => hasRot || isHarmed || isDurable(volume, VERSION_DIR, at),

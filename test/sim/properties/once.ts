@@ -7,7 +7,7 @@ import type { Property } from './property.ts'
 
 export class Once implements Property {
   readonly name = 'a request is executed once'
-  looks = 0
+  checks = 0
 
   /** Each numbered znode has a value of its own. The trees are equal, so one is enough. */
   atRest(machines: readonly Machine[]): void {
@@ -20,7 +20,7 @@ export class Once implements Property {
       const other = made.get(value)
       if (other !== undefined) throw new Violation(this.name, `${value} made ${other} and ${name}`)
       made.set(value, name)
-      this.looks++
+      this.checks++
     }
   }
 }

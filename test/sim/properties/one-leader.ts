@@ -5,11 +5,11 @@ import type { Property } from './property.ts'
 
 export class OneLeader implements Property {
   readonly name = 'one leader an epoch'
-  looks = 0
+  checks = 0
   #leaders = new Map<number, number>()
   readonly #seen = new Map<Machine, number>()
 
-  look(machines: readonly Machine[]): void {
+  afterEvent(machines: readonly Machine[]): void {
     for (const machine of machines) {
       const ensemble = machine.server?.ensemble
       const sinceMs = ensemble?.roleSinceMs
@@ -18,7 +18,7 @@ export class OneLeader implements Property {
       this.#seen.set(machine, sinceMs)
       const { role, epoch, isServing } = ensemble.describe()
       if (role !== 'leading' || !isServing) continue
-      this.looks++
+      this.checks++
       const known = this.#leaders.get(epoch)
       if (known === undefined) this.#leaders.set(epoch, machine.id)
       else if (known !== machine.id) {

@@ -8,15 +8,15 @@ import type { Property } from './property.ts'
 
 export class OwnAlarms implements Property {
   readonly name = 'no member finds its tree wrong'
-  looks = 0
+  checks = 0
   #hadWrongDisk = false
 
-  look(machines: readonly Machine[]): void {
+  afterEvent(machines: readonly Machine[]): void {
     if (this.#hadWrongDisk) return
     for (const { hasRot, id, isHarmed, server } of machines) {
       if (isHarmed || hasRot) this.#hadWrongDisk = true
       else if (server !== undefined) {
-        this.looks++
+        this.checks++
         if (server.metrics.digest_mismatches_count.value === 0) continue
         throw new Violation(this.name, `member ${id} does`)
       }

@@ -21,7 +21,7 @@ import type { Property } from './property.ts'
 
 export class Promises implements Property {
   readonly name = 'what a member says is on its disk'
-  looks = 0
+  checks = 0
   /** A member assumes a late epoch at each start at which its file is lost. */
   readonly #assumed = new Map<Machine, number>()
   /** The newest epoch that a member has promised. A second promise could elect a second leader. */
@@ -40,7 +40,7 @@ export class Promises implements Property {
     if (assumed !== undefined) this.#assumed.set(machine, Number(assumed))
   }
 
-  look(): void {
+  afterEvent(): void {
     if (this.#sent.length === 0) return
     for (const { machine, packet } of this.#sent.splice(0)) this.#judge(machine, packet)
   }
@@ -49,7 +49,7 @@ export class Promises implements Property {
     const { hasRot, id, isHarmed, isRunning, peer, volume } = machine
     if (hasRot || isHarmed) this.#promised.delete(machine)
     if (!isRunning || hasRot || isHarmed) return
-    this.looks++
+    this.checks++
     const { type, zxid } = packet
     const epoch = type === PacketType.ackEpoch ? (peer?.epoch ?? -1) : epochOf(zxid)
     if (isPromise(packet)) {

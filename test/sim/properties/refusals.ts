@@ -15,11 +15,11 @@ const OF_ZNODES: readonly number[] = [ErrorCode.ok, ...Object.values(ERRORS)]
 
 export class Refusals implements Property {
   readonly name = 'a write that cannot succeed is refused'
-  looks = 0
+  checks = 0
 
   onAnswer({ client, error, kind, mustFail, path }: Answer): void {
     if (mustFail === undefined || error === undefined) return
-    this.looks++
+    this.checks++
     if (error === ERRORS[mustFail] || !OF_ZNODES.includes(error)) return
     throw new Violation(this.name, `${kind} ${path} of ${client} got ${error}: ${mustFail}`)
   }

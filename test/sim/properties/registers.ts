@@ -20,7 +20,7 @@ interface Write {
 
 export class Registers implements Property {
   readonly name = 'what was acknowledged stays'
-  looks = 0
+  checks = 0
   /** Writes of each path that a client knows to have happened. */
   readonly #writes = new Map<string, Write[]>()
   readonly #reads: Answer[] = []
@@ -79,7 +79,7 @@ export class Registers implements Property {
     const { at, mzxid, value } = shown
     const newest = (this.#writes.get(path) ?? []).findLast(({ zxid }) => zxid <= at)
     if (newest === undefined) return
-    this.looks++
+    this.checks++
     const isSame = newest.zxid === mzxid && newest.value === value
     if (isSame || newest.zxid < mzxid) return
     const wanted = `${newest.value} of ${hex(newest.zxid)}`

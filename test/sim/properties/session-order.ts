@@ -6,7 +6,7 @@ import type { Property } from './property.ts'
 
 export class SessionOrder implements Property {
   readonly name = 'no client sees an older state'
-  looks = 0
+  checks = 0
   readonly #seen = new Map<number, bigint>()
 
   onAnswer({ client, error, zxid, kind, path }: Answer): void {
@@ -16,7 +16,7 @@ export class SessionOrder implements Property {
       throw new Violation(this.name, `${kind} ${path} of ${client} at ${hex(zxid)} < ${hex(seen)}`)
     }
     this.#seen.set(client, zxid)
-    this.looks++
+    this.checks++
   }
 
   forget(): void {

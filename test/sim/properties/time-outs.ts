@@ -16,13 +16,13 @@ interface Heard {
 
 export class TimeOuts implements Property {
   readonly name = 'sessions live until their time-out'
-  looks = 0
+  checks = 0
   readonly #heard = new Map<bigint, Heard>()
 
   onAnswer({ askedAtMs, error, leader, session }: Answer): void {
     if (error === undefined || leader === undefined) return
     // Each answer moves the time before which the session must not expire.
-    this.looks++
+    this.checks++
     this.#heard.set(session, { leader, atMs: askedAtMs })
   }
 

@@ -11,7 +11,7 @@ import type { Property } from './property.ts'
 
 export class ToldFirst implements Property {
   readonly name = 'a client is told before its session expires'
-  looks = 0
+  checks = 0
   readonly #clients: () => readonly Client[]
   /** Sessions whose end a leader has proposed, and the zxid before that proposal. */
   readonly #ending = new Map<SessionId, bigint>()
@@ -25,11 +25,11 @@ export class ToldFirst implements Property {
     this.#ending.set(sessionId(BigInt(String(session))), server.pipeline.lastProposed)
   }
 
-  look(machines: readonly Machine[]): void {
+  afterEvent(machines: readonly Machine[]): void {
     if (this.#ending.size === 0 || machines.some(({ isApache }) => isApache)) return
     for (const [session, zxid] of this.#ending) {
       const client = this.#clients().find(each => each.session === session)
-      this.looks++
+      this.checks++
       if (client === undefined) this.#ending.delete(session)
       if (client?.reliesOnSession !== true) continue
       for (const { id, serving } of machines) {

@@ -7,7 +7,7 @@ import type { Property } from './property.ts'
 
 export class Versions implements Property {
   readonly name = 'conditional writes'
-  looks = 0
+  checks = 0
   /** The transaction that made a version of a path. */
   readonly #made = new Map<string, bigint>()
 
@@ -21,7 +21,7 @@ export class Versions implements Property {
     }
     this.#made.set(key, mzxid)
     if (expected === undefined) return
-    this.looks++
+    this.checks++
     if (version === expected + 1) return
     throw new Violation(this.name, `client ${client} wrote ${key} and expected ${expected}`)
   }

@@ -6,11 +6,11 @@ import type { Property } from './property.ts'
 
 export class WatchesFirst implements Property {
   readonly name = 'events before the replies that reveal them'
-  looks = 0
+  checks = 0
 
   onAnswer({ client, error, path, kind, stat, watchedSince, zxid }: Answer): void {
     if (error !== ErrorCode.ok || kind === 'sync' || watchedSince === undefined) return
-    this.looks++
+    this.checks++
     const changed = kind === 'children' ? stat?.pzxid : stat?.mzxid
     // The answer to a write without a Stat reveals the write itself.
     if ((changed ?? zxid) <= watchedSince) return

@@ -10,7 +10,7 @@ import type { Property } from './property.ts'
 
 export class WriteOrder implements Property {
   readonly name = 'writes of a session keep their order'
-  looks = 0
+  checks = 0
   /** Acknowledged writes of each session, in the order of the client. */
   readonly #written = new Map<bigint, Answer[]>()
   /** Writes without an answer, by their value. */
@@ -28,7 +28,7 @@ export class WriteOrder implements Property {
     }
     const lost = kind === 'read' && data !== undefined ? this.#lost.get(data) : undefined
     if (lost === undefined || stat === undefined) return
-    this.looks++
+    this.checks++
     const later = this.#written.get(lost.session)?.find(({ order }) => order > lost.order)
     if (later === undefined || later.zxid > stat.mzxid) return
     const what = `${lost.value} of ${hex(stat.mzxid)} was sent before ${later.value}`

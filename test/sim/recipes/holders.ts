@@ -49,7 +49,7 @@ export class Holders {
   }
 
   /** Also without a waiting client: no member has ended the session of a certain holder. */
-  look(machines: readonly Machine[]): void {
+  check(machines: readonly Machine[]): void {
     for (const { hold, session } of this.#certain()) {
       for (const { id, serving } of machines) {
         const database = serving?.pipeline.database

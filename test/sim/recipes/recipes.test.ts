@@ -46,12 +46,12 @@ class Users {
     for (let i = 0; i < PROGRAMS; i++) {
       this.#use(new Program(ensemble, world.random.pick(TIMEOUTS_MS)), ensemble, `user-${i}`)
     }
-    const look = (): void => {
+    const check = (): void => {
       if (this.#failure !== undefined) throw this.#failure.error
-      for (const holders of Object.values(this.holders)) holders.look(ensemble.machines)
-      world.after(10, look)
+      for (const holders of Object.values(this.holders)) holders.check(ensemble.machines)
+      world.after(10, check)
     }
-    look()
+    check()
   }
 
   /** Runs in the background. An error ends the simulation. */
@@ -159,7 +159,7 @@ async function play(seed: number): Promise<void> {
   await ensemble.until('all users end', () => users.running === 0)
   users.spawn(() => users.check())
   await ensemble.until('all recipes are free', () => users.running === 0)
-  // The next look throws a failure of the check.
+  // The next check throws the failure.
   await ensemble.run(20)
   for (const [name, { count }] of Object.entries(users.holders)) assert.ok(count > 0, name)
 }

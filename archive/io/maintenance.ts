@@ -30,7 +30,7 @@ export function parseSchedule(text: string): Schedule {
   return afterMs => cron.nextRun(new Date(afterMs))?.getTime() ?? Number.MAX_SAFE_INTEGER
 }
 
-export interface UpkeepOptions extends PrunerOptions, Claimant {
+export interface MaintenanceOptions extends PrunerOptions, Claimant {
   readonly schedule: Schedule
   readonly retentionMs: number
   /** Time between two checks of the store. */
@@ -39,7 +39,7 @@ export interface UpkeepOptions extends PrunerOptions, Claimant {
 
 type Failure = Pick<ArchiverStatus, 'reason' | 'message'>
 
-export interface UpkeepReport {
+export interface MaintenanceReport {
   readonly findings: Findings | undefined
   readonly failure: Failure | undefined
   readonly fork: Fork | undefined
@@ -70,8 +70,8 @@ const REQUESTS_MAX = 100
 const LISTING_REQUESTS = 4
 const KEYS_PER_REQUEST = 1000
 
-export class Upkeep {
-  readonly #options: UpkeepOptions
+export class Maintenance {
+  readonly #options: MaintenanceOptions
   readonly #recorder: Recorder
   readonly #pruner: Pruner
   readonly #retention: RetentionAgreement
@@ -83,7 +83,7 @@ export class Upkeep {
   /** By the monotonic clock. */
   readonly #notBeforeMs = { copy: 0, check: 0, listing: 0 }
 
-  constructor(options: UpkeepOptions, recorder: Recorder) {
+  constructor(options: MaintenanceOptions, recorder: Recorder) {
     this.#options = options
     this.#recorder = recorder
     this.#pruner = new Pruner(options, recorder.leaderClock)
@@ -91,7 +91,7 @@ export class Upkeep {
     this.#checkBackoff = new Backoff(1000, options.checkMs)
   }
 
-  report(): UpkeepReport {
+  report(): MaintenanceReport {
     const state = this.#state?.writer === this.#recorder.timeline ? this.#state : undefined
     return {
       findings: state?.health.findings,

@@ -11,7 +11,7 @@ import type { SeededRandom } from '../world.ts'
 /** Members that start within this time hear each other (`startWaitMs`). */
 const TOGETHER_MS = 1200
 
-export class Desk {
+export class Administrator {
   readonly ensemble: Ensemble
   readonly random: SeededRandom
   /** Those of the first zoo.cfg. */

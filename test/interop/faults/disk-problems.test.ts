@@ -8,10 +8,10 @@ import { ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
 import { until, within } from '../harness/wait.ts'
 import { SmallDisks } from './disks.ts'
-import { whyNoDisks } from './small-disk.ts'
+import { checkDiskSupport } from './small-disk.ts'
 
 const NOTICED_MS = 20_000
-const reason = whyNoDisks()
+const reason = checkDiskSupport()
 
 interface Scene {
   readonly ensemble: Ensemble
@@ -52,17 +52,17 @@ async function withDisks(work: (scene: Scene) => Promise<void>): Promise<void> {
   })
 }
 
-async function troubleOf(member: Member): Promise<string> {
+async function diskProblemOf(member: Member): Promise<string> {
   const { text } = await http(member.ports.admin, '/commands/zabstate')
   return (JSON.parse(text) as { disk_trouble?: string }).disk_trouble ?? ''
 }
 
-function awaitTrouble(member: Member, text: RegExp): Promise<void> {
-  const isReported = async (): Promise<boolean> => text.test(await troubleOf(member))
+function awaitDiskProblem(member: Member, text: RegExp): Promise<void> {
+  const isReported = async (): Promise<boolean> => text.test(await diskProblemOf(member))
   return until(`member ${member.id} reports ${text}`, isReported, NOTICED_MS, 100)
 }
 
-void describe('disk trouble', reason === undefined ? {} : { skip: reason }, () => {
+void describe('disk problems', reason === undefined ? {} : { skip: reason }, () => {
   void test('a leader whose disk hangs warns, shows it in a gauge and hands over', async () => {
     await withDisks(async ({ ensemble, disks, leader, followers, stalledSeconds }) => {
       const client = await followers[0]!.connect({ timeOut: 10_000 })
@@ -73,7 +73,7 @@ void describe('disk trouble', reason === undefined ? {} : { skip: reason }, () =
       assert.ok(leader.logged(/"warn".*a write of the transaction log does not end/))
       assert.ok(leader.logged(/handed over: the disk of this member hangs/))
       assert.ok((await stalledSeconds(leader)) >= 3)
-      assert.match(await troubleOf(leader), /hangs/)
+      assert.match(await diskProblemOf(leader), /hangs/)
       ok(await client.create('/handed-over'))
       await client.close()
       disks.of(leader).thaw()
@@ -88,7 +88,7 @@ void describe('disk trouble', reason === undefined ? {} : { skip: reason }, () =
       const client = await leader.connect({ timeOut: 10_000 })
       for (const member of ensemble.members) await disks.of(member).freeze()
       const written = client.create('/frozen')
-      for (const member of ensemble.members) await awaitTrouble(member, /hangs/)
+      for (const member of ensemble.members) await awaitDiskProblem(member, /hangs/)
       await until('the limit has passed', async () => (await stalledSeconds(leader)) > 4, 5000, 100)
       for (const member of ensemble.members) disks.of(member).thaw()
       ok(await written)
@@ -100,7 +100,7 @@ void describe('disk trouble', reason === undefined ? {} : { skip: reason }, () =
   void test('with a majority nearly full reads go on; when it is full its members say so', async () => {
     await withDisks(async ({ ensemble, disks, leader, followers }) => {
       for (const member of followers) disks.of(member).fillUpTo(1 << 20)
-      await awaitTrouble(leader, /writes are refused until voters have free disk space/)
+      await awaitDiskProblem(leader, /writes are refused until voters have free disk space/)
       for (const member of ensemble.members) {
         const client = await member.connect()
         assert.notEqual((await client.create('/refused')).err, 0)
@@ -117,16 +117,16 @@ void describe('disk trouble', reason === undefined ? {} : { skip: reason }, () =
         // A file system may free blocks that it had reserved for the last writes.
         for (const member of followers) disks.of(member).fill()
         await Promise.all(Array.from({ length: 10 }, openSession))
-        return (await leader.look()) === undefined
+        return (await leader.srvr()) === undefined
       }
       await until('the ensemble stops', isOut, 2 * NOTICED_MS, 1)
       for (const member of followers) {
-        await awaitTrouble(member, /is full: this member serves again when it has free space/)
+        await awaitDiskProblem(member, /is full: this member serves again when it has free space/)
         await until('it is logged', () => member.logged(/does not serve.*is full/) !== undefined)
-        disks.of(member).makeRoom()
+        disks.of(member).freeSpace()
       }
       await ensemble.awaitServing(ensemble.members)
-      for (const member of ensemble.members) await awaitTrouble(member, /^$/)
+      for (const member of ensemble.members) await awaitDiskProblem(member, /^$/)
       await assertSameState(ensemble)
     })
   })

@@ -6,16 +6,16 @@ import { annotate, type KubeApi } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 
 /** The StatefulSet controller's own back-off grows to 16 minutes. */
-export const NUDGE_MS = 5000
+export const POD_RETRY_MS = 5000
 
 /** Any change of a StatefulSet makes its controller retry at once. False if no set needs it. */
-export async function nudge(kube: KubeApi, observed: Observed): Promise<boolean> {
+export async function retryRefusedPods(kube: KubeApi, observed: Observed): Promise<boolean> {
   const { meta, spec } = observed.cluster
   if (spec.paused || meta.isDeleting) return false
   const stuck = [...observed.sets.values()].filter(set => refusedPod(observed, set) !== undefined)
   for (const set of stuck) {
-    if (Math.abs(observed.nowMs - (set.nudgedMs ?? 0)) < NUDGE_MS) continue
-    const marks = { [Annotation.nudged]: formatTime(observed.nowMs) }
+    if (Math.abs(observed.nowMs - (set.retriedAtMs ?? 0)) < POD_RETRY_MS) continue
+    const marks = { [Annotation.touchedAt]: formatTime(observed.nowMs) }
     await annotate(kube, { ...set, namespace: meta.namespace }, marks)
   }
   return stuck.length > 0
