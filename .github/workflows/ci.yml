@@ -36,6 +36,8 @@ jobs:
           go-version: "1.26"
           cache: false
       - uses: mamba-org/setup-micromamba@v2
+      # The tests install Python only if it is missing. This image has one without venv.
+      - run: apt-get update -qq && apt-get install -qq -y --no-install-recommends python3-venv
       - run: npm ci
       - run: npm run test:interop
 

@@ -3,9 +3,10 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
 
+const CONTAINER = ['--pid', '--fork', '--mount-proc']
+
 test('a signal before the program has loaded ends the first process of a container', {
-  // Only root can create a process namespace.
-  skip: process.platform !== 'linux' || process.getuid?.() !== 0,
+  skip: spawnSync('unshare', [...CONTAINER, 'true']).status !== 0 && 'needs CAP_SYS_ADMIN',
 }, () => {
   const script = `import(${JSON.stringify(join(import.meta.dirname, 'early-stop.ts'))}).then(file => {
     file.stopEarly()
@@ -13,7 +14,7 @@ test('a signal before the program has loaded ends the first process of a contain
     process.kill(process.pid, 'SIGTERM')
   })`
   const node = [process.execPath, '-e', script]
-  const { status, stderr } = spawnSync('unshare', ['--pid', '--fork', '--mount-proc', ...node], {
+  const { status, stderr } = spawnSync('unshare', [...CONTAINER, ...node], {
     encoding: 'utf8',
   })
   deepEqual([status, stderr], [0, ''])

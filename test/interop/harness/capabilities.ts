@@ -1,6 +1,15 @@
 /** What this process may do. Root in a container may do much less than root on a machine. */
 import { spawnSync } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
+import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
+
+const CAP_NET_ADMIN = 1n << 12n
+
+/** Whether this process can configure networks. A trial would need `ip`, which may be missing. */
+export function hasNetAdmin(): boolean {
+  const effective = /^CapEff:\s*(\w+)/m.exec(readSystemFile('/proc/self/status'))?.[1] ?? '0'
+  return (BigInt(`0x${effective}`) & CAP_NET_ADMIN) !== 0n
+}
 
 /** Undefined if this process can mount file systems. The trial leaves no mount behind. */
 export function checkMountSupport(): string | undefined {

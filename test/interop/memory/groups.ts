@@ -48,6 +48,9 @@ export class MemoryGroups implements Route {
       mkdirSync(join(group, this.#leaf), { recursive: true })
       if (!IS_VERSION_1 && this.#leaf !== '')
         writeFileSync(join(group, 'cgroup.subtree_control'), '+memory')
+      // With swap, a member above its limit would survive.
+      const swap = join(group, IS_VERSION_1 ? 'memory.swappiness' : 'memory.swap.max')
+      if (existsSync(swap)) writeFileSync(swap, '0')
       this.setLimit(i + 1, limitMb)
     }
   }
