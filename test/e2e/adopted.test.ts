@@ -1,10 +1,12 @@
 /** A ZkCluster takes over the volumes of a StatefulSet, as docs/operations/adopt.md describes. */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
+import { commandBlocks } from '../../tools/manual.ts'
 import { poll } from '../interop/harness/wait.ts'
 import { apply, awaitSettled, IMAGES, isReady, kubectl, pods } from './kube.ts'
 import { awaitCondition, removeEnsemble, STEP_MS } from './members.ts'
 import { createEnsemble, installOperator, NAME, READY_MS, VOTERS } from './scene.ts'
+import { Terminal } from './terminal.ts'
 
 const POD = `${NAME}-0`
 const VOLUMES = [
@@ -44,6 +46,11 @@ const LEGACY = {
   },
 }
 
+function commands(heading: string): string {
+  const [block = ''] = commandBlocks('operations/adopt.md', heading)
+  return block.replaceAll(/\bzk\b/g, NAME)
+}
+
 async function zk(...command: readonly string[]): Promise<string> {
   return kubectl('exec', POD, '-c', 'zookeeper', '--', 'node', '/app/bin/zk', ...command)
 }
@@ -56,17 +63,32 @@ void describe('the volumes of a StatefulSet', () => {
       (await pods('app=legacy')).some(isReady) ? true : undefined
     await poll('the server is ready', isServing, READY_MS, 500)
     await zk('create', '/kept', 'value')
-    await kubectl('delete', 'statefulset', NAME, '--cascade=foreground', `--timeout=${STEP_MS}ms`)
-    await kubectl('label', 'pvc', ...CLAIMS, `zkcluster.dev/cluster=${NAME}`)
   })
 
   after(removeEnsemble)
 
   void test('without storage.log, no member starts on the data volume alone', async () => {
-    await createEnsemble({ voters: 1, storage: { data: { size: '1Gi' } } })
+    using terminal = new Terminal()
+    await terminal.type(`sed 's/name: zk/name: ${NAME}/; s/{}/{voters: 1}/' \
+      manifests/examples/three-voters.yaml > ${NAME}.yaml`)
+    await terminal.type(commands('From another StatefulSet').replace(/data-.*-2/, CLAIMS.join(' ')))
     await awaitCondition('Degraded', 'True', /^claim log-demo-0 .*storage\.log/)
     assert.deepEqual(await pods(VOTERS), [])
     await kubectl('delete', 'zk', NAME, `--timeout=${STEP_MS}ms`)
+  })
+
+  void test('a claim keeps its volume when it is renamed', async () => {
+    using terminal = new Terminal()
+    const claim = `data-${POD}`
+    const volume = (): Promise<string> =>
+      kubectl('get', 'pvc', claim, '-o=jsonpath={.spec.volumeName}')
+    const first = await volume()
+    const rename = commands('Claims with other names')
+    const names = new RegExp(`\\bold\\b|${claim}`, 'g')
+    await terminal.type(rename.replace(names, name => (name === claim ? 'old' : claim)))
+    await terminal.type(rename)
+    assert.equal(await volume(), first)
+    await kubectl('label', 'pvc', claim, `zkcluster.dev/cluster=${NAME}`)
   })
 
   void test('with both volumes, the member serves what the server has stored', async () => {

@@ -5,10 +5,7 @@
  * Add-ons: apache, csi.
  */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
-import { before, describe, type TestContext, test } from 'node:test'
+import { before, describe, test } from 'node:test'
 import { commandBlocks } from '../../tools/manual.ts'
 import { poll } from '../interop/harness/wait.ts'
 import {
@@ -30,8 +27,9 @@ import {
   type Pod,
   read,
 } from './kube.ts'
-import { outputOf, STEP_MS, zkIn } from './members.ts'
+import { STEP_MS, zkIn } from './members.ts'
 import { installOperator, startLoad, stopLoad } from './scene.ts'
+import { Terminal } from './terminal.ts'
 
 const CHANGE_MS: number = 4 * STEP_MS
 
@@ -45,12 +43,12 @@ const [CHOWN] = blocks('Files of another user')
 class Site {
   readonly old: ApacheEnsemble
   readonly #name: string
-  readonly #folder: string
+  readonly #terminal: Terminal
 
-  constructor(old: ApacheEnsemble, folder: string) {
+  constructor(old: ApacheEnsemble, terminal: Terminal) {
     this.old = old
     this.#name = old.options.name
-    this.#folder = folder
+    this.#terminal = terminal
   }
 
   /** Scenarios run side by side, and the runner reports them only in their order. */
@@ -59,13 +57,9 @@ class Site {
   }
 
   /** Runs commands as a user whose current namespace is this one. */
-  async type(commands: string | undefined): Promise<string> {
-    assert.ok(commands !== undefined, 'the manual has these commands')
-    this.say(commands.split('\n')[0] ?? '')
-    const { namespace } = this.old
-    const setUp = `cd ${this.#folder}; export HELM_NAMESPACE=${namespace}
-      kubectl() { command kubectl -n ${namespace} "$@"; }`
-    return outputOf('bash', '-ec', `${setUp}\n${commands}`)
+  type(commands: string | undefined): Promise<string> {
+    this.say(commands?.split('\n')[0] ?? '')
+    return this.#terminal.type(commands)
   }
 
   async patch(spec: object): Promise<void> {
@@ -169,14 +163,12 @@ class Site {
 
 /** Runs a scenario. A failure comes with the state of its namespace. */
 async function withSite(
-  t: TestContext,
   options: ApacheOptions,
   work: (site: Site) => Promise<void>,
 ): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'adoption-'))
-  t.after(() => rmSync(folder, { recursive: true }))
-  for (const each of ['charts', 'manifests']) symlinkSync(resolve(each), join(folder, each))
-  const site = new Site(await startApache(options), folder)
+  const old = await startApache(options)
+  using terminal = new Terminal(old.namespace)
+  const site = new Site(old, terminal)
   try {
     await work(site)
     site.say('done')
@@ -203,9 +195,9 @@ async function assertApacheHas(site: Site, path: string): Promise<void> {
 void describe('adoption', { concurrency: true }, () => {
   before(() => installOperator())
 
-  void test("Bitnami's chart with log claims and other ids, by our chart", t => {
+  void test("Bitnami's chart with log claims and other ids, by our chart", () => {
     const options = { name: 'zookeeper', namespace: 'bitnami', firstId: 21, hasLogClaim: true }
-    return withSite(t, { layout: 'bitnami', ...options }, async site => {
+    return withSite({ layout: 'bitnami', ...options }, async site => {
       await site.startClients()
       for (const step of [LABEL, BY_CHART, CHECK, REMOVE]) await site.type(step)
       site.say(`no writes for ${await site.clientsWrite()} ms`)
@@ -232,9 +224,9 @@ void describe('adoption', { concurrency: true }, () => {
     })
   })
 
-  void test("Bitnami's standalone server of 3.8, after mistakes; it grows and shrinks", t => {
+  void test("Bitnami's standalone server of 3.8, after mistakes; it grows and shrinks", () => {
     const options = { name: 'zookeeper', namespace: 'standalone', size: 1, firstId: 0 }
-    return withSite(t, { layout: 'bitnami', version: '3.8', ...options }, async site => {
+    return withSite({ layout: 'bitnami', version: '3.8', ...options }, async site => {
       await site.startClients()
       await site.type(BY_MANIFEST)
       await site.degraded(/kubectl -n standalone label pvc data-zookeeper-0 /)
@@ -269,9 +261,9 @@ void describe('adoption', { concurrency: true }, () => {
     })
   })
 
-  void test("pravega's operator, on volumes that follow fsGroup; it restarts", t => {
+  void test("pravega's operator, on volumes that follow fsGroup; it restarts", () => {
     const options = { name: 'zk', namespace: 'pravega', storageClassName: 'expandable' }
-    return withSite(t, { layout: 'pravega', ...options }, async site => {
+    return withSite({ layout: 'pravega', ...options }, async site => {
       await site.startClients()
       for (const step of [PROTECT, CREATE, CHECK_PRAVEGA, DELETE]) await site.type(step)
       site.say(`no writes for ${await site.clientsWrite()} ms`)
@@ -288,9 +280,9 @@ void describe('adoption', { concurrency: true }, () => {
     })
   })
 
-  void test("pravega's operator with 3.8, on a host path: files of root are refused first", t => {
+  void test("pravega's operator with 3.8, on a host path: files of root are refused first", () => {
     const options = { name: 'zk', namespace: 'root-files', size: 1 }
-    return withSite(t, { layout: 'pravega', version: '3.8', ...options }, async site => {
+    return withSite({ layout: 'pravega', version: '3.8', ...options }, async site => {
       await site.startClients()
       await site.type(PROTECT)
       await site.type(

@@ -28,6 +28,7 @@ import {
   underLoad,
   VOTERS,
 } from './scene.ts'
+import { follow } from './terminal.ts'
 
 const LEFT = `${NAME}-1 lost its disk: it leaves the configuration and joins again, empty`
 const JOINED = `${NAME}-1 has synced: 2 voters become 3`
@@ -80,7 +81,7 @@ void describe('one ensemble', () => {
 
   void test('three voters become five and three again', async () => {
     const report = await underLoad('scale', async () => {
-      await patch({ voters: 5 })
+      await follow('operations/lifecycle.md', 'Scale the voters')
       await ready(5)
       await patch({ voters: 3 })
       await ready(3)

@@ -31,6 +31,7 @@ import {
   underLoad,
   VOTERS,
 } from './scene.ts'
+import { follow } from './terminal.ts'
 
 const SPEC = { voters: 3, update: { progressDeadlineSeconds: 20 } }
 /** Long, because the operator is killed about a dozen times during this step. */
@@ -48,7 +49,7 @@ void describe('faults', () => {
   void test('kubectl rollout restart restarts every voter once, and clients do not notice', async () => {
     const old = await uids()
     const report = await underLoad('rollout', async () => {
-      await kubectl('rollout', 'restart', `statefulset/${NAME}`)
+      await follow('operations/wrong-disk.md', 'The claim of a running voter was deleted')
       await replaced(old)
       await ready(3)
     })

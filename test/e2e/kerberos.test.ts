@@ -6,8 +6,10 @@
  */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { connect } from '../../client/io/index.ts'
+import { commandBlocks } from '../../tools/manual.ts'
 import { Kdc, REALM } from '../interop/harness/kdc.ts'
 import { until } from '../interop/harness/wait.ts'
 import { apply, command, isReady, kubectl } from './kube.ts'
@@ -22,6 +24,7 @@ import {
   ready,
   underLoad,
 } from './scene.ts'
+import { Terminal } from './terminal.ts'
 
 const IMAGE = process.env['E2E_KERBEROS_IMAGE'] ?? 'localhost/zkcluster-kerberos:e2e'
 const HOST = `${NAME}.default.svc.cluster.local`
@@ -31,7 +34,7 @@ const MEMBER = `zkquorum/${NAME}.default`
 const SECRET_MS = 150_000
 
 async function store(keytab: string): Promise<void> {
-  const metadata = { name: 'keytab', namespace: 'default' }
+  const metadata = { name: 'zk-keytab', namespace: 'default' }
   const data = { keytab: readFileSync(keytab, 'base64') }
   await apply({ apiVersion: 'v1', kind: 'Secret', metadata, data })
 }
@@ -41,8 +44,9 @@ async function uids(): Promise<readonly string[]> {
 }
 
 void describe('Kerberos', () => {
+  const terminal = new Terminal()
+  const keytab = join(terminal.folder, 'zk.keytab')
   let kdc: Kdc
-  let keytab: string
   let userKeytab: string
 
   /** With a ticket that is newer than the last change of keys. */
@@ -56,16 +60,18 @@ void describe('Kerberos', () => {
     const path = 'jsonpath={.endpoints[0].addresses[0]}'
     kdc = await Kdc.start({ address: await kubectl('get', 'endpointslice/kubernetes', '-o', path) })
     process.env['KRB5_CONFIG'] = kdc.configPath
-    keytab = await kdc.add(SERVICE, MEMBER)
     userKeytab = await kdc.add('alice')
-    await store(keytab)
+    const [commands = ''] = commandBlocks('operations/kerberos.md', 'Turn it on')
+    const ours = commands.replaceAll('zk.apps', `${NAME}.default`).replace('-n apps ', '')
+    await terminal.type(`kadmin() { ${kdc.adminCommand} "$@"; }\n${ours}`)
     await installOperator()
   })
 
   after(async () => {
     await kdc.stop()
     await command('helm', 'uninstall', NAME, '--wait')
-    await kubectl('delete', 'secret', 'keytab')
+    await kubectl('delete', 'secret', 'zk-keytab')
+    terminal[Symbol.dispose]()
   })
 
   void test('voters and an observer require it of each other, and clients log in', async () => {
@@ -73,7 +79,7 @@ void describe('Kerberos', () => {
     const values = [
       `fullnameOverride=${NAME},image.repository=${repository},image.tag=${tag}`,
       'persistence.whenDeleted=Delete,observers.enabled=true,observers.replicaCount=1',
-      `kerberos.enabled=true,kerberos.existingSecret=keytab,kerberos.quorumPrincipal=${MEMBER}`,
+      `kerberos.enabled=true,kerberos.existingSecret=zk-keytab,kerberos.quorumPrincipal=${MEMBER}`,
     ]
     const file = `--set-file=kerberos.krb5Conf=${kdc.configPath}`
     await command('helm', 'install', NAME, 'charts/zk-cluster', '--set', values.join(','), file)

@@ -24,6 +24,7 @@ import {
   ready,
   underLoad,
 } from './scene.ts'
+import { follow } from './terminal.ts'
 
 /** Both at once. Otherwise the operator could remove the first voter in between. */
 async function loseTwoDisks(): Promise<void> {
@@ -59,6 +60,7 @@ void describe('a lost quorum', () => {
   })
 
   void test('the command of the status brings the cluster back with the data of the remaining disk', async () => {
+    assert.match(await follow('operations/wrong-disk.md', 'Decide on Kubernetes'), /demo-2/)
     await decideFor(`${NAME}-2`)
     await killOperator()
     await ready(3)

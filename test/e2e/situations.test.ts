@@ -4,6 +4,7 @@ import { after, before, describe, test } from 'node:test'
 import { apply, kubectl, read } from './kube.ts'
 import { awaitCondition, gone, removeEnsemble, zkIn } from './members.ts'
 import { createEnsemble, installOperator, members, NAME, patch, ready, VOTERS } from './scene.ts'
+import { follow } from './terminal.ts'
 
 const ZONE = 'topology.kubernetes.io/zone'
 const PODS = [0, 1, 2].map(ordinal => `${NAME}-${ordinal}`)
@@ -60,7 +61,7 @@ void describe('unusual situations', () => {
   })
 
   void test('a paused cluster without pods', async () => {
-    await patch({ paused: true })
+    await follow('operations/lifecycle.md', 'Pause the operator')
     await awaitCondition('Paused', 'True', /./)
     await kubectl('scale', 'statefulset', NAME, '--replicas=0')
     await gone()

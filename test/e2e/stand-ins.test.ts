@@ -8,9 +8,10 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { until } from '../interop/harness/wait.ts'
 import { objectsOf, type Release } from './foreign-charts.ts'
-import { apply, awaitSettled, kubectl } from './kube.ts'
+import { apply, awaitSettled, command, kubectl } from './kube.ts'
 import { zkIn } from './members.ts'
-import { assertUnnoticed, createEnsemble, installOperator, underLoad } from './scene.ts'
+import { assertUnnoticed, installOperator, underLoad } from './scene.ts'
+import { follow } from './terminal.ts'
 
 const ROLL_MS = 360_000
 
@@ -66,16 +67,14 @@ test('one replica grows to three, which all have its data', async t => {
 })
 
 test("a ZkCluster adopts the claims of Pinot's chart", async t => {
-  const name = 'adopted'
+  const name = 'pinot-zookeeper'
   await installOperator()
   await install(t, { chart: 'pinot', name, server: 'apache', replicas: 1 })
   const create = ['/usr/local/bin/node', '/app/bin/zk', 'create', '/kept', 'by-apache']
   await kubectl('exec', `${name}-0`, '--', ...create)
-  await kubectl('label', 'pvc', '-l', `app=${name}`, `zkcluster.dev/cluster=${name}`)
-  const pod = { env: [{ name: 'JVMFLAGS', value: '-Djute.maxbuffer=4000000' }] }
-  const storage = { data: { size: '1Gi' }, log: { size: '1Gi' } }
-  await createEnsemble({ adoptFrom: 'Pinot', voters: 1, storage, pod }, name)
-  t.after(() => kubectl('delete', 'zkcluster', name))
+  await kubectl('label', 'pvc', '-l', `app=${name}`, 'release=pinot', 'component=zookeeper')
+  t.after(() => command('helm', 'uninstall', 'zookeeper'))
+  await follow('operations/adopt.md', "From Pinot's chart")
   await kubectl('delete', 'statefulset,service', '-l', `app=${name}`)
   await awaitSettled(name, 1, ROLL_MS)
   assert.match(await zkIn('default', `${name}-0`, 'get', '/kept'), /by-apache/)

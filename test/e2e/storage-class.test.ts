@@ -14,8 +14,9 @@ import {
   underLoad,
   VOTERS,
 } from './scene.ts'
+import { follow } from './terminal.ts'
 
-const CLASS = 'moved-to'
+const CLASS = 'fast'
 
 /** One field of all claims: data before logs. */
 function ofClaims(path: string): Promise<string> {
@@ -51,8 +52,9 @@ void describe('another StorageClass', () => {
 
   void test('no voter moves to a class that does not exist', async () => {
     const old = await ofClaims('.metadata.uid')
-    await patch({ storage: { data: { storageClassName: CLASS, size: '2Gi' } } })
-    await awaitCondition('Degraded', 'True', /StorageClass moved-to does not exist/)
+    await follow('operations/volumes.md', 'Another StorageClass')
+    await patch({ storage: { data: { size: '2Gi' } } })
+    await awaitCondition('Degraded', 'True', /StorageClass fast does not exist/)
     assert.equal(await ofClaims('.metadata.uid'), old)
   })
 

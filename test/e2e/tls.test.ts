@@ -16,6 +16,7 @@ import {
   ready,
   underLoad,
 } from './scene.ts'
+import { follow } from './terminal.ts'
 
 /** Enough for three rolling restarts. */
 const ROUNDS_MS = 600_000
@@ -23,7 +24,7 @@ const ROUNDS_MS = 600_000
 const RENEWED_MS = 180_000
 
 const CLIENT = 'tls-client'
-const [MEMBERS, SERVER, ALICE] = ['tls-members', 'tls-server', 'tls-alice']
+const [MEMBERS, SERVER, ALICE] = ['zk-members', 'zk-server', 'tls-alice']
 const FIRST: string = `${NAME}-0.${NAME}-headless.default.svc.cluster.local`
 const SERVICE: string = `${NAME}.default.svc.cluster.local`
 const HOSTS: readonly string[] = [SERVICE, `*.${NAME}-headless.default.svc.cluster.local`]
@@ -141,7 +142,7 @@ void describe('TLS', () => {
     await createEnsemble({ voters: 3, networkPolicy: { enabled: false } })
     await awaitSettled(NAME, 3, READY_MS)
     const old = await uids()
-    await patch({ tls: { members: { secretName: MEMBERS } } })
+    await follow('operations/tls.md', 'Members')
     await awaitCondition('Degraded', 'True', new RegExp(`Secret ${MEMBERS} does not exist`))
     assert.deepEqual(await uids(), old)
   })
@@ -158,7 +159,7 @@ void describe('TLS', () => {
 
   void test('only clients with a certificate are served', async () => {
     await issue(SERVER, clients, 'first')
-    await patch({ tls: { clients: { secretName: SERVER } } })
+    await follow('operations/tls.md', 'Clients')
     await poll('the port is open', () => shownAt(SERVICE, 2281), ROUNDS_MS, 1000)
     await ready(3)
     assert.match(await write('/by-alice', '{ key, cert }'), /x509:CN=alice/)
@@ -208,7 +209,7 @@ void describe('TLS', () => {
 
   void test('only the operator is still served in plaintext', async () => {
     assert.match(await write('/plain', undefined, 2181), /^ip:/)
-    await patch({ tls: { clients: { plaintext: false } } })
+    await follow('operations/tls.md', 'Clients', 1)
     await awaitSettled(NAME, 3, ROUNDS_MS)
     assert.equal(await write('/plain-again', undefined, 2181), '')
     assert.match(await write('/by-tls', '{ key, cert }'), /x509:CN=alice/)

@@ -126,6 +126,12 @@ export class Kdc {
     await this.#run('sbin/kadmin.local', '-p', 'admin', ...command)
   }
 
+  /** What a shell runs in the place of `kadmin`. */
+  get adminCommand(): string {
+    const variables = Object.entries(this.#env).map(([name, value]) => `${name}='${value}'`)
+    return `${variables.join(' ')} '${join(this.peer.usr, 'sbin/kadmin.local')}' -p admin`
+  }
+
   /** Returns the name of a new ticket cache, as `kinit` fills it. */
   async kinit(principal: string, keytab: string): Promise<string> {
     const cache = `FILE:${this.#newPath()}`
