@@ -77,20 +77,14 @@ fi
 case " $ADDONS " in
   *" csi "*) [ ! test/e2e/cluster/csi-loop.go -nt "$E2E_BIN/e2e-csi" ] || rm -f "$E2E_BIN/e2e-csi" ;;
 esac
-tools=()
-for each in kube-{apiserver,controller-manager,scheduler,proxy}:k8s kube{let,ctl}:k8s coredns:coredns helm:helm \
-  metrics-server:metrics {e2e-csi,csi-{provisioner,resizer,snapshotter},snapshot-controller}:csi \
+tools=(k8s coredns helm)
+for each in metrics-server:metrics {e2e-csi,csi-{provisioner,resizer,snapshotter},snapshot-controller}:csi \
   kube-network-policies:netpol addons/crds:crds prometheus:prometheus; do
-  case "${each#*:}" in
-    k8s | coredns | helm) ;;
-    *) case " $ADDONS " in *" ${each#*:} "*) ;; *) continue ;; esac ;;
-  esac
+  case " $ADDONS " in *" ${each#*:} "*) ;; *) continue ;; esac
   [ -e "$E2E_BIN/${each%%:*}" ] || tools+=("${each#*:}")
 done
-if [ ${#tools[@]} -gt 0 ]; then
-  mapfile -t tools < <(printf '%s\n' "${tools[@]}" | sort -u)
-  test/e2e/cluster/tools.sh "${tools[@]}"
-fi
+mapfile -t tools < <(printf '%s\n' "${tools[@]}" | sort -u)
+test/e2e/cluster/tools.sh "${tools[@]}"
 
 test/e2e/cluster/emulate.sh
 test/e2e/cluster/image-pause.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tools.sh [k8s] [coredns] [helm]: builds the cluster's programs from Go modules into E2E_BIN (default: k8s coredns helm).
+# tools.sh [k8s] [coredns] [helm]: builds the cluster's missing programs from Go modules into E2E_BIN (default: k8s coredns helm).
 # tools.sh metrics csi netpol crds prometheus: the same for the add-ons (addons.sh), with their manifests in E2E_BIN/addons.
 # Programs from Debian's packages (etcd, containerd, runc, CNI plugins, iptables, conntrack) are not built here.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
@@ -9,10 +9,11 @@
 : "${CSI_SNAPSHOTTER_VERSION:=v8.7.0}" "${NETPOL_VERSION:=v0.8.0}"
 : "${PROMETHEUS_OPERATOR_VERSION:=v0.85.0}" "${PROMETHEUS_VERSION:=v0.313.0}" # v0.313.0 is Prometheus 3.13.0
 : "${E2E_TOOLS:=$E2E_STATE/tools}" "${E2E_JOBS:=$(nproc)}"
-need go
 export GOTOOLCHAIN=local GOTELEMETRY=off CGO_ENABLED=0
 
 mkdir -p "$E2E_BIN" "$E2E_TOOLS"
+# A second call waits for the first, and then finds its programs.
+exec 8> "$E2E_TOOLS/lock"; flock 8
 MINOR="$(echo "$K8S_VERSION" | cut -d. -f2)"; STAGING_VERSION="v0.${K8S_VERSION#1.}"
 # the staging modules have version v0.0.0 in k8s.io/kubernetes, so this module must pin them
 STAGING="api apiextensions-apiserver apimachinery apiserver cli-runtime client-go cloud-provider cluster-bootstrap code-generator component-base component-helpers controller-manager cri-api cri-client csi-translation-lib dynamic-resource-allocation endpointslice externaljwt kms kube-aggregator kube-controller-manager kube-proxy kube-scheduler kubectl kubelet metrics mount-utils pod-security-admission sample-apiserver sample-cli-plugin sample-controller"
@@ -21,7 +22,7 @@ STAGING="api apiextensions-apiserver apimachinery apiserver cli-runtime client-g
 # base PROGRAM...: creates the module, then builds all programs in one call, so that linking and compiling overlap
 base() {
   local d="$E2E_TOOLS/base-$K8S_VERSION-$COREDNS_VERSION-$HELM_VERSION" m c p=k8s.io/component-base/version s
-  mkdir -p "$d/coredns"; cd "$d"
+  need go; mkdir -p "$d/coredns"; cd "$d"
   if [ ! -e resolved ]; then
     { echo "module e2e.test/base"; echo; echo "go 1.$([ "$MINOR" -ge 36 ] && echo 26.0 || echo 24.0)"; echo
       # only the needed plugins: CoreDNS's own main program requires the modules of all plugins
@@ -52,7 +53,7 @@ coredns_main() {
 # addons: one module for all of them, for the same reason; recreated when the driver has changed; changes to its folder
 addons() {
   local d="$E2E_TOOLS/addons-$METRICS_SERVER_VERSION-$CSI_PROVISIONER_VERSION-$CSI_RESIZER_VERSION-$CSI_SNAPSHOTTER_VERSION-$NETPOL_VERSION-$PROMETHEUS_VERSION"
-  mkdir -p "$d/driver"; cd "$d"
+  need go; mkdir -p "$d/driver"; cd "$d"
   [ ! -e resolved ] || ! cmp -s "$E2E_DIR/csi-loop.go" driver/main.go || return 0
   cp "$E2E_DIR/csi-loop.go" driver/main.go
   printf 'module e2e.test/addons\n\ngo 1.26.0\n' > go.mod; rm -f go.sum
@@ -97,11 +98,12 @@ build_crds() {
 }
 [ $# -gt 0 ] || set -- k8s coredns helm
 packages=()
+want() { [ -x "$E2E_BIN/${1##*/}" ] || packages+=("$1"); }
 for t in "$@"; do
   case "$t" in
-    k8s) for c in $K8S_COMMANDS; do packages+=("k8s.io/kubernetes/cmd/$c"); done ;;
-    coredns) packages+=(./coredns) ;;
-    helm) packages+=(helm.sh/helm/v3/cmd/helm) ;;
+    k8s) for c in $K8S_COMMANDS; do want "k8s.io/kubernetes/cmd/$c"; done ;;
+    coredns) want ./coredns ;;
+    helm) want helm.sh/helm/v3/cmd/helm ;;
   esac
 done
 [ ${#packages[@]} -eq 0 ] || base "${packages[@]}"

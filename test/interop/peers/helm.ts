@@ -1,22 +1,18 @@
-/** Helm: from the PATH, from the end-to-end tests, or built from its Go module. */
-import { existsSync } from 'node:fs'
+/** Helm: from the PATH, or the one that the end-to-end tests build from its Go module. */
 import { join } from 'node:path'
-import { cacheRoot, installOnce } from './cache.ts'
+import { cacheRoot } from './cache.ts'
 import { capture, run } from './command.ts'
 
-const VERSION = 'v3.22.0'
+const BUILD = join(import.meta.dirname, '..', '..', 'e2e', 'cluster', 'tools.sh')
+/** A build of all of Kubernetes may be ahead of this one. */
+const BUILD_MS = 1_800_000
 
-/** Returns the path of a helm binary. Building it takes a minute or two, once. */
+/** Returns the path of a helm binary. Building it takes a few minutes, once. */
 export async function installHelm(): Promise<string> {
   const found = await capture('which', ['helm'])
   if (found.code === 0) return found.stdout.trim()
-  const shared = join(cacheRoot(), 'e2e', 'bin', 'helm')
-  if (existsSync(shared)) return shared
-  const folder = await installOnce(`helm-${VERSION}`, async staging => {
-    await run('go', ['install', `helm.sh/helm/v3/cmd/helm@${VERSION}`], {
-      env: { GOBIN: staging, CGO_ENABLED: '0' },
-      timeoutMs: 1_200_000,
-    })
-  })
-  return join(folder, 'helm')
+  const folder = join(cacheRoot(), 'e2e')
+  const env = { E2E_STATE: folder, E2E_BIN: join(folder, 'bin') }
+  await run(BUILD, ['helm'], { env, timeoutMs: BUILD_MS })
+  return join(env.E2E_BIN, 'helm')
 }

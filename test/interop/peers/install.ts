@@ -1,4 +1,4 @@
-/** Installs every peer into the cache: `node test/interop/peers/install.ts`. */
+/** Installs all peers, or one, into the cache: `node test/interop/peers/install.ts [NAME]`. */
 import { apachePeer } from './apache.ts'
 import { cClient } from './c-client.ts'
 import { curatorClassPath } from './curator.ts'
@@ -21,6 +21,7 @@ const peers: readonly (readonly [string, () => Promise<unknown>])[] = [
 
 // One after the other, because the package managers lock their caches.
 for (const [name, install] of peers) {
+  if (!name.startsWith(process.argv[2] ?? '')) continue
   const startedMs = Date.now()
   await install()
   console.log(`${name}: ready after ${Date.now() - startedMs} ms`)
