@@ -8,7 +8,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { poll } from '../interop/harness/wait.ts'
-import { apply, command, kubectl, read } from './kube.ts'
+import { apply, command, kubectl, read, written } from './kube.ts'
 
 export interface ApacheOptions {
   readonly layout: 'bitnami' | 'pravega'
@@ -414,7 +414,7 @@ async function createZookeeperCluster({
   const schema = {
     openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
   }
-  await apply({
+  const definition = {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
     metadata: { name: PRAVEGA_KIND },
@@ -424,7 +424,9 @@ async function createZookeeperCluster({
       names: { kind, plural: 'zookeeperclusters', shortNames: ['zk'] },
       versions: [{ name: version, served: true, storage: true, schema }],
     },
-  })
+  }
+  // Scenarios run side by side, and only the server can create or update in one step.
+  await written(JSON.stringify(definition), 'apply', '--server-side')
   await kubectl('wait', '--for=condition=Established', `crd/${PRAVEGA_KIND}`)
   await apply({
     apiVersion: `${group}/${version}`,
