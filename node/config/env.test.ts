@@ -222,3 +222,11 @@ test('an unclosed quotation mark is an error that does not show the text', () =>
   equal(splitWords('a "b'), undefined)
   deepEqual(splitWords(` a "" b'c d'e `), ['a', '', 'bc de'])
 })
+
+test('flags that another variable has contributed to SERVER_JVMFLAGS cause no warning', () => {
+  const findings = new Findings()
+  const part = '-Dzookeeper.skipACL=yes'
+  const variables = { PART: part, SERVER_JVMFLAGS: `-Dzookeeper.snapCount=9 ${part}` }
+  equal(systemPropertiesOf(new Map(Object.entries(variables)), findings).size, 2)
+  deepEqual(findings.warnings, [])
+})

@@ -43,6 +43,8 @@ export function systemPropertiesOf(
   takeAll(FROM_COMMAND)
   for (const [variable, text] of environment) {
     if (READ.has(variable) || !OURS.test(text)) continue
+    // A shell or Kubernetes may have expanded it into a variable that is read.
+    if (FROM_COMMAND.some(each => environment.get(each)?.includes(text))) continue
     findings.warn(`${variable} has no effect; -D flags belong in SERVER_JVMFLAGS`)
   }
   for (const [variable, advice] of JAVA_ONLY) {
