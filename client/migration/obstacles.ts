@@ -124,7 +124,7 @@ function ensembleObstacle({
     'NoAnswer',
     'Shadow',
     `No server shows the members of its ensemble: ${failuresOf(asked)}.`,
-    'Check the addresses, the log-in, TLS, and firewalls or NetworkPolicies on the way.',
+    'Check the addresses, the log-in, TLS, and firewalls or NetworkPolicies on the way. Write a Service as <name>.<namespace>.svc.',
   )
 }
 

@@ -82,21 +82,29 @@ export function setVariables(old: OldWorkload, pairs: readonly string[]): string
   )
 }
 
+function superUserSecret({ meta }: ZkCluster): string {
+  return `${meta.name}-old-super-user`
+}
+
 export function addSuperUser(
   old: OldWorkload,
   cluster: ZkCluster,
   pairs: readonly string[],
 ): string {
   const { name, namespace } = cluster.meta
-  const secret = `${name}-old-super-user`
+  const secret = superUserSecret(cluster)
   const create = kubectl(namespace, 'create', 'secret', 'generic', secret)
   const flag = '-Dzookeeper.DigestAuthenticationProvider.superDigest'
+  // The shell reads the present flags, because they may hold passwords.
+  const container = `.spec.template.spec.containers[?(@.name=="${old.container}")]`
+  const path = `-o=jsonpath={${container}.env[?(@.name=="SERVER_JVMFLAGS")].value}`
   return [
+    `flags=$(${kubectl(old.namespace, 'get', `statefulset/${old.name}`, path)})`,
     'password=$(openssl rand -hex 16)',
     'digest=$(printf super:%s "$password" | openssl sha1 -binary | base64)',
     `${create} --from-literal=username=super --from-literal=password="$password"`,
     kubectl(namespace, 'label', 'secret', secret, `${Label.cluster}=${name}`),
-    `${setVariables(old, pairs)} SERVER_JVMFLAGS="${flag}=super:$digest"`,
+    `${setVariables(old, pairs)} SERVER_JVMFLAGS="$flags ${flag}=super:$digest"`,
     patchCluster(cluster, { migrateFrom: { superUserSecret: secret } }),
   ].join(' && ')
 }
@@ -127,5 +135,17 @@ export function deleteOld({ layout, namespace, name, release }: OldWorkload): st
   return [
     kubectl(namespace, 'patch', 'zookeepercluster', name, '--type=merge', '-p', patch),
     kubectl(namespace, 'delete', 'zookeepercluster', name),
+  ].join(' && ')
+}
+
+/** Removes `migrateFrom`, and the objects that the other commands have created. */
+export function cleanUp(old: OldWorkload, cluster: ZkCluster): string {
+  const { name, namespace } = cluster.meta
+  const remove = (where: string, object: string): string =>
+    kubectl(where, 'delete', object, '--ignore-not-found')
+  return [
+    patchCluster(cluster, { migrateFrom: null }),
+    remove(old.namespace, `networkpolicy/${oldPolicyName(old.name, name)}`),
+    remove(namespace, `secret/${superUserSecret(cluster)}`),
   ].join(' && ')
 }

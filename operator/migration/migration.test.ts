@@ -232,9 +232,18 @@ test("the status leads through Bitnami's steps, and Switch waits for a safe list
   old.setClients(2, 0)
   match(await next(), /"Finish"/)
   await reach(world, 'Finish')
-  match(await next(), /'CHART: zookeeper' && helm uninstall -n old/)
+  match(await next(), /'CHART: zookeeper' && helm uninstall -n old.*"migrateFrom":null/)
   world.edit({ migrateFrom: null })
   equal(await next(), '')
+})
+
+test('the status offers no stage to a ZkCluster with the name of the old objects', async () => {
+  const world = begin('Check')
+  const metadata = { name: 'zk', namespace: 'apps' }
+  world.kube.create({ apiVersion: 'v1', kind: 'ServiceAccount', metadata })
+  await assertStuck(world, 'NameTaken', /ServiceAccount/)
+  equal(textAt(status(world), 'next', 'command'), undefined)
+  match(textAt(status(world), 'next', 'description') ?? '', /another name/)
 })
 
 test('the check finds that spec.auth would turn quotas on', async () => {

@@ -1,13 +1,18 @@
 /** What the user has to do next in a migration, with the command for this cluster. */
+
+import { ACCEPTABLE } from '../../client/migration/obstacles.ts'
 import { defined } from '../../lib/base/defined.ts'
+import type { ZkCluster } from '../api/objects.ts'
 import type { NextStep, ObstacleStatus } from '../api/types.ts'
 import { clientHost } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'
+import type { Step } from '../plan/steps.ts'
 import { listed, voterPods } from '../plan/world.ts'
 import type { Observed, ObservedMigration, OldMember } from '../ports/observed.ts'
 import {
   addSuperUser,
   admitNewMembers,
+  cleanUp,
   deleteOld,
   KEEP_SERVICE,
   kubectl,
@@ -27,6 +32,8 @@ interface Situation {
   readonly migration: ObservedMigration
   readonly input: DesiredInput
   readonly obstacles: readonly ObstacleStatus[]
+  /** What the operator does in this pass. */
+  readonly step: Step
 }
 
 /** Undefined while the operator works, or while the spec has no `migrateFrom`. */
@@ -41,6 +48,10 @@ export function nextStep(now: Situation): NextStep | undefined {
       obstacles.find(({ blocks }) => blocks === 'Shadow'),
   )
   if (urgent !== undefined) return urgent
+  if (!migration.hasBegun && now.step.step === 'refused' && now.step.reason === 'NameTaken') {
+    const remedy = 'Delete this ZkCluster, and create it with another name.'
+    return { description: `${now.step.message}. ${remedy}` }
+  }
   const mayBeBlocked =
     reached === 'Check' || has(now, 'NotFollowing') || has(now, 'SettingsUnknown')
   if (old?.isIsolated === true && mayBeBlocked) {
@@ -79,11 +90,15 @@ function switchText(old: OldWorkload | undefined): string {
   return `Move the votes to the new members.${old?.layout === 'bitnami' ? undo : ''}`
 }
 
-export function afterFinish({ workload }: ObservedMigration): NextStep {
+export function afterFinish(cluster: ZkCluster, { workload }: ObservedMigration): NextStep {
   const description = 'Delete the old ensemble, but keep its data for now. Then remove migrateFrom.'
   if (typeof workload === 'string') return { description }
   const left = listed(workload.services.map(({ entry }) => `Service ${entry.name}`))
-  if (left === '') return { description, ...defined({ command: deleteOld(workload) }) }
+  if (left === '') {
+    const deletion = deleteOld(workload)
+    const command = deletion && `${deletion} && ${cleanUp(workload, cluster)}`
+    return { description, ...defined({ command }) }
+  }
   return { description: `If clients use ${left}, add it to extraServices first. ${description}` }
 }
 
@@ -91,11 +106,20 @@ function has({ obstacles }: Situation, name: string): boolean {
   return obstacles.some(each => each.name === name)
 }
 
+/** Accepting is a judgement, so no command does it. `MemberDown` explains its own entry. */
 function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
-  return obstacle && { description: `${obstacle.message} ${obstacle.remedy}` }
+  if (obstacle === undefined) return undefined
+  const { name, message, remedy } = obstacle
+  const isAcceptable = name !== 'MemberDown' && ACCEPTABLE.some(each => each === name)
+  const accept = ` If you are sure that it does no harm, add ${name} to migrateFrom.accept.`
+  return { description: `${message} ${remedy}${isAcceptable ? accept : ''}` }
 }
 
-function setStage({ observed }: Situation, stage: string, description: string): NextStep {
+function setStage({ observed, step }: Situation, stage: string, description: string): NextStep {
+  // Obstacles are judged by their stage. Any other problem of the cluster comes first.
+  if (step.step === 'refused' && step.reason !== 'MigrationBlocked') {
+    return { description: `First solve this problem: ${step.message}.` }
+  }
   return { description, command: patchCluster(observed.cluster, { migrateFrom: { stage } }) }
 }
 
@@ -131,18 +155,23 @@ function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined 
   const pairs = Object.entries(switches)
     .filter(([obstacle, name]) => has(now, obstacle) && !variables.has(name))
     .map(([, name]) => `${name}=yes`)
-  // A super user that exists is never replaced: the user has to name its Secret.
+  // A super user that exists is never replaced: the user has to name its Secret. Flags that come
+  // from a Secret may hold one.
   const needsSuperUser =
     has(now, 'NoPermission') &&
-    !variables.has('SERVER_JVMFLAGS') &&
+    variables.get('SERVER_JVMFLAGS') !== '' &&
     ![...variables].join().includes('superDigest')
   if (pairs.length === 0 && !needsSuperUser) return undefined
   if (!old.isOnDelete) {
     const purpose = 'Turn off rolling restarts of the old members, which do not wait for a quorum.'
     return setValues(old, purpose, ON_DELETE)
   }
+  const ownPart =
+    has(now, 'NoPermission') && !needsSuperUser
+      ? ' Before they do, see that their flags name a super user, and set migrateFrom.superUserSecret.'
+      : ''
   return {
-    description: 'Let the operator check and reconfigure the old members. No pod restarts yet.',
+    description: `Let the operator check and reconfigure the old members. No pod restarts yet.${ownPart}`,
     command: needsSuperUser ? addSuperUser(old, cluster, pairs) : setVariables(old, pairs),
   }
 }

@@ -65,7 +65,9 @@ export const beginMigration: Rule = ({ observed, gate: open }) => {
     const way = 'expected Check or Shadow first, or no migrateFrom for an empty ensemble'
     return refused('MigrationBlocked', `a migration cannot begin with ${stage}: ${way}`)
   }
-  const step = blocked(observed, migration, stage === 'Shadow' ? 'Shadow' : 'Switch')
+  const step =
+    blocked(observed, migration, 'Shadow') ??
+    (stage === 'Shadow' ? undefined : blocked(observed, migration, 'Switch'))
   if (step !== undefined) return step
   if (observed.committed === undefined) {
     return wait('NotSettled', `the old ensemble: ${open.isSettled ? '' : open.message}`)

@@ -7,6 +7,7 @@ import { formatTime } from '../api/time.ts'
 import type { MigrationStatus } from '../api/types.ts'
 import type { DesiredInput } from '../desired/settings.ts'
 import { servingLeader } from '../plan/gate.ts'
+import type { Step } from '../plan/steps.ts'
 import { voterPods } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
 import { memoryFor } from './desired.ts'
@@ -29,6 +30,7 @@ function lagOf(observed: Observed): number | undefined {
 export function migrationStatus(
   observed: Observed,
   input: DesiredInput,
+  step: Step,
 ): MigrationStatus | undefined {
   const { migration, cluster } = observed
   const before = cluster.status.migration
@@ -47,7 +49,7 @@ export function migrationStatus(
   }))
   const stage = reachedStage(observed, migration)
   const obstacles = obstaclesOf(observed, migration)
-  const next = nextStep({ observed, migration, input, obstacles })
+  const next = nextStep({ observed, migration, input, obstacles, step })
   const status = { stage, ...defined({ next }), obstacles, oldMembers }
   if (!migration.hasBegun) return status
   const digests = digestsOf(observed)
@@ -59,7 +61,7 @@ export function migrationStatus(
     digests,
     digestsSince: since ?? formatTime(observed.nowMs),
     ...defined({
-      afterFinish: stage === 'Switch' ? afterFinish(migration) : undefined,
+      afterFinish: stage === 'Switch' ? afterFinish(cluster, migration) : undefined,
       lag: lagOf(observed),
       memoryNeeded: trees.length === 0 ? before?.memoryNeeded : memoryFor(treeBytes),
     }),

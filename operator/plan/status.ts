@@ -88,7 +88,7 @@ export function clusterStatus(
       rebalance: rebalancings(observed, plan)?.map(each => each.status),
       recovery: recoveryStatus(observed),
       backup: backupStatus(observed),
-      migration: migrationStatus(observed, plan.desired.input),
+      migration: migrationStatus(observed, plan.desired.input, plan.step),
       restore: observed.backups.restore?.result ?? cluster.status.restore,
     }),
   }
