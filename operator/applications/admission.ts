@@ -99,6 +99,28 @@ export function refusedUsers(
   return refusalsOf(users, user => holders.has(user.meta.uid), judge)
 }
 
+function overlaps({ spec: a }: ZkNode, { spec: b }: ZkNode): boolean {
+  return isWithin(a.path, b.path) || isWithin(b.path, a.path)
+}
+
+/**
+ * Why a deleted ZkNode must leave its data. A restore loses the status that says which of two
+ * ZkNodes holds a subtree, so the data may be that of the one that now waits.
+ */
+export function reasonToKeepData(
+  node: ZkNode,
+  nodes: readonly ZkNode[],
+  refusals: Refusals,
+): string | undefined {
+  const waiting = nodes.find(
+    each =>
+      refusals.get(each.meta.uid)?.reason === 'PathTaken' &&
+      !(each.meta.isDeleting && each.spec.whenDeleted === 'Delete') &&
+      overlaps(each, node),
+  )
+  return refusals.get(node.meta.uid)?.message ?? (waiting && `${nameOf(waiting)} names it too`)
+}
+
 export function refusedNodes(cluster: ZkCluster, nodes: readonly ZkNode[]): Refusals {
   const judge = (node: ZkNode, admitted: readonly ZkNode[]): Finding | undefined => {
     const { path } = node.spec
@@ -108,9 +130,7 @@ export function refusedNodes(cluster: ZkCluster, nodes: readonly ZkNode[]): Refu
       const expected = tops.length === 0 ? 'it has none' : `expected one in ${tops.join(' or ')}`
       return no('PathNotAllowed', `${path} is not a path of this namespace; ${expected}`)
     }
-    const other = admitted.find(
-      ({ spec }) => isWithin(path, spec.path) || isWithin(spec.path, path),
-    )
+    const other = admitted.find(each => overlaps(each, node))
     return other && no('PathTaken', `${nameOf(other)} has the subtree ${other.spec.path}`)
   }
   return refusalsOf(nodes, ({ spec, status }) => status.path === spec.path, judge)

@@ -3,7 +3,7 @@
 import { writeReadyStatus } from '../controller/write-status.ts'
 import { no } from '../plan/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
-import { TreeError, type TreeSession } from '../ports/tree-api.ts'
+import { TreeError } from '../ports/tree-api.ts'
 import { keyOf, readNode, type ZkNode } from './objects.ts'
 
 export const FINALIZER = 'zkcluster.dev/delete-data'
@@ -43,19 +43,18 @@ export async function release(kube: KubeApi, node: ZkNode, problem?: string): Pr
   await setFinalizer(kube, node, false)
 }
 
-/**
- * For a ZkNode that is being deleted and holds its path. `tree` is the session, or why there is
- * none. False if work is left.
- */
+/** A call of `TreeSession.remove`, or why there is no session. */
+type Removal = (() => Promise<boolean>) | string
+
+/** For a ZkNode that is being deleted and holds its path. False if work is left. */
 export async function deleteData(
   kube: KubeApi,
-  tree: TreeSession | string,
+  remove: Removal,
   node: ZkNode,
   nowMs: number,
 ): Promise<boolean> {
   if (!node.finalizers.includes(FINALIZER)) return true
-  const message =
-    node.spec.whenDeleted === 'Delete' ? await deletionProblem(tree, node.spec.path) : undefined
+  const message = node.spec.whenDeleted === 'Delete' ? await deletionProblem(remove) : undefined
   if (message === undefined || nowMs - (node.deletedMs ?? 0) >= DELETION_MS) {
     await release(kube, node, message)
     return true
@@ -64,13 +63,10 @@ export async function deleteData(
   return false
 }
 
-async function deletionProblem(
-  tree: TreeSession | string,
-  path: string,
-): Promise<string | undefined> {
-  if (typeof tree === 'string') return tree
+async function deletionProblem(remove: Removal): Promise<string | undefined> {
+  if (typeof remove === 'string') return remove
   try {
-    return (await tree.remove(path)) ? undefined : 'the subtree is large, or clients add to it'
+    return (await remove()) ? undefined : 'the subtree is large, or clients add to it'
   } catch (error) {
     if (error instanceof TreeError) return error.message
     throw error

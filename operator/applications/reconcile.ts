@@ -19,7 +19,7 @@ import { no } from '../plan/finding.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type { TreeApi, TreeSession } from '../ports/tree-api.ts'
-import { refusedNodes } from './admission.ts'
+import { findTenant, reasonToKeepData, refusedNodes } from './admission.ts'
 import { mayWrite, reconcileAuth } from './cluster-auth.ts'
 import { deleteData, reconcileFinalizer, release } from './deletion.ts'
 import { readLogins } from './logins.ts'
@@ -202,7 +202,10 @@ async function serve(
         discovery: objectAt(map, 'data'),
       }
       const refusals = refusedNodes(cluster, objects.nodes)
-      const work = (node: ZkNode) => serveNode(ports, state, node, refusals.get(node.meta.uid))
+      const work = (node: ZkNode) =>
+        node.meta.isDeleting
+          ? finalizeNode(ports, state, node, reasonToKeepData(node, objects.nodes, refusals))
+          : serveNode(ports, state, node, refusals.get(node.meta.uid))
       done.push(await each(objects.nodes, work))
     }
     return done.every(Boolean)
@@ -226,19 +229,33 @@ async function openTree(
   return credentials && tree.open(host, credentials)
 }
 
+async function finalizeNode(
+  { kube, clock }: ApplicationPorts,
+  { cluster, tree }: NodeState,
+  node: ZkNode,
+  reasonToKeep: string | undefined,
+): Promise<boolean> {
+  if (reasonToKeep !== undefined) {
+    await release(kube, node, reasonToKeep)
+    return true
+  }
+  const tops = findTenant(cluster, node.meta.namespace)?.paths ?? []
+  const remove = tree && (() => tree.remove(node.spec.path, tops))
+  return await deleteData(
+    kube,
+    remove ?? 'no leader of the ZkCluster answers',
+    node,
+    clock.wallMs(),
+  )
+}
+
 async function serveNode(
   ports: ApplicationPorts,
   state: NodeState,
   seen: ZkNode,
   refusal: Finding | undefined,
 ): Promise<boolean> {
-  const { kube, clock } = ports
-  if (seen.meta.isDeleting) {
-    const tree = state.tree ?? 'no leader of the ZkCluster answers'
-    if (refusal === undefined) return await deleteData(kube, tree, seen, clock.wallMs())
-    await release(kube, seen, refusal.message)
-    return true
-  }
+  const { kube } = ports
   let node: ZkNode | undefined
   try {
     node = await reconcileFinalizer(kube, seen, refusal === undefined)

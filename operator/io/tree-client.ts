@@ -8,7 +8,14 @@ import { TRANSIENT_ERRORS, unless } from '../../client/persist.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
-import { LIMITS_NAME, parentOf, QUOTA_PATH, STATS_NAME, SYSTEM_PATH } from '../../lib/wire/paths.ts'
+import {
+  isWithin,
+  LIMITS_NAME,
+  parentOf,
+  QUOTA_PATH,
+  STATS_NAME,
+  SYSTEM_PATH,
+} from '../../lib/wire/paths.ts'
 import { printQuota } from '../../lib/wire/quota-text.ts'
 import type { Credentials } from '../ports/ensemble-api.ts'
 import {
@@ -57,7 +64,7 @@ export class TreeClient implements TreeApi {
       ensure: (path, acl) => run(zk => ensure(zk, path, acl)),
       setQuota: (path, limits) => run(zk => setQuota(zk, path, limits)),
       setTenantQuota: (path, limits) => run(zk => setTenantQuota(zk, path, limits)),
-      remove: path => run(zk => remove(zk, path)),
+      remove: (path, tenantPaths) => run(zk => remove(zk, path, tenantPaths)),
       setRootAcl: acl =>
         run(async zk => {
           for (const path of ['/', SYSTEM_PATH, QUOTA_PATH]) await ensure(zk, path, acl)
@@ -151,7 +158,11 @@ function isSame(a: readonly Grant[], b: readonly Grant[]): boolean {
   return textOf(a) === textOf(b)
 }
 
-async function remove(zk: ZkClient, path: string): Promise<boolean> {
+async function remove(
+  zk: ZkClient,
+  path: string,
+  tenantPaths: readonly string[],
+): Promise<boolean> {
   const signal = AbortSignal.timeout(DELETE_MS)
   try {
     for (const top of [path, QUOTA_PATH + path]) {
@@ -163,5 +174,19 @@ async function remove(zk: ZkClient, path: string): Promise<boolean> {
   }
   // Also removes the empty parents of the quota.
   await zk.deleteQuota(path)
+  await removeParents(zk, path, tenantPaths)
   return true
+}
+
+/** They count against the tenant's quota, and their ACL lets no tenant delete them. */
+async function removeParents(zk: ZkClient, path: string, tops: readonly string[]): Promise<void> {
+  const isBelowTop = (at: string): boolean =>
+    !tops.includes(at) && tops.some(top => isWithin(at, top))
+  for (let parent = parentOf(path); isBelowTop(parent); parent = parentOf(parent)) {
+    const found = await unless('noNode', zk.getAcl(parent))
+    if (found === undefined) continue
+    const { numChildren, dataLength } = found.stat
+    if (numChildren > 0 || dataLength > 0 || !isSame(found.acl, READ_ONLY)) return
+    await zk.delete(parent)
+  }
 }

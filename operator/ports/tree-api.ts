@@ -38,8 +38,11 @@ export interface TreeSession {
   setQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
   /** The same for the top of a tenant. It creates that znode, and removes no quota of a ZkNode. */
   setTenantQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
-  /** Deletes a subtree and its quotas. False if a part is left for the next call. */
-  remove(path: string): Promise<boolean>
+  /**
+   * Deletes a subtree and its quotas, and the empty parents that the operator has created below
+   * `tenantPaths`. False if a part is left for the next call.
+   */
+  remove(path: string, tenantPaths: readonly string[]): Promise<boolean>
   /** For `/`, `/zookeeper` and `/zookeeper/quota`. */
   setRootAcl(acl: readonly Grant[]): Promise<void>
   close(): void

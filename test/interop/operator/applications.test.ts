@@ -302,6 +302,23 @@ void describe('applications', () => {
     equal(second.status?.['znodes'], 2)
   })
 
+  void test('a deleted ZkNode takes its empty parents along, but no data that another names', async () => {
+    const spec = { whenDeleted: 'Delete' }
+    const deep = scene.node('d/deep', '/tenants/d/review/7/app', spec)
+    const holder = scene.node('e/holder', '/tenants/e/app', spec)
+    await scene.settle()
+    const waiting = scene.node('e/waiting', '/tenants/e/app', {})
+    await admin.create('/tenants/e/app/kept')
+    for (const node of [deep, holder]) scene.kube.terminate(node)
+    await scene.pass()
+    deepEqual((await admin.getChildren('/tenants/d')).children, [])
+    deepEqual(listAt(holder, 'metadata', 'finalizers'), [])
+    for (const node of [deep, holder]) scene.kube.delete(node)
+    await scene.settle()
+    equal(reasonOf(waiting), 'Applied')
+    deepEqual((await admin.getChildren('/tenants/e/app')).children, ['kept'])
+  })
+
   void test('the root opens again without spec.auth, and is then left alone', async () => {
     equal(await aclOf('/zookeeper/quota'), 'sasl:authenticated:1,sasl:boss:31')
     scene.kube.editSpec(scene.cluster, { auth: null })
