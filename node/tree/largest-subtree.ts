@@ -4,7 +4,7 @@ import type { DataTree } from './data-tree.ts'
 import { znodeBytes } from './znodes.ts'
 
 const SAMPLES = 500
-const PATH_LENGTH_MAX = 200
+const PATH_MAX_BYTES = 200
 const ZNODES_PER_STEP = 256
 /** A child with this part of its parent's memory is the more exact answer. */
 const MOST = 0.8
@@ -24,7 +24,7 @@ export function* largestSubtree(tree: DataTree): Generator<string, Subtree> {
   for (let id = columns.nextUsed(0), seen = 1; id !== -1; id = columns.nextUsed(id + 1), seen++) {
     bytes += znodeBytes(columns.get(id, Field.pathLength), columns.get(id, Field.dataLength))
     bytes += acls.bytesPerUser(columns.get(id, Field.aclId))
-    for (; bytes >= stepBytes; bytes -= stepBytes) samples.push(namesOf(tree.path(id)))
+    for (; bytes >= stepBytes; bytes -= stepBytes) samples.push(leadingNames(tree, id))
     if (seen % ZNODES_PER_STEP === 0) yield ''
   }
   let within = samples
@@ -40,8 +40,8 @@ export function* largestSubtree(tree: DataTree): Generator<string, Subtree> {
   return { path: path || '/', part: within.length / Math.max(1, samples.length) }
 }
 
-/** Joined anew, because a slice would keep the whole path in memory. */
-function namesOf(path: string): readonly string[] {
-  const names = path.slice(1, PATH_LENGTH_MAX).split('').join('').split('/')
-  return path.length > PATH_LENGTH_MAX ? names.slice(0, -1) : names
+/** The whole names at the start of a znode's path. */
+function leadingNames(tree: DataTree, id: number): readonly string[] {
+  const names = tree.path(id, PATH_MAX_BYTES).slice(1).split('/')
+  return tree.columns.get(id, Field.pathLength) > PATH_MAX_BYTES ? names.slice(0, -1) : names
 }

@@ -102,7 +102,8 @@ export function writeEphemeralPaths(
   let rest: Listing | undefined
   out.int(0)
   for (const id of tree.ephemerals.of(owner)) {
-    if (prefix !== '' && !tree.path(id).startsWith(prefix)) continue
+    // A character has at most four bytes.
+    if (!tree.path(id, 4 * prefix.length).startsWith(prefix)) continue
     count++
     if (out.length - countAt < mostBytes) writeName(tree, out, id, 0)
     else (rest ??= new Listing(tree, 0)).add(id)

@@ -141,9 +141,9 @@ export class Znodes {
     return this.slabs.holds(page[base + Field.pathRef]!, view, start, length)
   }
 
-  /** The path of a znode, '' for the root. */
-  path(id: number): string {
-    const length = this.columns.get(id, Field.pathLength)
+  /** The path of a znode, '' for the root. A path may have a megabyte, so searches read its start. */
+  path(id: number, maxBytes: number = Number.MAX_SAFE_INTEGER): string {
+    const length = Math.min(this.columns.get(id, Field.pathLength), maxBytes)
     if (length === 0) return ''
     const ref = this.columns.get(id, Field.pathRef)
     const offset = this.slabs.offset(ref)

@@ -203,6 +203,20 @@ test('the largest subtree is that with the most memory, not with the most znodes
   assert.deepEqual([step.value.path, step.value.part.toFixed(1)], ['/app/queue', '0.8'])
 })
 
+test('the search for the largest subtree decodes only the start of long paths', t => {
+  const member = new TestMember()
+  const client = member.connect()
+  client.create('/app')
+  for (let i = 0; i < 10; i++) client.create(`/app/${i}${'n'.repeat(50_000)}`)
+  member.settle()
+  const { mock } = t.mock.method(member.database.tree, 'path')
+  const steps = largestSubtree(member.database.tree)
+  let step = steps.next()
+  while (step.done !== true) step = steps.next()
+  assert.equal(step.value.path, '/app')
+  assert.equal(Math.max(...mock.calls.map(({ result = '' }) => result.length)), 200)
+})
+
 test('a pending change follows its znode when compaction moves it', () => {
   const member = new TestMember()
   const client = member.connect()
