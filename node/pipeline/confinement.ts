@@ -1,6 +1,6 @@
 /**
  * Confines a SASL user to its subtrees (sasl.md "Subtrees"), even if the ACL of another znode
- * grants access. Only paths decide, so a member refuses a request without asking the leader.
+ * grants access. The request alone decides, so a member refuses a request without asking the leader.
  */
 
 import { ErrorCode } from '../../lib/wire/errors.ts'
@@ -12,6 +12,9 @@ import { create, isSequentialMode } from './ops/create.ts'
 import { deleteZnode } from './ops/delete.ts'
 import { setData } from './ops/set-data.ts'
 import type { Pipeline } from './pipeline.ts'
+
+/** Quotas count neither the path nor the ACL of a znode, so these have a limit of their own. */
+const PATH_AND_ACL_MAX_BYTES = 4096
 
 /** The error that refuses the request, or `ok`. The reader's position does not change. */
 export function checkConfinement(subtrees: Subtrees, reader: Reader, type: number): ErrorCode {
@@ -47,7 +50,7 @@ function isAllowed(subtrees: Subtrees, reader: Reader, type: number): boolean {
     case OpCode.addWatch:
       return mayRead(subtrees, reader.text())
     case OpCode.setAcl:
-      return mayChange(subtrees, reader.text())
+      return reader.remaining <= PATH_AND_ACL_MAX_BYTES && mayChange(subtrees, reader.text())
     case OpCode.multi:
     case OpCode.multiRead:
       return areAllAllowed(subtrees, reader)
@@ -73,7 +76,9 @@ function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolea
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTtl: {
+      const { position } = reader
       const { znode, flags } = create.read(reader, type)
+      if (reader.position - position - znode.dataLength > PATH_AND_ACL_MAX_BYTES) return false
       const path = znode.pathOrNull ?? ''
       // With a number behind it, the top of a subtree would become its sibling.
       return mayChange(subtrees, isSequentialMode(flags) ? parentOf(path) : path)

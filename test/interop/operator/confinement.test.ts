@@ -94,6 +94,19 @@ void describe('a confined tenant', () => {
     ok((await zk.exists('/tenants')) && (await zk.getConfig()))
   })
 
+  void test('cannot store beside its quota, in long paths or ACLs', async () => {
+    const long = 'n'.repeat(5000)
+    const acl = [{ scheme: 'digest', id: `${long}:x`, perms: 31 }]
+    await zk.create(`${OWN}/${long.slice(1000)}`, long)
+    for (const request of [
+      () => zk.create(`${OWN}/${long}`),
+      () => zk.multi([op.create(`${OWN}/short`, '', { acl })]),
+      () => zk.setAcl(OWN, acl),
+    ]) {
+      await rejects(request, { code: 'noAuth' }, String(request))
+    }
+  })
+
   void test("kazoo's lock works, and it understands a refused transaction", async () => {
     const { user, password } = scene.loginOf('a/app')
     const args = ['-c', KAZOO, scene.server.connectString, user, password]
