@@ -1,10 +1,13 @@
 /** `zk rebalance`, `zk doctor` and the operator's request, with Java clients behind one address. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { commandBlocks } from '../../../tools/manual.ts'
 import { Proxy } from '../clients/proxy.ts'
 import { OUR_OBSERVER, OURS, withEnsemble } from '../ensemble/ensemble.ts'
+import { Shell } from '../manual/shell.ts'
 import { HOST, OPTIONS, operatorOf, Scene } from './scene.ts'
 
+const PAGE = 'operations/rebalance.md'
 const CLIENTS = 81
 
 test('clients spread to an observer that has no server line, and keep their sessions', async t => {
@@ -18,6 +21,11 @@ test('clients spread to an observer that has no server line, and keep their sess
     const scene = new Scene(ensemble, [service.port], CLIENTS)
     await ensemble.member(4).server.launch()
     await ensemble.awaitServing()
+    await using shell = new Shell({
+      'zk1:2181': `${HOST}:${service.port}`,
+      'zk1:8080': `${HOST}:${ensemble.member(2).ports.admin}`,
+      rebalance: `rebalance --admin-port ${ensemble.members.map(({ ports }) => ports.admin).join()}`,
+    })
     await scene.during(async () => {
       const unchanged = await scene.measure(async () => {
         match((await scene.zk('doctor --quick')).out, /Warning: Clients are spread unevenly/)
@@ -33,8 +41,11 @@ test('clients spread to an observer that has no server line, and keep their sess
         const [first, as] = [operatorOf(ensemble.member(1)), { digest: 'any:body' }]
         equal(await first.shed(HOST, as, 101), 'Percentage must be between 0 and 100')
         ok(Number(await first.shed(HOST, as, 25)) > 0)
+        const [shed] = commandBlocks(PAGE, 'shed_connections')
+        match(await shell.run(shed), /"connections_shed" *: *[1-9]/)
         await scene.connections()
-        match((await scene.zk('rebalance')).out, /Round 1: .* spread evenly/s)
+        const [rebalance] = commandBlocks(PAGE, 'Rebalancing clients')
+        match(await shell.run(rebalance), /dry run.*Round 1: .* spread evenly/s)
       })
       t.diagnostic(JSON.stringify(figures))
       const { after, moved, mustMove, expired, answered, lostReplies } = figures

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
+import { commandBlocks } from '../../../tools/manual.ts'
 import {
   APACHE,
   type Ensemble,
@@ -18,6 +19,7 @@ import { Paths } from '../faults/paths.ts'
 import { ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
 import { until } from '../harness/wait.ts'
+import { Shell } from '../manual/shell.ts'
 import { capture } from '../peers/command.ts'
 import { ZK } from './decide.ts'
 import { ADMIN_SERVER } from './stage.ts'
@@ -110,6 +112,14 @@ void test('a member is recovered while the others serve', async t => {
     const leader = await ensemble.awaitServing([two, three])
     const moved = await leader.connect({ ...holder.credentials, timeOut: 120_000 })
     ok(await moved.create('/lock', { flags: CreateMode.ephemeral }))
+    const [list, decide] = commandBlocks('operations/two-ensembles.md', 'Decide')
+      .join('')
+      .split('\n')
+    const adminPorts = ensemble.members.map(({ ports }) => ports.admin).join(',')
+    await using shell = new Shell({
+      'zoo.cfg': `${one.server.configFile} --admin-port ${adminPorts}`,
+      '--member 3': `--member ${leader.id}`,
+    })
 
     await t.test(
       'a decision that waits for a quorum says that it stands, and is shown',
@@ -135,7 +145,9 @@ void test('a member is recovered while the others serve', async t => {
       route.heal(false)
       for (const member of ensemble.members) await logs(member, 'two ensembles')
       await zk(ensemble, 'status', 1, /split into two ensembles, and both accept writes/)
-      await zk(ensemble, 'recover', 1, /split into two ensembles.*\n.*--member N --dry-run/)
+      const { code, stdout } = await shell.capture(list)
+      assert.match(stdout, /split into two ensembles.*\n.*--member N --dry-run/)
+      assert.equal(code, 1)
       assert.equal(await gauge(), 1)
     })
     await t.test('a decision applies only to the state that was shown', async () => {
@@ -143,7 +155,7 @@ void test('a member is recovered while the others serve', async t => {
         token: string
       }
       const type = await zkUntil(ensemble, 'recover --member 1', /Keep the data of member 1\?/)
-      await zk(ensemble, `recover --member ${leader.id} --yes`, 0, /Its sessions go on/)
+      assert.match(await shell.run(decide), /Its sessions go on/)
       await allServe(ensemble, ['before', 'lock', 'of-two'])
       assert.match(await type('y\n'), /Nothing was changed: the members are no longer as they/)
       assert.equal(await order(one, `?token=${token}`), 409)
