@@ -302,7 +302,7 @@ export class Server {
       }
       this.#roleTasks.begin('standalone')
     } else {
-      await ensemble.restore(database)
+      await ensemble.admin.restore(database)
       await this.#until(() => pipeline.isServing)
     }
     this.metrics.restore_time.observe(clock.monotonicMs() - startedMs)

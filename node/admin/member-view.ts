@@ -132,7 +132,7 @@ export class MemberView implements AdminView {
       isRestoreEnabled: config.admin.restoreEnabled,
       isRestorable: config.storage.serializeLastProcessedZxid,
       rateLimiterIntervalMs: config.admin.rateLimiterIntervalMs,
-      restoreRefusal: () => this.#ensemble?.restoreRefusal(),
+      restoreRefusal: () => this.#ensemble?.admin.restoreRefusal(),
       take: async () => {
         const file = await keeper.take()
         return {
@@ -457,7 +457,7 @@ export class MemberView implements AdminView {
 
   async recover(voters: readonly PeerId[] | undefined): Promise<string | undefined> {
     if (this.#ensemble === undefined) return 'a standalone member has only one history'
-    return await this.#ensemble.recover(voters)
+    return await this.#ensemble.admin.recover(voters)
   }
 
   authorizeOnRoot(scheme: string, auth: string | null, caller: CallerView): Authorization {

@@ -35,7 +35,7 @@ export function quorumView(
     awaitsDecision: peer.question !== undefined && peer.question.kind !== 'id is in use',
     split: peer.split,
     isChosen: peer.isChosen,
-    recoveryRefusal: ensemble.recoveryRefusal([peer.id]),
+    recoveryRefusal: ensemble.admin.recoveryRefusal([peer.id]),
     leader: peer.role === 'leading' ? leaderView(peer, pendingSyncs, roleForMs) : undefined,
     observers: ensemble.observers(),
   }

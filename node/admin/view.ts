@@ -82,7 +82,7 @@ export interface AdminView {
   handOver(to: PeerId | undefined): string | null
   /** This member's disk first, then those that it has heard. Empty on a standalone member. */
   disks(): Disks
-  /** See `Ensemble.recover`. */
+  /** See `AdminOperations.recover`. */
   recover(voters: readonly PeerId[] | undefined): Promise<string | undefined>
   /** Closes this share of the connections, and counts them. Undefined: another call runs. */
   readonly shedConnections: (percentage: number) => Promise<number | undefined>

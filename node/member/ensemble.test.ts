@@ -14,7 +14,7 @@ import { DEFAULT_ZAB_OPTIONS } from '../zab/options.ts'
 import { emptyState } from '../zab/testing/state.ts'
 import type { DiskTasks } from './disk-tasks.ts'
 import { Ensemble, type EnsembleOptions } from './ensemble.ts'
-import type { Network } from './ports.ts'
+import type { Network, NetworkEvents } from './ports.ts'
 
 /** What leaves this member, in order. */
 type Left = 'to members' | 'to members, soon' | 'to a client'
@@ -27,14 +27,18 @@ function leader(
   config: Keys = {},
 ): {
   readonly shell: Ensemble
+  readonly links: NetworkEvents
   readonly member: TestMember
   readonly left: Left[]
   readonly settle: () => void
 } {
   const left: Left[] = []
   const done: (() => void)[] = []
+  let links: NetworkEvents | undefined
   const network = {
-    start: () => Promise.resolve(),
+    start: async (events: NetworkEvents) => {
+      links = events
+    },
     listen: NOTHING,
     reconfigure: NOTHING,
     notify: NOTHING,
@@ -80,7 +84,8 @@ function leader(
   const settle = (): void => {
     for (let next = done.shift(); next !== undefined; next = done.shift()) next()
   }
-  return { shell, member, left, settle }
+  assert.ok(links !== undefined)
+  return { shell, links, member, left, settle }
 }
 
 test("a commit is sent to the other members before the leader's client gets its reply", async () => {
@@ -119,7 +124,7 @@ test('a member with data of another ensemble does not serve read-only', async ()
     },
   }
   const state = { ...emptyState(1), ensembleId: 0xa1n }
-  const { shell, member } = leader(
+  const { links, member } = leader(
     { committed, lastSeen: committed, state, timers },
     { tickTime, 'readonlymode.enabled': true },
   )
@@ -128,7 +133,7 @@ test('a member with data of another ensemble does not serve read-only', async ()
   assert.deepEqual([member.pipeline.role, member.pipeline.isServing], ['readOnly', true])
   const vote = { leader: 2n, zxid: zxid(0n), round: 1n, peerEpoch: 1n }
   const notification = { ...vote, version: 2, config: undefined, ensembleId: 0xb1n }
-  shell.onNotification(2, encodeNotification({ ...notification, state: SenderState.leading }))
+  links.onNotification(2, encodeNotification({ ...notification, state: SenderState.leading }))
   assert.equal(member.pipeline.isServing, false)
   wait()
   assert.equal(member.pipeline.isServing, false)

@@ -13,9 +13,11 @@ async function startWith(content: Uint8Array | undefined): Promise<readonly unkn
   const calls: unknown[] = []
   const ensemble = {
     start: async () => void calls.push('start'),
-    recover: async (voters?: readonly number[]) => void calls.push(voters ?? 'all'),
-    recoveryRefusal: (voters?: readonly number[]) =>
-      voters?.includes(9) ? 'no line for 9' : undefined,
+    admin: {
+      recover: async (voters?: readonly number[]) => void calls.push(voters ?? 'all'),
+      recoveryRefusal: (voters?: readonly number[]) =>
+        voters?.includes(9) ? 'no line for 9' : undefined,
+    },
   }
   await startOrRecover(ensemble, { disk, log }, '/data')
   assert.equal(await disk.size('/data/recover'), undefined)

@@ -3,10 +3,15 @@ import type { Log } from '../../lib/base/ports.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { type Disk, readText } from '../storage/disk.ts'
 import { StorageError } from '../storage/storage-error.ts'
-import type { Ensemble } from './ensemble.ts'
+import type { AdminOperations } from './admin-operations.ts'
 
 const NAME = 'recover'
 const FILE_MAX_BYTES = 4096
+
+interface Recoverable {
+  readonly admin: Pick<AdminOperations, 'recover' | 'recoveryRefusal'>
+  start(): Promise<void>
+}
 
 /** `1,2`; undefined: the text is no list of ids. */
 export function parseVoters(text: string): readonly PeerId[] | undefined {
@@ -19,7 +24,7 @@ export function parseVoters(text: string): readonly PeerId[] | undefined {
  * recover the leader's data instead of its own. It counts for one start.
  */
 export async function startOrRecover(
-  ensemble: Pick<Ensemble, 'start' | 'recover' | 'recoveryRefusal'>,
+  ensemble: Recoverable,
   { disk, log }: { readonly disk: Disk; readonly log: Log },
   dataDir: string,
 ): Promise<void> {
@@ -32,11 +37,11 @@ export async function startOrRecover(
   const refusal =
     text !== '' && voters === undefined
       ? 'expected an empty file, or the ids of the voters: 1,2'
-      : ensemble.recoveryRefusal(voters)
+      : ensemble.admin.recoveryRefusal(voters)
   // Without the recovery the member might replace the data that the administrator wants to keep.
   if (refusal !== undefined) throw new StorageError('corrupt', file, undefined, refusal)
   await ensemble.start()
-  await ensemble.recover(voters)
+  await ensemble.admin.recover(voters)
   await disk.remove(file)
   await disk.syncDir(dataDir)
   log.info('the file recover has been obeyed, and is removed', { file })

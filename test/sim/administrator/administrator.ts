@@ -107,8 +107,8 @@ export class Administrator {
       await this.ensemble.until('it runs', () => (chosen.peer?.phase ?? 'stopped') !== 'stopped')
       const { process } = chosen
       const answers: (string | undefined)[] = []
-      void chosen.server?.ensemble
-        ?.recover(voters?.map(({ id }) => id))
+      void chosen.server?.ensemble?.admin
+        .recover(voters?.map(({ id }) => id))
         .then(reason => answers.push(reason))
       await this.ensemble.until(
         'it answers',

@@ -17,9 +17,9 @@ export const SERVICE: readonly Mutant[] = [
   },
   {
     name: 'the leader does not hear of sessions on other members',
-    file: 'node/member/ensemble.ts',
-    find: '...packet(PacketType.ping, effect.zxid, touches)',
-    replace: '...packet(PacketType.ping, effect.zxid, null)',
+    file: 'node/member/effect-runner.ts',
+    find: '...packet(PacketType.ping, zxid, touches)',
+    replace: '...packet(PacketType.ping, zxid, null)',
   },
   {
     name: 'followers let sessions expire by their own clocks',

@@ -134,8 +134,8 @@ export async function recover(
     () => chosen.peer?.phase !== undefined && chosen.peer.phase !== 'stopped',
   )
   const answers: (string | undefined)[] = []
-  void chosen.server?.ensemble
-    ?.recover(voters?.map(({ id }) => id))
+  void chosen.server?.ensemble?.admin
+    .recover(voters?.map(({ id }) => id))
     .then(reason => answers.push(reason))
   await ensemble.until(`${chosen.id} has recovered`, () => answers.length > 0)
   invariant(answers[0] === undefined, 'the member takes the decision', () => ({ answers }))

@@ -1,0 +1,277 @@
+/** Executes the effects of consensus on network, disk, timers and pipeline. */
+import { unreachable } from '../../lib/base/invariant.ts'
+import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
+import type { Membership } from '../../lib/wire/config-string.ts'
+import { hex } from '../../lib/wire/ids.ts'
+import { encodeNotification } from '../../lib/wire/notification.ts'
+import { encodePingNotes, withNotes } from '../../lib/wire/records/ping-notes.ts'
+import { LOW_DISK_SPACE, PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import { deliverEntry } from '../pipeline/commit.ts'
+import { onForwarded, onTouches, syncConfirmed } from '../pipeline/leader.ts'
+import { onAnswer } from '../pipeline/learner.ts'
+import { TreeWriter } from '../storage/tree-stream.ts'
+import { packet } from '../zab/core.ts'
+import type { Effect } from '../zab/effects.ts'
+import type { AlarmName, LinkId } from '../zab/inputs.ts'
+import type { ZabOptions } from '../zab/options.ts'
+import { useConfig } from './config-in-force.ts'
+import { type EnsembleParts, memberName, memberOn } from './ensemble-parts.ts'
+import { concernsLeases } from './leases.ts'
+import type { ConfigFiles, Network } from './ports.ts'
+
+export interface EffectOptions {
+  readonly zab: ZabOptions
+  readonly network: Network
+  readonly configFiles: ConfigFiles
+  /** The oracle's present verdict; never rejects. Only called with `zab.hasOracle`. */
+  readonly askOracle: () => Promise<boolean>
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly log: Log
+  /** The disk has too little space for more writes. */
+  readonly isLowOnSpace: () => boolean
+}
+
+interface EffectEvents {
+  readonly onRoleChange: () => void
+  readonly onRecovered: () => void
+}
+
+export class EffectRunner {
+  readonly #parts: EnsembleParts
+  readonly #options: EffectOptions
+  readonly #events: EffectEvents
+  readonly #alarms = new Map<AlarmName, Alarm>()
+  /** Whether a transaction was committed in this turn. */
+  #hasCommitted = false
+  #configWritten: Promise<void> = Promise.resolve()
+  #isExact = true
+
+  constructor(parts: EnsembleParts, options: EffectOptions, events: EffectEvents) {
+    this.#parts = parts
+    this.#options = options
+    this.#events = events
+  }
+
+  /** Resolves when the configuration in force is in its files. */
+  get configWritten(): Promise<void> {
+    return this.#configWritten
+  }
+
+  /** See `Ensemble.isExact`. */
+  get isExact(): boolean {
+    return this.#isExact
+  }
+
+  /**
+   * Proposals leave before the leader writes its own log, so that all disks work at the same time.
+   * Commits leave before the replies of this turn: a client that has its reply and then reads from
+   * another member usually finds the write there.
+   */
+  flush(): void {
+    this.#options.network.flush(this.#hasCommitted && this.#parts.peer.canPropose)
+    this.#hasCommitted = false
+    this.#parts.disk.flush()
+  }
+
+  stop(): void {
+    for (const alarm of this.#alarms.values()) alarm.cancel()
+  }
+
+  execute(effect: Effect): void {
+    const { network } = this.#options
+    const { pipeline, disk, metrics } = this.#parts
+    switch (effect.do) {
+      case 'notify': {
+        const content = encodeNotification(effect.notification)
+        for (const peer of effect.to) network.notify(peer, content)
+        return
+      }
+      case 'connect':
+        network.connect(effect)
+        return
+      case 'send':
+        for (const link of effect.to) network.send(link, this.#withNotes(link, effect.packets))
+        return
+      case 'sendSnapshot':
+        this.#sendSnapshot(effect)
+        return
+      case 'sendHistory':
+        network.sendHistory(effect.to, effect.entries)
+        return
+      case 'close':
+        this.#options.log.info('quorum link closed', {
+          member: memberName(effect.member),
+          reason: effect.reason,
+        })
+        network.close(effect.link)
+        this.#parts.shared.onLinkClosed(effect.link)
+        this.#parts.leases.onLinkClosed(effect.link)
+        return
+      case 'append':
+        metrics.proposed(effect.entries, pipeline.time.wallMs())
+        disk.append(effect)
+        return
+      case 'readLog':
+        disk.diffs.read(effect)
+        return
+      case 'persist':
+        disk.persist(effect.token, effect.steps, effect.thenSend)
+        return
+      case 'deliver':
+      case 'deliverEarly':
+        this.#hasCommitted = true
+        metrics.committed(effect.entries, pipeline.time.wallMs())
+        for (const entry of effect.entries) {
+          deliverEntry(pipeline, entry, effect.do === 'deliver')
+        }
+        return
+      case 'remember':
+        disk.remember(effect.committed, effect.lineage)
+        return
+      case 'settle':
+        disk.settle(effect.generation, effect.reload)
+        return
+      case 'setAlarm':
+        this.#setAlarm(effect.name, effect.afterMs)
+        return
+      case 'clearAlarm':
+        this.#alarms.get(effect.name)?.cancel()
+        this.#alarms.delete(effect.name)
+        return
+      case 'become':
+        this.#become(effect)
+        return
+      case 'serve':
+        this.#serve(effect)
+        return
+      case 'endReadOnly':
+        this.#parts.onChange()
+        this.#parts.clients.endReadOnly(effect.reason)
+        return
+      case 'recovered':
+        this.#events.onRecovered()
+        return
+      case 'stopProposing':
+        this.#parts.clients.stopProposing()
+        return
+      case 'askOracle':
+        void this.#askOracle(effect.token)
+        return
+      case 'forwarded':
+        onForwarded(pipeline, effect.link, effect.packet)
+        return
+      case 'touch':
+        onTouches(pipeline, effect.link, effect.touches)
+        return
+      case 'synced':
+        syncConfirmed(pipeline, effect.token)
+        return
+      case 'answerPing':
+        this.#answerPing(effect)
+        return
+      case 'answered':
+        onAnswer(pipeline, effect.packet)
+        return
+      case 'activate':
+        network.reconfigure(effect.membership)
+        this.#parts.shared.chooseTreeLimit()
+        this.#parts.leases.reconfigured()
+        if (effect.isProven) this.#useConfig(effect.membership)
+        return
+      case 'acked':
+        metrics.acked(effect.by, effect.entry, pipeline.time.wallMs())
+        return
+      case 'count':
+        metrics.count(effect)
+        return
+      case 'note':
+        this.#options.log[effect.isWarning === true ? 'warn' : 'info'](effect.event, effect.facts)
+        return
+      default:
+        unreachable(effect)
+    }
+  }
+
+  #answerPing({ link, zxid }: Extract<Effect, { do: 'answerPing' }>): void {
+    const touches = this.#parts.pipeline.sentToLeader.takeTouches()
+    const notes = encodePingNotes({
+      ...this.#parts.shared.notesForLeader(link),
+      ...this.#parts.leases.notesForLeader(),
+    })
+    if (this.#options.isLowOnSpace()) notes.push(...LOW_DISK_SPACE)
+    const authinfo = notes.length === 0 ? null : notes
+    this.#options.network.send(link, [{ ...packet(PacketType.ping, zxid, touches), authinfo }])
+  }
+
+  async #askOracle(token: number): Promise<void> {
+    const askedAtMs = this.#options.clock.monotonicMs()
+    const mayLeadAlone = await this.#options.askOracle()
+    this.#parts.pipeline.turn(() => {
+      this.#parts.input({ on: 'oracle', token, mayLeadAlone })
+      if (mayLeadAlone && !this.#parts.isStopped()) this.#parts.leases.confirmedByOracle(askedAtMs)
+    })
+  }
+
+  #withNotes(link: LinkId, packets: readonly QuorumPacket[]): readonly QuorumPacket[] {
+    if (!packets.some(concernsLeases)) return packets
+    return packets.map(sent => {
+      if (!concernsLeases(sent)) return sent
+      const noted = this.#parts.leases.sending(link, sent)
+      const isPing = sent.type === PacketType.ping
+      return isPing ? withNotes(noted, this.#parts.shared.notesForLearner(link)) : noted
+    })
+  }
+
+  #sendSnapshot(effect: Extract<Effect, { do: 'sendSnapshot' }>): void {
+    const { to: link, zxid, isCompressed } = effect
+    const tree = new TreeWriter(this.#parts.pipeline.database)
+    const member = memberOn(this.#parts.peer, link)
+    this.#options.log.info('sending a snapshot', { member, zxid: hex(zxid), isCompressed })
+    this.#options.network.sendSnapshot(link, zxid, tree, isCompressed)
+  }
+
+  #setAlarm(name: AlarmName, afterMs: number): void {
+    this.#alarms.get(name)?.cancel()
+    this.#alarms.set(
+      name,
+      this.#options.timers.after(afterMs, () => {
+        this.#alarms.delete(name)
+        this.#parts.input({ on: 'alarm', name })
+      }),
+    )
+  }
+
+  #become({ role, leader, reason }: Extract<Effect, { do: 'become' }>): void {
+    const { log, network } = this.#options
+    log.info('role', { role, leader, reason })
+    this.#parts.onChange()
+    this.#parts.metrics.became(role)
+    this.#parts.shared.became(role)
+    this.#events.onRoleChange()
+    this.#parts.clients.become(role, reason)
+    this.#parts.leases.became(role)
+    if (role !== 'looking') this.#isExact = false
+    network.listen(role === 'leading' ? 'quorum' : undefined)
+  }
+
+  #serve(effect: Extract<Effect, { do: 'serve' }>): void {
+    this.#isExact = true
+    if (effect.role === 'leading') this.#parts.leases.established()
+    this.#parts.metrics.served()
+    if (effect.role === 'following' && this.#options.zab.hasObserverMasters) {
+      this.#options.network.listen('observerMaster')
+    }
+    this.#parts.onChange()
+    this.#parts.clients.serve(effect)
+  }
+
+  #useConfig(membership: Membership): void {
+    this.#parts.onChange()
+    useConfig(this.#parts.pipeline, membership, this.#parts.peer.describe().role === 'observing')
+    const { configFiles, log } = this.#options
+    this.#configWritten = configFiles.activate(membership).catch((error: unknown) => {
+      log.error('the configuration cannot be written', { error: String(error) })
+    })
+  }
+}

@@ -1,0 +1,38 @@
+/** What `Ensemble` shares with the classes that produce its inputs and execute its effects. */
+import type { PeerId } from '../../lib/wire/ids.ts'
+import type { Pipeline } from '../pipeline/pipeline.ts'
+import type { Input, LinkId } from '../zab/inputs.ts'
+import { Peer } from '../zab/peer.ts'
+import { ClientService } from './client-service.ts'
+import type { DiskTasks } from './disk-tasks.ts'
+import { Leases } from './leases.ts'
+import { QuorumMetrics } from './quorum-metrics.ts'
+import { SharedResources } from './shared-resources.ts'
+
+export interface EnsembleParts {
+  /** Only for queries. Every change goes through `input`. */
+  readonly peer: Omit<Peer, 'step'>
+  readonly pipeline: Pipeline
+  readonly disk: DiskTasks
+  readonly clients: ClientService
+  readonly leases: Leases
+  readonly shared: SharedResources
+  readonly metrics: QuorumMetrics
+  /** Consensus takes it at once, or after the step whose effects are being executed. */
+  readonly input: (input: Input) => void
+  /** See `Ensemble.onChange`. */
+  readonly onChange: () => void
+  readonly isStopped: () => boolean
+}
+
+/** The member at the other end of a link, for the log. */
+export function memberOn(peer: Pick<Peer, 'describe'>, link: LinkId): PeerId | string {
+  const { learners, observerMaster, leader, role } = peer.describe()
+  const learner = learners.find(each => each.link === link)
+  return memberName(learner?.id ?? (role === 'leading' ? undefined : (observerMaster ?? leader)))
+}
+
+/** Observers without an id, and connections that never introduced themselves, have no name. */
+export function memberName(member: PeerId | undefined): PeerId | string {
+  return member === undefined || member < 0 ? 'unknown' : member
+}

@@ -1,0 +1,125 @@
+/** Turns the events of election and quorum links into inputs of consensus. */
+import type { Log } from '../../lib/base/ports.ts'
+import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
+import { readNotification } from '../../lib/wire/notification.ts'
+import { readPingNotes } from '../../lib/wire/records/ping-notes.ts'
+import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import { Comparison } from '../tree/continuation.ts'
+import type { Database } from '../tree/database.ts'
+import type { LinkId } from '../zab/inputs.ts'
+import { type EnsembleParts, memberOn } from './ensemble-parts.ts'
+import { packetsFrom } from './input-queue.ts'
+import { concernsLeases } from './leases.ts'
+import { BACKLOG_FULL, type NetworkEvents } from './ports.ts'
+
+export class NetworkInputs implements NetworkEvents {
+  readonly #parts: EnsembleParts
+  readonly #log: Log
+  /** Compares an arriving snapshot with the former tree, if that tree was released for it. */
+  #comparison: Comparison | undefined = undefined
+
+  constructor(parts: EnsembleParts, log: Log) {
+    this.#parts = parts
+    this.#log = log
+  }
+
+  /** A snapshot that was arriving ends with the role. */
+  onRoleChange(): void {
+    this.#comparison = undefined
+  }
+
+  onNotification(from: PeerId, content: Uint8Array): void {
+    const notification = readNotification(content)
+    if (notification !== undefined) this.#parts.input({ on: 'vote', from, notification })
+  }
+
+  onPeerUp(peer: PeerId): void {
+    this.#parts.onChange()
+    this.#parts.input({ on: 'peerUp', peer })
+  }
+
+  onPeerDown(peer: PeerId): void {
+    this.#parts.onChange()
+    this.#parts.input({ on: 'peerDown', peer })
+  }
+
+  onAccepted(link: LinkId): void {
+    this.#parts.input({ on: 'accepted', link })
+  }
+
+  onConnected(attempt: number, link: LinkId): void {
+    this.#parts.input({ on: 'connected', attempt, link })
+  }
+
+  onConnectFailed(attempt: number, reason: string): void {
+    this.#log.info('the leader cannot be reached', { reason })
+    this.#parts.input({ on: 'connectFailed', attempt })
+  }
+
+  onPackets(link: LinkId, packets: readonly QuorumPacket[]): void {
+    this.#parts.pipeline.turn(() => {
+      this.#parts.leases.heard(link, this.#parts.pipeline.time.nowMs)
+      for (let at = 0; at < packets.length; ) {
+        const first = packets[at]!
+        const notes = concernsLeases(first) ? readPingNotes(first.authinfo) : undefined
+        if (notes !== undefined && !this.#parts.isStopped()) {
+          if (first.type === PacketType.ping) this.#parts.shared.onPing(link, notes)
+          this.#parts.leases.received(link, first, notes)
+        }
+        const input = packetsFrom(link, packets, at)
+        at += input.packets.length
+        this.#parts.input(input)
+      }
+    })
+  }
+
+  onSnapshot(link: LinkId, zxid: Zxid, database: Database): void {
+    database.lastZxid = zxid
+    this.#parts.disk.staged = database
+    const continues = (this.#comparison ?? this.#compareWith(database)).result()
+    this.#comparison = undefined
+    this.#parts.input({ on: 'snapshot', link, zxid, continues })
+  }
+
+  onProgress(link: LinkId, incoming?: Database): void {
+    if (incoming !== undefined && this.#comparison === undefined) this.#makeWayFor(incoming)
+    this.#parts.pipeline.limits.pace.renew()
+    this.#parts.input({ on: 'progress', link })
+  }
+
+  /** A member has memory for one large tree. */
+  #makeWayFor(incoming: Database): void {
+    const disk = this.#parts.disk
+    if (!disk.isLarge(incoming) || !disk.isLarge(this.#parts.pipeline.database)) return
+    if (this.#parts.peer.describe().phase !== 'promised') return
+    this.#comparison = this.#compareWith(incoming)
+    disk.makeWayFor(incoming)
+  }
+
+  #compareWith(incoming: Database): Comparison {
+    const isThorough = this.#parts.peer.describe().hasUnprovenVoters
+    return new Comparison(
+      incoming,
+      this.#parts.pipeline.database,
+      this.#parts.disk.committed,
+      isThorough,
+    )
+  }
+
+  onLinkDown(link: LinkId, reason: string): void {
+    const { limits, memory } = this.#parts.pipeline
+    const member = memberOn(this.#parts.peer, link)
+    this.#log.info('quorum link down', { member, reason })
+    if (reason === BACKLOG_FULL && this.#parts.shared.onBacklogFull(link, memory.backlogMaxBytes)) {
+      const { bytesPerSecond } = limits.pace
+      this.#log.warn('heavy writers are slowed down until a voter has caught up', {
+        member,
+        bytesPerSecond,
+      })
+    }
+    this.#parts.onChange()
+    this.#parts.shared.onLinkClosed(link)
+    this.#parts.leases.onLinkClosed(link)
+    this.#parts.input({ on: 'linkDown', link })
+  }
+}
