@@ -3,6 +3,7 @@
  * It promises no epoch and stores nothing, so it has no effect on elections.
  */
 import { ADLER_START, adler32 } from '../lib/base/adler32.ts'
+import { isSameBytes } from '../lib/base/bytes.ts'
 import { epochOf, hex, makeZxid, NO_ZXID, type Zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { JuteError } from '../lib/wire/reader.ts'
@@ -190,7 +191,7 @@ export class Follower {
     // Apache's leader repeats what it commits while the synchronisation begins.
     if (zxid <= this.#reached) return
     const overlap = this.#overlap
-    if (overlap !== undefined && !isSame(stablePart(entry), stablePart(overlap))) {
+    if (overlap !== undefined && !isSameBytes(stablePart(entry), stablePart(overlap))) {
       throw new HistoryBreak('other-history', `the leader has another ${hex(zxid)}`)
     }
     if (!follows(this.#reached, zxid)) {
@@ -243,8 +244,4 @@ function stablePart(entry: Uint8Array): Uint8Array {
   const hasFailed =
     body.type === OpCode.multi && body.txns.some(({ type }) => type === OpCode.error)
   return hasFailed ? entry.subarray(0, TXN_HEADER_BYTES) : entry
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i])
 }

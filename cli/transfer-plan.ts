@@ -6,8 +6,8 @@ import type { Job } from '../client/subtree/job.ts'
 import { isHidden } from '../client/subtree/read.ts'
 import { mapMany, unlessGone, valueBatches } from '../client/subtree/requests.ts'
 import { sequenceAfter, sequenceOf } from '../client/subtree/sequence.ts'
-import { isSame } from '../client/subtree/znode-json.ts'
 import type { AclEntry } from '../client/znodes.ts'
+import { isSameBytes } from '../lib/base/bytes.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { parentOf } from '../lib/wire/paths.ts'
 import { CommandError } from './errors.ts'
@@ -133,7 +133,7 @@ async function compare(zk: ZkClient, wanted: Znode): Promise<Found> {
   // An earlier run may have written an ACL that does not let this user see the hashes.
   const hasAcl = isSameAcl(acl, acl.some(isHidden) ? wanted.acl.map(hidden) : wanted.acl)
   const sequence = sequenceOf(stat)
-  if (!isSame(data, wanted.data)) return [hasAcl ? 'otherData' : 'otherBoth', sequence]
+  if (!isSameBytes(data, wanted.data)) return [hasAcl ? 'otherData' : 'otherBoth', sequence]
   if (hasAcl) return ['same', sequence]
   return [isUnfinished(acl) ? 'unfinished' : 'otherAcl', sequence]
 }

@@ -1,9 +1,9 @@
 /** The archiver's HTTP port (backups.md "Watching it"). It shows no data of znodes. */
-import { createHash, timingSafeEqual } from 'node:crypto'
 import { createServer, type IncomingMessage } from 'node:http'
 import { type ArchiverStatus, BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'
 import { listen, type RunningServer } from '../../node/io/http/http-listen.ts'
+import { isSameSecret } from '../../node/io/http/secrets.ts'
 import type { Archiver } from './archiver.ts'
 
 type Answer = readonly [status: number, body: string]
@@ -29,7 +29,7 @@ function answerTo(
 ): Answer {
   const name = /^\/copies\/([\w-]{1,64})$/.exec(url)?.[1]
   if (method === 'POST' && name !== undefined) {
-    if (!token || !isSame(headers.authorization ?? '', `Bearer ${token}`)) {
+    if (!token || !isSameSecret(headers.authorization ?? '', `Bearer ${token}`)) {
       return [401, 'expected the header Authorization: Bearer, with the value of ZK_ARCHIVE_TOKEN']
     }
     archiver.requestCopy(name)
@@ -46,11 +46,6 @@ function answerTo(
     default:
       return [404, 'expected GET /status, /health or /metrics, or POST /copies/<name>']
   }
-}
-
-function isSame(a: string, b: string): boolean {
-  const hash = (text: string): Buffer => createHash('sha256').update(text).digest()
-  return timingSafeEqual(hash(a), hash(b))
 }
 
 function metricsText(status: ArchiverStatus): string {

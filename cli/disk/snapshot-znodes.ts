@@ -3,13 +3,8 @@
 import type { Znode } from '../../client/subtree/export-file.ts'
 import { isCopied } from '../../client/subtree/read.ts'
 import { sequenceOf } from '../../client/subtree/sequence.ts'
-import {
-  type AclJson,
-  aclJson,
-  type DataJson,
-  dataJson,
-  isSame,
-} from '../../client/subtree/znode-json.ts'
+import { type AclJson, aclJson, type DataJson, dataJson } from '../../client/subtree/znode-json.ts'
+import { isSameBytes } from '../../lib/base/bytes.ts'
 import { shownName } from '../../lib/base/shown.ts'
 import { LIMITS_NAME, QUOTA_PATH } from '../../lib/wire/paths.ts'
 import { parseQuota } from '../../lib/wire/quota-text.ts'
@@ -120,7 +115,7 @@ export function* compareTrees(
     const [data, otherData] = [left.tree.data(id), right.tree.data(other)]
     const isSameAcl = JSON.stringify(aclOf(left, id)) === JSON.stringify(aclOf(right, other))
     const what = [
-      ...(isSame(data, otherData) ? [] : (['data'] as const)),
+      ...(isSameBytes(data, otherData) ? [] : (['data'] as const)),
       ...(isSameAcl ? [] : (['acl'] as const)),
       ...(left.tree.owner(id) === right.tree.owner(other) ? [] : (['owner'] as const)),
     ]

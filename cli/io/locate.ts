@@ -6,7 +6,7 @@ import { parseAddresses } from '../../client/addresses.ts'
 import { connect } from '../../client/io/index.ts'
 import { probe } from '../../client/io/sockets.ts'
 import { askAdmin } from '../../lib/base/io/ask.ts'
-import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
+import { type HostPort, isSameHostPort, printHostPort } from '../../lib/wire/config-string.ts'
 import type { Settings } from './settings.ts'
 
 /** A member, and where its clients connect. */
@@ -39,7 +39,7 @@ export async function locate(
   adminPortOf: (index: number) => number,
 ): Promise<readonly Asked[]> {
   const isShared = ({ place }: Asked): boolean =>
-    members.filter(other => isSame(other.place, place)).length > 1
+    members.filter(other => isSameHostPort(other.place, place)).length > 1
   const doubtful = members.filter(
     each =>
       each.id !== undefined && each.place.port > 0 && (each.isGuessed === true || isShared(each)),
@@ -50,7 +50,7 @@ export async function locate(
     settings,
   )
   const misplaced = doubtful.filter(member => {
-    const found = guessed.find(({ place }) => isSame(place, member.place))
+    const found = guessed.find(({ place }) => isSameHostPort(place, member.place))
     return found?.id === undefined ? isShared(member) : !isOf(found, member)
   })
   if (misplaced.length === 0) return members
@@ -58,7 +58,7 @@ export async function locate(
     misplaced.map(each => reportedPlace(each, adminPortOf(members.indexOf(each)))),
   )
   const further = [...reported.flat(), ...parseAddresses(settings.server).servers].filter(
-    place => !members.some(member => isSame(member.place, place)),
+    place => !members.some(member => isSameHostPort(member.place, place)),
   )
   const candidates = [...guessed, ...(await identifyAll(further, settings))]
   const located = members.map((member): Asked => {
@@ -70,16 +70,12 @@ export async function locate(
   const [lost, ...otherLost] = located.filter(({ isUnlocated }) => isUnlocated)
   const [free, ...otherFree] = candidates.filter(
     ({ place, isServing }) =>
-      !isServing && !located.some(each => each !== lost && isSame(each.place, place)),
+      !isServing && !located.some(each => each !== lost && isSameHostPort(each.place, place)),
   )
   if (free === undefined || otherLost.length + otherFree.length > 0) return located
   return located.map(each =>
     each === lost ? { ...each, place: free.place, isUnlocated: false } : each,
   )
-}
-
-function isSame(a: HostPort, b: HostPort): boolean {
-  return a.host === b.host && a.port === b.port
 }
 
 function isOf(candidate: Candidate, { id = 0 }: Asked): boolean {

@@ -12,7 +12,7 @@ export type CacheChange =
   | { readonly type: 'removed'; readonly path: string; readonly previous: ZnodeData }
 
 /** Whether the znode was neither written nor created again in between. */
-export function isSame(
+export function isSameVersion(
   one: Pick<ZnodeData, 'stat'> | undefined,
   other: Pick<ZnodeData, 'stat'>,
 ): boolean {
@@ -93,6 +93,6 @@ export class CacheChanges implements AsyncIterableIterator<CacheChange> {
     }
     this.#seen.set(path, value)
     if (previous === undefined) return { type: 'added', path, value }
-    return isSame(previous, value) ? undefined : { type: 'changed', path, value, previous }
+    return isSameVersion(previous, value) ? undefined : { type: 'changed', path, value, previous }
   }
 }

@@ -10,7 +10,7 @@ import { hasCode, orAbort, persist } from '../persist.ts'
 import type { Watch } from '../watch.ts'
 import type { WatchEvent } from '../watches.ts'
 import type { ZnodeData } from '../znodes.ts'
-import { CacheChanges, isSame } from './cache-changes.ts'
+import { CacheChanges, isSameVersion } from './cache-changes.ts'
 import { AbortController, signalOf, type Waiting } from './steps.ts'
 
 /** All at once, the requests for a large subtree would take longer than the session timeout. */
@@ -204,7 +204,7 @@ export class Cache {
         return { value, names: children }
       }
       const { children, stat } = await this.#zk.getChildren(path)
-      const value = isSame(known, { stat }) ? known : await this.#zk.getData(path)
+      const value = isSameVersion(known, { stat }) ? known : await this.#zk.getData(path)
       return { value, names: children }
     } catch (error) {
       if (hasCode(error, 'noNode', 'noAuth')) return NOTHING
@@ -224,7 +224,7 @@ export class Cache {
   }
 
   #keep(path: string, value: ZnodeData): void {
-    const isNew = !isSame(this.#values.get(path), value)
+    const isNew = !isSameVersion(this.#values.get(path), value)
     this.#values.set(path, value)
     if (!isNew) return
     if (path !== this.#root) {

@@ -1,5 +1,6 @@
 /** Data and ACLs in JSON. Data is text if it is valid text, else Base64. */
 
+import { isSameBytes } from '../../lib/base/bytes.ts'
 import { encodeBase64 } from '../../lib/wire/base64.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { decodeUtf8, hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
@@ -14,13 +15,8 @@ export interface DataJson {
 export function dataJson(data: Uint8Array | null): DataJson {
   if (data === null) return { data }
   const text = decodeUtf8(data, 0, data.length)
-  const isText = !hasReplacement(text) || isSame(plainUtf8Bytes(text), data)
+  const isText = !hasReplacement(text) || isSameBytes(plainUtf8Bytes(text), data)
   return isText ? { data: text } : { base64: encodeBase64(data) }
-}
-
-export function isSame(a: Uint8Array | null, b: Uint8Array | null): boolean {
-  if (a === null || b === null) return a === b
-  return a.length === b.length && a.every((byte, i) => byte === b[i])
 }
 
 export const LETTERS: readonly (readonly [letter: string, bit: number])[] = [

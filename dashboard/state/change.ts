@@ -1,5 +1,6 @@
 /** What a user sees of the change from one value of a znode to the next. */
-import { isSame } from '../../client/subtree/znode-json.ts'
+
+import { isSameBytes } from '../../lib/base/bytes.ts'
 import { hexDump } from '../../lib/base/hex-dump.ts'
 import { type DiffLine, diffOf } from './diff.ts'
 import type { Past } from './history.ts'
@@ -13,7 +14,7 @@ export function changeOf(before: Past, after: Past): readonly DiffLine[] | strin
   if (old !== now) return diffOf(old, now)
   if (after.version === null) return 'The znode was deleted. It had no data.'
   if (before.version === null) return 'The znode was created again, without data.'
-  return isSame(before.data ?? EMPTY, after.data ?? EMPTY)
+  return isSameBytes(before.data ?? EMPTY, after.data ?? EMPTY)
     ? 'A client wrote the same data again.'
     : 'Only blanks and line breaks between the values of the JSON changed.'
 }

@@ -1,11 +1,12 @@
 /** Shows and edits data of znodes as text, JSON or hex, without any unintended change of bytes. */
-import { isSame } from '../../client/subtree/znode-json.ts'
+
+import { isSameBytes } from '../../lib/base/bytes.ts'
 import { decodeUtf8, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 
 /** Undefined: the bytes are not valid UTF-8. */
 export function textOf(data: Uint8Array): string | undefined {
   const text = decodeUtf8(data, 0, data.length)
-  return isSame(plainUtf8Bytes(text), data) ? text : undefined
+  return isSameBytes(plainUtf8Bytes(text), data) ? text : undefined
 }
 
 const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g

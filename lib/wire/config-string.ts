@@ -373,6 +373,11 @@ export function printHostPort(address: HostPort): string {
   return `${printHost(address.host)}:${address.port}`
 }
 
+/** Compares hosts as they are written, without resolving them. */
+export function isSameHostPort(a: HostPort | undefined, b: HostPort): boolean {
+  return a?.host === b.host && a.port === b.port
+}
+
 /** The value of a `server.N=` line; the role is always there. */
 export function printMember(member: Member): string {
   const addresses = member.addresses

@@ -5,6 +5,8 @@
  * there, in a folder of the same name. Only an administrator removes a complete folder: it may be
  * the only copy of acknowledged writes.
  */
+
+import { isSameBytes } from '../../lib/base/bytes.ts'
 import { hex, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { type Disk, READ_CHUNK_BYTES, writeAtomically } from './disk.ts'
@@ -139,19 +141,20 @@ async function holdsAll(disk: Disk, places: readonly Place[], name: string): Pro
   for (const { under, files } of places) {
     // Two histories are most likely to differ in the newest log.
     for (const file of [...files].reverse()) {
-      if (!(await isSame(disk, file.path, `${under}/${name}/version-2/${file.name}`))) return false
+      if (!(await isSameFile(disk, file.path, `${under}/${name}/version-2/${file.name}`)))
+        return false
     }
   }
   return true
 }
 
-async function isSame(disk: Disk, one: string, other: string): Promise<boolean> {
+async function isSameFile(disk: Disk, one: string, other: string): Promise<boolean> {
   const size = await disk.size(one)
   if (size === undefined || size !== (await disk.size(other))) return false
   for (let at = 0; at < size; at += READ_CHUNK_BYTES) {
     const a = await disk.read(one, at, READ_CHUNK_BYTES)
     const b = await disk.read(other, at, READ_CHUNK_BYTES)
-    if (a.length !== b.length || a.some((byte, i) => byte !== b[i])) return false
+    if (!isSameBytes(a, b)) return false
   }
   return true
 }

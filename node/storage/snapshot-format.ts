@@ -5,6 +5,7 @@
  */
 
 import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
+import { isSameBytes } from '../../lib/base/bytes.ts'
 import { unreachable } from '../../lib/base/invariant.ts'
 import { type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { JuteError, Reader } from '../../lib/wire/reader.ts'
@@ -174,16 +175,15 @@ export async function maybeValid(disk: Disk, file: SnapshotFile): Promise<boolea
   if (size === undefined || size < PLAIN_MIN_BYTES) return false
   switch (file.method) {
     case 'plain':
-      return same(await disk.read(file.path, size - END_BYTES.length, END_BYTES.length), END_BYTES)
+      return isSameBytes(
+        await disk.read(file.path, size - END_BYTES.length, END_BYTES.length),
+        END_BYTES,
+      )
     case 'gz':
-      return same(await disk.read(file.path, 0, GZIP_MAGIC.length), GZIP_MAGIC)
+      return isSameBytes(await disk.read(file.path, 0, GZIP_MAGIC.length), GZIP_MAGIC)
     case 'snappy':
-      return same(await disk.read(file.path, 0, SNAPPY_MAGIC.length), SNAPPY_MAGIC)
+      return isSameBytes(await disk.read(file.path, 0, SNAPPY_MAGIC.length), SNAPPY_MAGIC)
     default:
       return unreachable(file.method)
   }
-}
-
-function same(bytes: Uint8Array, expected: readonly number[]): boolean {
-  return bytes.length === expected.length && expected.every((value, i) => bytes[i] === value)
 }

@@ -3,6 +3,8 @@
  * member stay unchanged until everything has arrived, so an interrupted synchronisation leaves no
  * half-applied state (ZOOKEEPER-3642, 5094).
  */
+
+import { isSameBytes } from '../../lib/base/bytes.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { Step } from './effects.ts'
@@ -101,7 +103,8 @@ export class SyncBuffer {
     let kept = 0
     for (const entry of this.#entries) {
       const own = from + kept < history.count ? history.at(from + kept) : undefined
-      if (own === undefined || own.zxid !== entry.zxid || !isSameBytes(own, entry)) break
+      if (own === undefined || own.zxid !== entry.zxid || !isSameBytes(own.bytes, entry.bytes))
+        break
       kept++
     }
     return kept
@@ -124,10 +127,4 @@ export class SyncBuffer {
     if (problem === undefined) this.commit(zxid, this.#last)
     return problem
   }
-}
-
-function isSameBytes(a: Entry, b: Entry): boolean {
-  if (a.bytes.length !== b.bytes.length) return false
-  for (let i = 0; i < a.bytes.length; i++) if (a.bytes[i] !== b.bytes[i]) return false
-  return true
 }

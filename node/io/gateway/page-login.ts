@@ -2,7 +2,7 @@
  * The dashboard's log-in. Browsers ask the user for the password (HTTP Basic). Some do not send it
  * when they open a WebSocket, so a cookie is set as well.
  */
-import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
+import { createHash, createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
@@ -10,6 +10,7 @@ import type { Log } from '../../../lib/base/ports.ts'
 import { GuessLimiter } from '../../admin/guess-limiter.ts'
 import { systemClock } from '../clock.ts'
 import { callerAddress } from '../http/admin-guard.ts'
+import { isSameSecret } from '../http/secrets.ts'
 
 export interface Refusal {
   readonly status: number
@@ -56,7 +57,7 @@ export class PageLogin {
     const name = cookieName(headers.host)
     const cookie = createHmac('sha256', expected).update('dashboard').digest('base64url')
     const cookies = (headers.cookie ?? '').split(';').map(each => each.trim())
-    if (cookies.some(each => isEqual(each, `${name}=${cookie}`))) return { headers: {} }
+    if (cookies.some(each => isSameSecret(each, `${name}=${cookie}`))) return { headers: {} }
     const given = /^basic +(\S+)$/i.exec(headers.authorization ?? '')?.[1]
     if (given === undefined) return UNKNOWN
     const address = callerAddress(request, this.#trustsForwardedFor)
@@ -67,7 +68,7 @@ export class PageLogin {
       const reason = `too many wrong passwords from ${address}; try again in ${waitS} s`
       return { refusal: { status: 429, reason }, headers: { 'Retry-After': String(waitS) } }
     }
-    if (!isEqual(Buffer.from(given, 'base64').toString(), expected)) {
+    if (!isSameSecret(Buffer.from(given, 'base64').toString(), expected)) {
       if (this.#guesses.wasWrong(address, guess, nowMs)) {
         this.#log.warn('wrong password for the dashboard', { address })
       }
@@ -104,10 +105,4 @@ export class PageLogin {
 /** Browsers share cookies between the ports of a host, such as those of two port-forwards. */
 function cookieName(host: string | undefined): string {
   return `zkcluster-${/:(\d+)$/.exec(host ?? '')?.[1] ?? 'dashboard'}`
-}
-
-/** Compares in constant time, which reveals nothing about the texts. */
-function isEqual(a: string, b: string): boolean {
-  const [x, y] = [a, b].map(text => createHash('sha256').update(text).digest())
-  return x !== undefined && y !== undefined && timingSafeEqual(x, y)
 }

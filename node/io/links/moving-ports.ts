@@ -1,6 +1,6 @@
 /** The addresses at which other members reach this one. Each is a port that may move. */
-import type { HostPort } from '../../../lib/wire/config-string.ts'
-import { isSame, type Listening, MovingPort, type MovingPortOptions } from '../net/moving-port.ts'
+import { type HostPort, isSameHostPort } from '../../../lib/wire/config-string.ts'
+import { type Listening, MovingPort, type MovingPortOptions } from '../net/moving-port.ts'
 
 export class MovingPorts {
   readonly #options: MovingPortOptions
@@ -39,11 +39,11 @@ export class MovingPorts {
   follow(addresses: readonly HostPort[]): void {
     if (this.#isStopped) return
     const added = distinct(addresses).filter(
-      address => !this.#ports.some(port => isSame(port.address, address)),
+      address => !this.#ports.some(port => isSameHostPort(port.address, address)),
     )
     const kept: MovingPort[] = []
     for (const port of this.#ports) {
-      const isWanted = addresses.some(address => isSame(port.address, address))
+      const isWanted = addresses.some(address => isSameHostPort(port.address, address))
       const next = isWanted ? undefined : added.shift()
       if (next !== undefined) port.moveTo(next)
       if (isWanted || next !== undefined) kept.push(port)
@@ -64,5 +64,7 @@ export class MovingPorts {
 }
 
 function distinct(addresses: readonly HostPort[]): HostPort[] {
-  return addresses.filter((address, i) => addresses.findIndex(a => isSame(a, address)) === i)
+  return addresses.filter(
+    (address, i) => addresses.findIndex(a => isSameHostPort(a, address)) === i,
+  )
 }

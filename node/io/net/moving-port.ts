@@ -1,6 +1,11 @@
 /** A port that follows the configuration. Connected clients stay connected. */
 import type { Log } from '../../../lib/base/ports.ts'
-import { type HostPort, type Membership, memberOf } from '../../../lib/wire/config-string.ts'
+import {
+  type HostPort,
+  isSameHostPort,
+  type Membership,
+  memberOf,
+} from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 
 /** Accepts connections at one address. */
@@ -54,14 +59,14 @@ export class MovingPort {
   moveTo(address: HostPort): void {
     const former = this.#address
     if (this.#isStopped) return
-    if (isSame(former, address)) return
+    if (isSameHostPort(former, address)) return
     if (former !== undefined) {
       const { name, log } = this.#options
       log.info('a port moves', { name, host: address.host, port: address.port })
     }
     this.#address = address
     const move = ++this.#moves
-    if (isSame(this.#bound, address)) return
+    if (isSameHostPort(this.#bound, address)) return
     // A wildcard and one of its addresses cannot be bound together.
     if (address.port === this.#bound?.port) this.#leave()
     this.#bind(move, address, true)
@@ -117,8 +122,4 @@ export class MovingPort {
 export function followOwnLine(port: MovingPort, membership: Membership, me: PeerId): void {
   const wanted = memberOf(membership, me)?.clientAddress
   if (wanted !== undefined) port.moveTo(wanted)
-}
-
-export function isSame(a: HostPort | undefined, b: HostPort): boolean {
-  return a?.host === b.host && a.port === b.port
 }

@@ -66,9 +66,9 @@ function* pathsFrom(
   signatures: { left: number },
 ): Generator<Path> {
   const last = path.at(-1)!
-  if (authorities.some(each => isSame(each, last))) yield path
+  if (authorities.some(each => isSameCertificate(each, last))) yield path
   if (path.length >= LENGTH_MAX) return
-  const isNew = (by: X509Certificate): boolean => !path.some(each => isSame(each, by))
+  const isNew = (by: X509Certificate): boolean => !path.some(each => isSameCertificate(each, by))
   for (const by of authorities) if (isNew(by) && isIssuedBy(last, by)) yield [...path, by]
   for (const by of shown) {
     if (!isNew(by) || !last.checkIssued(by)) continue
@@ -87,7 +87,7 @@ export function isIssuedBy(certificate: X509Certificate, by: X509Certificate): b
   }
 }
 
-export function isSame(a: X509Certificate, b: X509Certificate): boolean {
+export function isSameCertificate(a: X509Certificate, b: X509Certificate): boolean {
   return a.fingerprint256 === b.fingerprint256
 }
 

@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import {
-  isSame,
+  isSameCertificate,
   judgeCertificate,
   type Rejection,
   type Side,
@@ -40,7 +40,9 @@ export class PeerCertificates {
     if (socket.authorized) {
       // If OpenSSL accepts any strength, it also accepts broken signatures.
       if (strength !== AS_JAVA) return undefined
-      const own = [certificate, ...shown].filter(each => !authorities.some(ca => isSame(ca, each)))
+      const own = [certificate, ...shown].filter(
+        each => !authorities.some(ca => isSameCertificate(ca, each)),
+      )
       return weaknessOf(own, strength)
     }
     const verdict = this.#judge(certificate, shown, side)

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { pkcs12 } from 'node-forge'
 import type { StoreConfig } from '../../config/config.ts'
 import { readText } from '../disk/text-file.ts'
-import { isCurrent, isIssuedBy, isSame } from './certificate-path.ts'
+import { isCurrent, isIssuedBy, isSameCertificate } from './certificate-path.ts'
 import { reasonOf } from './reason.ts'
 
 /** A member's identity: its key, and its certificate followed by those of its authorities. */
@@ -197,7 +197,7 @@ function chainOf(own: X509Certificate, known: readonly X509Certificate[]): X509C
     const last: X509Certificate = next
     chain.push(last)
     const issuers = known.filter(
-      each => !chain.some(one => isSame(one, each)) && isIssuedBy(last, each),
+      each => !chain.some(one => isSameCertificate(one, each)) && isIssuedBy(last, each),
     )
     // A renewed authority may have the same key as the old one.
     next = issuers.find(isCurrent) ?? issuers[0]

@@ -1,4 +1,6 @@
 /** Clients that send random requests, and simple checks of the replies. */
+
+import { isSameBytes } from '../../../lib/base/bytes.ts'
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { TestRandom } from '../../../lib/base/testing/random.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
@@ -155,6 +157,6 @@ export function checkRead({ tree }: Database, { asked, err, body, zxid }: Read):
     proto.children2Response.write(writer, { names, stat })
   }
   const expected = writer.copy()
-  const isSame = body.length === expected.length && body.every((byte, i) => byte === expected[i])
+  const isSame = isSameBytes(body, expected)
   invariant(isSame, 'a read shows the state of its zxid', facts)
 }

@@ -1,4 +1,6 @@
 /** A client of a member without sockets: it sends what a test wants, and keeps what it receives. */
+
+import { isSameBytes } from '../../../lib/base/bytes.ts'
 import { failInvariant, invariant } from '../../../lib/base/invariant.ts'
 import { AnswerFrames, RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { type SessionId, sessionId, zxid } from '../../../lib/wire/ids.ts'
@@ -172,7 +174,10 @@ export class TestClient implements Transport {
       this.#queuedBytes -= taken
       left -= taken
       if (this.#takenOfFirst < first.bytes.length) continue
-      invariant(isSame(first.held, first.bytes), 'bytes that a socket holds are not used again')
+      invariant(
+        isSameBytes(first.held.subarray(0, first.bytes.length), first.bytes),
+        'bytes that a socket holds are not used again',
+      )
       this.#queued.shift()
       this.#takenOfFirst = 0
     }
@@ -267,9 +272,4 @@ function latin1(bytes: Uint8Array): string {
     text += String.fromCharCode(...bytes.subarray(at, at + 4096))
   }
   return text
-}
-
-function isSame(held: Uint8Array, bytes: Uint8Array): boolean {
-  for (let i = 0; i < bytes.length; i++) if (held[i] !== bytes[i]) return false
-  return true
 }

@@ -3,6 +3,8 @@
  * each of its writes may be lost or torn, independently of the others. Until a directory is synced,
  * the newest changes of its names may be lost: creations, renames and removals.
  */
+
+import { isSameBytes } from '../../../lib/base/bytes.ts'
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { SeededRandom } from '../world.ts'
 
@@ -99,8 +101,7 @@ export class File {
   }
 
   equals(other: File): boolean {
-    const [a, b] = [this.content, other.content]
-    return a.length === b.length && a.every((byte, i) => byte === b[i])
+    return isSameBytes(this.content, other.content)
   }
 
   copy(): File {
