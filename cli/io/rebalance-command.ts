@@ -4,8 +4,12 @@ import { parseAddresses } from '../../client/addresses.ts'
 import { askAdmin, askToShed } from '../../lib/base/io/ask.ts'
 import { type MemberClients, ROUND_PAUSE_MS } from '../../lib/base/rebalance.ts'
 import { shownName } from '../../lib/base/shown.ts'
-import type { Answer } from '../../lib/wire/admin-answers.ts'
-import { parseHostPort, printHostPort } from '../../lib/wire/config-string.ts'
+import {
+  type ConnectedObserver,
+  readObservers,
+  readZabState,
+} from '../../lib/wire/admin-answers.ts'
+import { printHostPort } from '../../lib/wire/config-string.ts'
 import { memberOf } from '../../lib/wire/live-member.ts'
 import type { Given, Result } from '../command.ts'
 import { CommandError } from '../errors.ts'
@@ -109,38 +113,31 @@ async function findAdmin(
 ): Promise<string | undefined> {
   const admins = ports.map(port => printHostPort({ host, port }))
   const answers = await Promise.all(admins.map(admin => askAdmin(admin, 'zabstate')))
-  return admins.find((_, i) => answers[i]?.['myid'] === id)
+  return admins.find((_, i) => readZabState(answers[i] ?? {}).id === id)
 }
 
 /** Observers need no server line, and by default those of the operator have none. */
-async function connectedObservers(
-  admins: Admins,
-): Promise<readonly { readonly id: number; readonly host: string }[]> {
+async function connectedObservers(admins: Admins): Promise<readonly ConnectedObserver[]> {
   const answers = await Promise.all(
     [...admins.values()].map(admin => askAdmin(admin, 'observers', ANSWER_MS)),
   )
-  return answers
-    .flatMap(answer => answer?.['observers'])
-    .flatMap(observer => {
-      const { sid: id, remote_socket_address: address } = (observer ?? {}) as Answer
-      const host = typeof address === 'string' ? parseHostPort(address)?.host : undefined
-      return typeof id === 'number' && host !== undefined ? [{ id, host }] : []
-    })
+  return answers.flatMap(answer => readObservers(answer ?? {}))
 }
 
 async function countClients(id: number, admin: string): Promise<MemberClients> {
   const [monitor, zabState] = await Promise.all(
     ['monitor', 'zabstate'].map(command => askAdmin(admin, command, ANSWER_MS)),
   )
+  const state = readZabState(zabState ?? {})
   // On a machine with several members, this may be the AdminServer of another one.
-  if (monitor === undefined || zabState === undefined || (zabState['myid'] ?? id) !== id) {
+  if (monitor === undefined || zabState === undefined || (state.id ?? id) !== id) {
     const message = `The AdminServer of member ${id} does not answer at ${shownName(admin)}`
     throw new CommandError(
       message,
       `see \`zk status\` and --admin-port, or ${OTHERS}. ${REACHABLE}`,
     )
   }
-  const known = { id, isVoter: zabState['voting'] === true, address: null, admin }
+  const known = { id, isVoter: state.isVoting, address: null, admin }
   const member = memberOf(known, { monitor, zabState }, undefined, undefined)
   const { connections, isSynced } = member
   const problem = member.split ?? member.diskTrouble

@@ -2,10 +2,22 @@
  * Reads the answers of an AdminServer, zkcluster's or Apache's. Any field may be absent: Apache and
  * earlier releases have fewer, and so has a member that does not serve.
  */
+
+import type {
+  DiskFields,
+  DisksFields,
+  ObserverFields,
+  ProblemFields,
+  ZabStateFields,
+} from './admin-fields.ts'
+import { parseHostPort } from './config-string.ts'
 import type { PeerId } from './ids.ts'
 import { type Mode, parseMode } from './srvr.ts'
 
 export type Answer = Readonly<Record<string, unknown>>
+
+/** Has the names of `Fields`, with values that are not validated yet. */
+type Raw<Fields> = { readonly [Name in keyof Fields | 'error']?: unknown }
 
 /** The answers to the commands of these names. */
 export interface AdminAnswers {
@@ -45,19 +57,19 @@ export interface ZabState {
   readonly memoryProblem: string | undefined
 }
 
-export function readZabState(answer: Answer): ZabState {
+export function readZabState(answer: Raw<ZabStateFields & ProblemFields>): ZabState {
   return {
-    id: asNumber(answer['myid']),
-    isServing: answer['zabstate'] === 'broadcast' && answer['error'] === null,
-    isVoting: answer['voting'] === true,
-    lastZxid: asText(answer['last_zxid']),
-    epoch: asNumber(answer['zab_epoch']),
-    refusal: asText(answer['refusal']),
-    decision: asText(answer['decision']),
-    split: asText(answer['split']),
-    setAside: asList(answer['set_aside'], asText),
-    diskProblem: asText(answer['disk_trouble']),
-    memoryProblem: asText(answer['memory_trouble']),
+    id: asNumber(answer.myid),
+    isServing: answer.zabstate === 'broadcast' && answer.error === null,
+    isVoting: answer.voting === true,
+    lastZxid: asText(answer.last_zxid),
+    epoch: asNumber(answer.zab_epoch),
+    refusal: asText(answer.refusal),
+    decision: asText(answer.decision),
+    split: asText(answer.split),
+    setAside: asList(answer.set_aside, asText),
+    diskProblem: asText(answer.disk_trouble),
+    memoryProblem: asText(answer.memory_trouble),
   }
 }
 
@@ -92,35 +104,50 @@ interface ListedDisk {
   readonly report: string
 }
 
-export function readDisks(answer: Answer): DisksAnswer {
+export function readDisks(answer: Raw<DisksFields>): DisksAnswer {
   return {
-    id: asNumber(answer['myid']),
-    isServing: answer['is_serving'] === true,
-    isLeader: answer['is_leader'] === true,
-    isConflict: answer['is_conflict'] === true,
-    isChosen: answer['is_chosen'] === true,
-    split: asText(answer['split']),
-    setAside: asList(answer['set_aside'], asText),
-    voters: asList(answer['voters'], asNumber),
-    epochRecovered: asNumber(answer['epoch_recovered']) ?? 0,
-    token: asText(answer['token']),
-    recoveryRefusal: asText(answer['why_no_recovery']),
-    disks: asList(answer['disks'], asDisk),
+    id: asNumber(answer.myid),
+    isServing: answer.is_serving === true,
+    isLeader: answer.is_leader === true,
+    isConflict: answer.is_conflict === true,
+    isChosen: answer.is_chosen === true,
+    split: asText(answer.split),
+    setAside: asList(answer.set_aside, asText),
+    voters: asList(answer.voters, asNumber),
+    epochRecovered: asNumber(answer.epoch_recovered) ?? 0,
+    token: asText(answer.token),
+    recoveryRefusal: asText(answer.why_no_recovery),
+    disks: asList(answer.disks, asDisk),
   }
 }
 
 function asDisk(value: unknown): ListedDisk | undefined {
-  const disk = Object(value) as Answer
-  const member = asNumber(disk['member'])
+  const disk = Object(value) as Raw<DiskFields>
+  const member = asNumber(disk.member)
   if (member === undefined) return undefined
   return {
     member,
-    znodes: asNumber(disk['znodes']) ?? 0,
-    zxid: asText(disk['zxid']),
-    lastWrite: asText(disk['last_write']),
-    ensembleId: asText(disk['ensemble_id']) ?? '',
-    report: asText(disk['report']) ?? '',
+    znodes: asNumber(disk.znodes) ?? 0,
+    zxid: asText(disk.zxid),
+    lastWrite: asText(disk.last_write),
+    ensembleId: asText(disk.ensemble_id) ?? '',
+    report: asText(disk.report) ?? '',
   }
+}
+
+export interface ConnectedObserver {
+  readonly id: PeerId
+  readonly host: string
+}
+
+/** The answer to `observers`. */
+export function readObservers(answer: Answer): readonly ConnectedObserver[] {
+  return asList(answer['observers'], value => {
+    const observer = Object(value) as Raw<ObserverFields>
+    const id = asNumber(observer.sid)
+    const host = parseHostPort(asText(observer.remote_socket_address) ?? '')?.host
+    return id === undefined || host === undefined ? undefined : { id, host }
+  })
 }
 
 /** Numbers may arrive as text, even as `NaN`. */

@@ -1,6 +1,13 @@
 /** AdminServer commands about the ensemble: leader, observers, voters, the state of Zab. */
 
 import { hostAndPort } from '../../lib/base/java-format.ts'
+import type {
+  AddressFields,
+  DisksFields,
+  ObserverFields,
+  ProblemFields,
+  ZabStateFields,
+} from '../../lib/wire/admin-fields.ts'
 import { printReport } from '../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
 import type { ObserverLink } from '../member/ports.ts'
@@ -44,7 +51,7 @@ export const QUORUM_COMMANDS: readonly Command[] = [
   command('zabstate', [], view => ({ ...zabState(view), ...problemFields(view) }), false),
 ]
 
-function observerFields({ id, traffic }: ObserverLink): JsonObject {
+function observerFields({ id, traffic }: ObserverLink): ObserverFields & JsonObject {
   return {
     remote_socket_address: hostAndPort(traffic.address, traffic.port),
     sid: id,
@@ -80,21 +87,21 @@ const PENDING_DECISION =
   'a recovery has chosen the data of this member, and takes effect when it has a quorum. `zk recover` shows the disks'
 
 /** Apache has none of these. They appear whether the member serves or not. */
-function problemFields(view: AdminView): JsonObject {
+function problemFields(view: AdminView): ProblemFields {
   const { setAside, problem } = view.disk()
   const memoryProblem = view.memory().problem
   const split = view.quorum()?.split
-  return {
-    ...(split === undefined ? {} : { split }),
-    ...(view.quorum()?.isChosen === true ? { decision: PENDING_DECISION } : {}),
-    ...(setAside.length === 0 ? {} : { set_aside: setAside }),
-    ...(problem === undefined ? {} : { disk_trouble: problem }),
-    ...(memoryProblem === undefined ? {} : { memory_trouble: memoryProblem }),
-  }
+  const fields: ProblemFields = {}
+  if (split !== undefined) fields.split = split
+  if (view.quorum()?.isChosen === true) fields.decision = PENDING_DECISION
+  if (setAside.length > 0) fields.set_aside = setAside
+  if (problem !== undefined) fields.disk_trouble = problem
+  if (memoryProblem !== undefined) fields.memory_trouble = memoryProblem
+  return fields
 }
 
 /** What `zk recover` and the operator show before a person decides. Apache has no such command. */
-function disks(view: AdminView): JsonObject {
+function disks(view: AdminView): DisksFields {
   const quorum = view.quorum()
   const all = view.disks()
   return {
@@ -126,7 +133,7 @@ export function tokenOf(view: AdminView): string {
   return stateToken(view.disks(), view.quorum()?.phase === 'broadcast')
 }
 
-function zabState(view: AdminView): JsonObject {
+function zabState(view: AdminView): ZabStateFields {
   const quorum = view.quorum()
   if (quorum === undefined || !view.isServing()) {
     const refusal = quorum?.refusal
@@ -151,7 +158,7 @@ function zabState(view: AdminView): JsonObject {
 }
 
 /** The member's own addresses. They are not probed, so all of them are reported as reachable. */
-function addressesObject(addresses: readonly HostAndPort[]): JsonObject {
+function addressesObject(addresses: readonly HostAndPort[]): AddressFields {
   const all = addresses.map(addressText)
   const ports = [...new Set(addresses.map(address => address.port))]
   const one = all[0] ?? null

@@ -1,0 +1,67 @@
+/**
+ * The fields of AdminServer answers that node/admin writes and `admin-answers.ts` reads. Both use
+ * these types, so the compiler finds a name that only one side has changed.
+ */
+import type { PeerId } from './ids.ts'
+
+/** `zabstate`. A member that does not serve omits its id and its position. */
+export type ZabStateFields = {
+  readonly voting: boolean
+  readonly zabstate: string
+  readonly myid?: PeerId
+  readonly is_leader?: boolean
+  readonly quorum_address?: AddressFields
+  readonly election_address?: AddressFields
+  readonly client_address?: string
+  readonly last_zxid?: string
+  readonly zab_epoch?: number
+  readonly zab_counter?: number
+  readonly appointed?: true
+  readonly refusal?: string
+}
+
+/** Apache's MultipleAddresses. */
+export type AddressFields = Readonly<
+  Record<string, boolean | string | null | readonly (string | number)[]>
+>
+
+/** What zkcluster adds to `zabstate` while a problem lasts. */
+export type ProblemFields = {
+  split?: string
+  decision?: string
+  set_aside?: readonly string[]
+  disk_trouble?: string
+  memory_trouble?: string
+}
+
+/** `disks`. */
+export type DisksFields = {
+  readonly myid: PeerId
+  readonly is_serving: boolean
+  readonly is_leader: boolean
+  readonly is_conflict: boolean
+  readonly refusal: string | null
+  readonly split: string | null
+  readonly is_chosen: boolean
+  readonly why_no_recovery: string | null
+  readonly token: string
+  readonly set_aside: readonly string[]
+  readonly voters: readonly PeerId[]
+  readonly epoch_recovered: number
+  readonly disks: readonly DiskFields[]
+}
+
+export type DiskFields = {
+  readonly member: PeerId
+  readonly znodes: number
+  readonly zxid: string
+  readonly last_write: string | null
+  readonly ensemble_id: string
+  readonly report: string
+}
+
+/** An entry of `observers`, without its traffic counters. */
+export type ObserverFields = {
+  readonly sid: PeerId
+  readonly remote_socket_address: string
+}
