@@ -312,10 +312,7 @@ export class MemberView implements AdminView {
         lastCxid: stats.lastCxid,
         lastZxid: stats.lastZxid as Zxid,
         lastResponseAtMs: Math.floor(stats.lastResponseAtMs),
-        lastLatencyMs: stats.lastLatencyMs,
-        minLatencyMs: stats.minLatencyMs,
-        maxLatencyMs: stats.maxLatencyMs,
-        averageLatencyMs: stats.latencyCount === 0 ? 0 : stats.latencyTotalMs / stats.latencyCount,
+        ...stats.latencies(),
         expiresAtMs: Math.round(wallMs + connection.heardAtMs + silenceMs - nowMs),
       }
     }

@@ -14,6 +14,7 @@ import type { Session } from '../sessions/tracker.ts'
 import type { Listing } from '../tree/listing.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Watches } from '../tree/watches.ts'
+import { ConnectionStats } from './connection-stats.ts'
 import { LongReplies } from './long-replies.ts'
 import type { MemoryBudget } from './memory/budget.ts'
 import type { Holder } from './memory/holdings.ts'
@@ -93,34 +94,6 @@ export interface ConnectionOwner {
   /** As FrameHandler, with the connection. */
   onFrame(connection: Connection, bytes: Uint8Array, start: number, end: number): boolean
   onBadLength(connection: Connection, length: number, bytes: Uint8Array): boolean
-}
-
-/** Counters that `cons` and the AdminServer show. */
-class ConnectionStats {
-  received = 0
-  sent = 0
-  lastOperation: number | undefined = undefined
-  lastCxid = -1
-  lastZxid = 0n
-  lastResponseAtMs = 0
-  latencyCount = 0
-  latencyTotalMs = 0
-  lastLatencyMs = 0
-  minLatencyMs = 0
-  maxLatencyMs = 0
-
-  reset(): void {
-    Object.assign(this, new ConnectionStats(), { lastZxid: -1n })
-  }
-
-  observe(latencyMs: number): void {
-    const whole = Math.max(0, Math.floor(latencyMs))
-    if (this.latencyCount === 0 || whole < this.minLatencyMs) this.minLatencyMs = whole
-    if (whole > this.maxLatencyMs) this.maxLatencyMs = whole
-    this.latencyCount++
-    this.latencyTotalMs += whole
-    this.lastLatencyMs = whole
-  }
 }
 
 /** The share of the member's time that a connection is using (`limits/shares.ts`). */

@@ -68,9 +68,9 @@ export class Limits {
   /** The write that has left `outstanding` last: the one whose reply is being written. */
   lastWrite: WriteRequest | ForwardedWrite | undefined = undefined
   /** On a learner: bytes of writes that the leader has not answered. */
-  forwardedBytes = 0
+  #forwardedBytes = 0
   /** Bytes of the large requests in flight (largeRequestThreshold). */
-  largeBytes = 0
+  #largeBytes = 0
   /** Connections wait above this number of requests; follows the configuration in force. */
   outstandingLimit: number
   /** Requests that wait to be taken, oldest first. */
@@ -124,12 +124,20 @@ export class Limits {
     this.shares = new Shares(clock, timers, onNextRound)
   }
 
+  get forwardedBytes(): number {
+    return this.#forwardedBytes
+  }
+
+  get largeBytes(): number {
+    return this.#largeBytes
+  }
+
   // ------------------------------------------------------------------------- requests in flight
 
   /** The request is in flight until `answered` is called. */
   taken(request: Waiting): void {
     this.outstanding++
-    if (request.waits === 'forwarded') this.forwardedBytes += request.sizeBytes
+    if (request.waits === 'forwarded') this.#forwardedBytes += request.sizeBytes
   }
 
   answered(request: Waiting): void {
@@ -139,7 +147,7 @@ export class Limits {
     if (request.heavy !== undefined) request.heavy.connection.weight -= request.heavy.weight
     if (request.heavy?.isInLane === true) this.lanes.leave(request.heavy.weight)
     request.heavy = undefined
-    if (request.waits === 'forwarded') this.forwardedBytes -= request.sizeBytes
+    if (request.waits === 'forwarded') this.#forwardedBytes -= request.sizeBytes
     if (request.waits === 'commit' || request.waits === 'forwarded') this.lastWrite = request
   }
 
@@ -190,7 +198,7 @@ export class Limits {
   isLaneFull(weight: number): boolean {
     if (weight <= UNWEIGHED_BYTES) return false
     if (this.lanes.isFull(weight, this.#memory.shares.laneBytes)) return true
-    return weight > LONG_WRITE_BYTES && this.forwardedBytes >= FORWARDED_FULL_BYTES
+    return weight > LONG_WRITE_BYTES && this.#forwardedBytes >= FORWARDED_FULL_BYTES
   }
 
   throttledBytes(connection: Connection): number {
@@ -248,18 +256,18 @@ export class Limits {
   /** Whether a request of this size fits beside the large ones in flight. */
   hasCapacityFor(sizeBytes: number): boolean {
     if (sizeBytes <= this.#largeAboveBytes) return true
-    return this.largeBytes + sizeBytes <= this.#largeMaxBytes
+    return this.#largeBytes + sizeBytes <= this.#largeMaxBytes
   }
 
   /** Counts a large request as in flight, until `endLarge` is called with the same object. */
   beginLarge(request: object, sizeBytes: number): void {
     if (sizeBytes <= this.#largeAboveBytes) return
     this.#large.set(request, sizeBytes)
-    this.largeBytes += sizeBytes
+    this.#largeBytes += sizeBytes
   }
 
   endLarge(request: object): void {
-    this.largeBytes -= this.#large.get(request) ?? 0
+    this.#largeBytes -= this.#large.get(request) ?? 0
     this.#large.delete(request)
   }
 

@@ -10,8 +10,8 @@ const SHOWN_MS = 10_000
 
 export class Offenders {
   /** Counted since the start. */
-  refusedWatches = 0
-  disconnections = 0
+  #refusedWatches = 0
+  #disconnections = 0
   readonly #clock: Clock
   readonly #warnings: WarningLimiter
   #latest = { text: '', atMs: Number.NEGATIVE_INFINITY }
@@ -21,6 +21,14 @@ export class Offenders {
     this.#warnings = new WarningLimiter(log, clock)
   }
 
+  get refusedWatches(): number {
+    return this.#refusedWatches
+  }
+
+  get disconnections(): number {
+    return this.#disconnections
+  }
+
   /** Which client has paid just now, and for what. */
   get latest(): string | undefined {
     const { text, atMs } = this.#latest
@@ -28,7 +36,7 @@ export class Offenders {
   }
 
   refusedWatch(holder: Holder): void {
-    this.refusedWatches++
+    this.#refusedWatches++
     this.#refused(watchesText(holder), holder.client)
   }
 
@@ -39,7 +47,7 @@ export class Offenders {
 
   /** Returns the reason, which the end of the connection logs. */
   disconnected(holding: Holding, allBytes: number, maxBytes: number): string {
-    this.disconnections++
+    this.#disconnections++
     const kinds: [number, string][] = [
       [holding.baseBytes, 'its connection'],
       [holding.watchBytes, 'watches'],
