@@ -1,10 +1,10 @@
 import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { zxid } from '../lib/wire/ids.ts'
-import { catalogOf, chainsTo, timelineIn } from './catalog.ts'
+import { type Catalog, catalogOf, chainsTo, timelineIn } from './catalog.ts'
 import { windowOf } from './choice.ts'
 import { keyOf, type Named, parseKey, timelineName } from './names.ts'
-import { entryOf, refusalText } from './ownership.ts'
+import { entryOf, placeAfter, refusalText } from './ownership.ts'
 import type { Cause, HeaderFields } from './records.ts'
 import { expiryOf, promisedMs } from './retention.ts'
 import { NEWEST, parseTarget, type Target } from './target.ts'
@@ -29,6 +29,17 @@ function described(headers: Record<string, HeaderFields>, ...objects: (Named | N
 }
 
 const catalog = (...objects: (Named | Named[])[]) => described({}, ...objects)
+
+/** The sorted keys that the archiver of `own` deletes. `damaged` is the zxid of a bad copy. */
+function expiredKeys(all: Catalog, own: string, sinceMs: number, damaged = 0n): string[] {
+  const { rounds } = expiryOf(
+    all,
+    timelineIn(all, own)!,
+    () => sinceMs,
+    each => each.zxid !== damaged,
+  )
+  return rounds.flat().sort()
+}
 
 test('names are those of the documented format, and no other name is read', () => {
   const folder = 'timelines/19700101T000000Z-0000000a'
@@ -114,16 +125,8 @@ test('retention keeps the window, a predecessor for one window, and other lines 
   const follows = {
     [B]: { cause: 'gap', began: '', generation: 1, follows: { [A]: '0x7' } },
   } as const
-  const expired = (headers: Record<string, HeaderFields>, sinceMs: number, damaged = 0n) => {
-    const all = described(headers, OLD, kept, copy(9, 6000, B))
-    const { rounds } = expiryOf(
-      all,
-      timelineIn(all, B)!,
-      () => sinceMs,
-      each => each.zxid !== damaged,
-    )
-    return rounds.flat().sort()
-  }
+  const expired = (headers: Record<string, HeaderFields>, sinceMs: number, damaged = 0n) =>
+    expiredKeys(described(headers, OLD, kept, copy(9, 6000, B)), B, sinceMs, damaged)
   const lastCopy = keyOf(kept.at(-1)!)
   deepEqual(expired(follows, 299), [])
   deepEqual(expired(follows, 499), OLD.map(keyOf).sort())
@@ -158,14 +161,10 @@ test('a refusal names a timeline that can be taken over, also if it is about an 
 
 test('a copy from a clock that was behind neither expires nor replaces the chain before it', () => {
   const all = catalog(OLD, segment(5, 6, 10), copy(6, 11), segment(6, 7, 300), copy(7, 310))
-  const expired = (sinceMs: number) =>
-    expiryOf(
-      all,
-      all.timelines[0]!,
-      () => sinceMs,
-      () => true,
-    ).rounds.flat()
-  deepEqual([expired(50).length, expired(150).length, expired(250).length], [0, 0, 4])
+  deepEqual(
+    [50, 150, 250].map(ms => expiredKeys(all, A, ms).length),
+    [0, 0, 4],
+  )
   const target: Target = { kind: 'time', timeMs: 150 }
   equal(chainsTo(windowOf(all, target), target)[0]?.copy.zxid, 1n)
 })
@@ -196,14 +195,10 @@ test('nothing expires that the store has taken within the window', () => {
     isCold: false,
   }))
   const all = catalogOf('s3://b', listed, new Map())
-  const expired = (sinceMs: number) =>
-    expiryOf(
-      all,
-      all.timelines[0]!,
-      () => sinceMs,
-      () => true,
-    ).rounds.flat().length
-  deepEqual([expired(8000), expired(9000)], [0, 3])
+  deepEqual(
+    [8000, 9000].map(ms => expiredKeys(all, A, ms).length),
+    [0, 3],
+  )
 })
 
 test('a retention that was raised after a gap or a restore also counts before it', () => {
@@ -220,4 +215,12 @@ test('a retention that was raised after a gap or a restore also counts before it
     ['later', 'next'].map(own => promisedMs(line, timelineIn(line, A)!, own)),
     [30, 7],
   )
+})
+
+test('the gap after a timeline that was deleted by hand begins where that timeline began', () => {
+  const began = '2026-03-01T12:00:00.000Z'
+  const header = { cause: 'first', began, firstZxid: '0x5', generation: 0 } as const
+  const all = described({ [A]: header }, { kind: 'owner', timeline: A })
+  const { parent } = placeAfter(all, timelineIn(all, A)!, true)
+  deepEqual(parent, { timeline: A, zxid: '0x5', time: began })
 })

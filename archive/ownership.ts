@@ -138,7 +138,9 @@ export type Placement = Omit<HeaderFields, 'began'>
 /** Of a timeline that follows `parent`. `isGap`: it holds the same history. */
 export function placeAfter({ timelines }: Catalog, parent: Timeline, isGap: boolean): Placement {
   const window = parent.windows.at(-1)
-  const time = timeText(window?.untilMs ?? parent.untilMs)
+  const untilMs = window?.untilMs ?? parent.untilMs
+  // If the parent's objects were deleted, only its record has a time, and all after it is lost.
+  const time = untilMs === 0 && parent.header ? parent.header.began : timeText(untilMs)
   return {
     cause: isGap ? 'gap' : 'other-history',
     parent: { timeline: parent.name, zxid: hex(window?.last ?? parent.end), time },
