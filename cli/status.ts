@@ -5,10 +5,16 @@ import { saysNotAllowed, saysNotServing, srvrField, srvrMode } from '../lib/wire
 import { zxidFrom } from './admin-answers.ts'
 import { tableOf } from './table.ts'
 
-/** Why a member does not serve because of its disk, from /commands/zabstate of its AdminServer. */
-export interface Refusal {
-  /** `host:port` of the AdminServer. Members on one machine have different ports. */
+/** The AdminServer that has reported a problem. */
+interface ReportSource {
+  /** `host:port`. Members on one machine have different ports. */
   readonly admin: string
+  /** The id that it states. With a wrong --admin-port, it may be that of another member. */
+  readonly id?: number | undefined
+}
+
+/** Why a member does not serve because of its disk, from /commands/zabstate of its AdminServer. */
+export interface Refusal extends ReportSource {
   readonly reason: string
 }
 
@@ -24,8 +30,7 @@ export interface Unchecked {
 }
 
 /** What a member says about its disk, also while it serves. */
-export interface DiskStatus {
-  readonly admin: string
+export interface DiskStatus extends ReportSource {
   /** Folders with data that was set aside. */
   readonly setAside: readonly string[]
   /** Why a full or hung disk hinders the member. `--json` prints this name. */
@@ -185,7 +190,7 @@ export function judge(
 /** While the network is still cut, only the roles show a split. */
 function splitOf(answers: readonly MemberAnswer[]): string | undefined {
   const said = answers.find(({ split }) => split !== undefined)?.split
-  if (said !== undefined) return `The member of the AdminServer ${said.admin} says: ${said.reason}.`
+  if (said !== undefined) return `${memberText(said)} says: ${said.reason}.`
   const alone = answers.find(answer => roleOf(answer) === 'standalone')
   const isBeside = (other: MemberAnswer): boolean =>
     roleOf(other) === 'standalone'
@@ -222,10 +227,7 @@ export function statusText(status: EnsembleStatus): string {
   const lines = tableOf([HEAD, ...rows])
   const refusals = members.flatMap(({ refusal }) => {
     if (refusal === undefined) return []
-    const { admin, reason } = refusal
-    return [
-      `The member of the AdminServer ${admin} stays out because of its disk: ${shownName(reason)}`,
-    ]
+    return [`${memberText(refusal)} stays out because of its disk: ${shownName(refusal.reason)}`]
   })
   const diskLines = members.flatMap(({ disk }) => (disk === undefined ? [] : diskText(disk)))
   const shortages = members.flatMap(({ memory }) =>
@@ -247,19 +249,23 @@ function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
   })
 }
 
-export function shortageText({ admin, server, reason }: Shortage): string {
-  const member = server === undefined ? `of the AdminServer ${admin}` : `at ${server}`
-  return `The member ${member} is short of memory: ${shownName(reason)}`
+function memberText({ admin, id }: ReportSource): string {
+  return id === undefined ? `The member of the AdminServer ${admin}` : `Member ${id}`
 }
 
-function diskText({ admin, setAside, trouble }: DiskStatus): readonly string[] {
+export function shortageText({ server, reason, ...source }: Shortage): string {
+  const member = server === undefined ? memberText(source) : `The member at ${server}`
+  return `${member} is short of memory: ${shownName(reason)}`
+}
+
+function diskText({ setAside, trouble, ...source }: DiskStatus): readonly string[] {
   const facts = [
     ...setAside.map(
       folder => `has set data aside in ${folder}; delete it when you have looked at it`,
     ),
     ...(trouble === undefined ? [] : [`has trouble with its disk: ${trouble}`]),
   ]
-  return facts.map(fact => `The member of the AdminServer ${admin} ${shownName(fact)}`)
+  return facts.map(fact => `${memberText(source)} ${shownName(fact)}`)
 }
 
 function quorumText({

@@ -10,11 +10,14 @@ async function printed(
   command: string,
   words: Readonly<Record<string, string>>,
   state?: object,
+  disks?: object,
 ): Promise<string> {
   await using client = createServer(socket =>
     socket.once('data', word => socket.end(words[String(word)] ?? '')),
   )
-  await using admin = createHttp((_, response) => response.end(JSON.stringify(state)))
+  await using admin = createHttp(({ url }, response) =>
+    response.end(JSON.stringify(url === '/commands/disks' ? disks : state)),
+  )
   const [port, adminPort] = await Promise.all(
     [client, admin].map(async server => {
       await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -38,4 +41,16 @@ void test('without an AdminServer, status asks mntr and says what it has not che
   assert.match(await printed('status', { srvr }), /^Not checked: disk and memory\. /m)
   const apache = await printed('status', { srvr: srvr.replace('zkcluster', 'abc') })
   assert.match(apache, /standalone.*\n\nQuorum/)
+})
+
+void test('a problem is shown with the id that the AdminServer states', async () => {
+  const full = { myid: 2, disk_trouble: 'it is full' }
+  assert.match(
+    await printed('status', { srvr: 'Mode: follower\n' }, full),
+    /^Member 2 has trouble/m,
+  )
+  const srvr = 'This ZooKeeper instance is not currently serving requests\n'
+  const refused = (disks?: object) => printed('status', { srvr }, { refusal: 'foreign' }, disks)
+  assert.match(await refused({ myid: 3, voters: [1, 2, 3] }), /^Member 3 stays out/m)
+  assert.match(await refused(), /^The member of the AdminServer \S+ stays out/m)
 })

@@ -2,7 +2,7 @@
 import { askWord, type TlsOptions } from '../../client/io/sockets.ts'
 import { shownBytes } from '../../lib/base/amounts.ts'
 import { ADMIN_MS, askAdmin } from '../../lib/base/io/ask.ts'
-import { readZabState } from '../../lib/wire/admin-answers.ts'
+import { readDisks, readZabState } from '../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../lib/wire/srvr.ts'
 import type { MemberAnswer } from '../status.ts'
@@ -29,19 +29,29 @@ export async function reportsOf(
     return isOurs ? await reportsOfMntr(place, admin, tls) : {}
   }
   const state = readZabState(answer)
+  const id = state.id ?? (isOut ? await idOfMember(admin) : undefined)
   const shortage = shortened(state.memoryProblem)
-  const memory = shortage === undefined ? {} : { memory: { admin, reason: shortage } }
+  const memory = shortage === undefined ? {} : { memory: { admin, id, reason: shortage } }
   if (srvr === '') return memory
   const reason = shortened(state.refusal ?? state.decision)
   const trouble = shortened(state.diskProblem)
   const { setAside } = state
   const split = shortened(state.split)
   return {
-    ...(split === undefined ? {} : { split: { admin, reason: split } }),
-    ...(isOut && reason !== undefined ? { refusal: { admin, reason } } : {}),
-    ...(setAside.length > 0 || trouble !== undefined ? { disk: { admin, setAside, trouble } } : {}),
+    ...(split === undefined ? {} : { split: { admin, id, reason: split } }),
+    ...(isOut && reason !== undefined ? { refusal: { admin, id, reason } } : {}),
+    ...(setAside.length > 0 || trouble !== undefined
+      ? { disk: { admin, id, setAside, trouble } }
+      : {}),
     ...memory,
   }
+}
+
+/** `zabstate` has no id while a member does not serve, but `disks` has. */
+async function idOfMember(admin: string): Promise<number | undefined> {
+  const { id, voters } = readDisks((await askAdmin(admin, 'disks', SERVING_MS)) ?? {})
+  // A standalone server has no voters, and no id.
+  return voters.length === 0 ? undefined : id
 }
 
 /** `mntr` shows a full tree, if the whitelist has that word. */
