@@ -36,7 +36,7 @@ interface Contents extends Described {
 }
 
 export interface Timeline extends Contents, Descent {
-  /** Of its last copy. Known only if a person may have to choose between timelines. */
+  /** The count in its last copy. Known only if a person may have to choose between timelines. */
   readonly znodes?: number | undefined
 }
 
@@ -51,7 +51,7 @@ export interface Catalog {
   readonly strays: readonly string[]
 }
 
-/** Of two clocks that differ by more, one is wrong. */
+/** If two clocks differ by more than this, one is wrong. */
 export const CLOCK_SKEW_MS = 300_000
 
 /** A full copy, and the segments that follow it. */

@@ -32,7 +32,7 @@ interface Loaded {
   readonly database: Database
   /** A fuzzy snapshot shows parts of the transactions up to this one. */
   readonly exactAt: Zxid
-  /** Of the whole tree at `exactAt`, if the snapshot states it. */
+  /** The digest of the whole tree at `exactAt`, if the snapshot states it. */
   readonly digest: bigint | undefined
 }
 

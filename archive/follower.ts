@@ -47,9 +47,9 @@ export class HistoryBreak extends Error {
 }
 
 /** The leader's tree at one transaction. Nothing changes it any more. */
-export interface Taken {
+export interface ReceivedTree {
   readonly database: Database
-  /** Of its last transaction; 0: unknown. */
+  /** The time of its last transaction; 0: unknown. */
   readonly timeMs: number
 }
 
@@ -61,7 +61,7 @@ export interface FollowerEvents {
    */
   transaction(zxid: Zxid, entry: Uint8Array): void
   /** A quorum follows the leader, so all that it has sent is committed. */
-  upToDate(tree: Taken | undefined): void
+  upToDate(tree: ReceivedTree | undefined): void
 }
 
 /** Without it, a zkcluster leader sends a whole tree to each learner that it does not know. */

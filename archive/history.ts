@@ -8,7 +8,7 @@ import type { Target } from './target.ts'
 /** The ensemble at one moment. */
 export interface State {
   readonly database: Database
-  /** Of the last transaction, or of the full copy if none followed it. 0: unknown. */
+  /** The time of the last transaction, or of the full copy if none followed it. 0: unknown. */
   readonly timeMs: number
   readonly timeline: string | undefined
   /** Only an archive knows it. */

@@ -135,7 +135,7 @@ function endsOf(ends: Iterable<readonly [string, Zxid]>): Record<string, string>
 /** The part of a header that places its timeline among the others. */
 export type Placement = Omit<HeaderFields, 'began'>
 
-/** Of a timeline that follows `parent`. `isGap`: it holds the same history. */
+/** Places a timeline that follows `parent`. `isGap`: it holds the same history. */
 export function placeAfter({ timelines }: Catalog, parent: Timeline, isGap: boolean): Placement {
   const window = parent.windows.at(-1)
   const untilMs = window?.untilMs ?? parent.untilMs
@@ -152,7 +152,7 @@ export function placeAfter({ timelines }: Catalog, parent: Timeline, isGap: bool
   }
 }
 
-/** Of a timeline that ends all lines. Only that of `own`, which its ensemble wrote, still expires. */
+/** Places a timeline that ends all lines. Only the line of `own`, its ensemble's, still expires. */
 export function placeInstead(
   catalog: Catalog,
   head: Timeline,

@@ -24,7 +24,7 @@ export interface HeaderFields {
   readonly parent?:
     | { readonly timeline: string; readonly zxid: string; readonly time: string }
     | undefined
-  /** Of its first copy. Archivers before owner records wrote none of the fields from here on. */
+  /** The zxid of its first copy. Archivers without owner records wrote no field from here on. */
   readonly firstZxid?: string | undefined
   readonly owner?: string | undefined
   /** Quorum ports, for messages. */
@@ -48,7 +48,7 @@ export interface HeaderFields {
 }
 
 export interface CopyFields {
-  /** Of the tree. */
+  /** The digest of the tree. */
   readonly digest: string
   readonly znodes: number
   /** Size and checksum of the compressed snapshot. */
@@ -58,9 +58,9 @@ export interface CopyFields {
 
 export interface SegmentFields {
   readonly transactions: number
-  /** Of the transaction log behind this record. */
+  /** The checksum of the transaction log after this record. */
   readonly sha256: string
-  /** Of the transaction `after`. Absent: the segment follows a full copy. */
+  /** The checksum of the transaction `after`. Absent: the segment follows a full copy. */
   readonly afterSha256?: string | undefined
 }
 

@@ -23,7 +23,7 @@ export function parseZxid(text: string): Zxid | undefined {
   return /^0x[0-7]?[0-9a-f]{1,15}$/i.test(text) ? zxid(BigInt(text.toLowerCase())) : undefined
 }
 
-/** A zxid, a time, or so long before `nowMs`. Throws ArchiveError. */
+/** A zxid, a time, or a duration before `nowMs`. Throws ArchiveError. */
 export function parseTarget(given: string, nowMs: number): Target {
   const text = given.trim()
   const at = parseZxid(text)

@@ -15,7 +15,7 @@ import { writeZnodes } from './transfer.ts'
 import { isThere, type Source } from './transfer-plan.ts'
 import { resolvePath } from './working-path.ts'
 
-/** Raising a sequence counter by so much takes minutes. */
+/** Raising a sequence counter by this much takes minutes. */
 export const STEPS_MAX = '10000000'
 
 async function write(job: Job, source: Source, { flags, values }: Given): Promise<Result> {

@@ -46,7 +46,7 @@ const PATH_MAX_LENGTH = 300
 /** The row that stands for a subtree so far. An ancestor may still replace it. */
 interface Candidate {
   readonly row: Row
-  /** Of the subtree for which it stands. */
+  /** The size of the whole subtree. */
   readonly size: number
   /** The size is spread over a chain of levels, of which only the top gets a row. */
   readonly isChain: boolean

@@ -189,8 +189,8 @@ export function judge(
 
 /** While the network is still cut, only the roles show a split. */
 function splitOf(answers: readonly MemberAnswer[]): string | undefined {
-  const said = answers.find(({ split }) => split !== undefined)?.split
-  if (said !== undefined) return `${memberText(said)} says: ${said.reason}.`
+  const report = answers.find(({ split }) => split !== undefined)?.split
+  if (report !== undefined) return `${memberText(report)} says: ${report.reason}.`
   const alone = answers.find(answer => roleOf(answer) === 'standalone')
   const isBeside = (other: MemberAnswer): boolean =>
     roleOf(other) === 'standalone'

@@ -40,7 +40,7 @@ export interface Plan {
   readonly states: ReadonlyMap<string, State>
   /** Missing znodes above those of the copy, highest first. */
   readonly parents: readonly string[]
-  /** Of each znode that has or had children. */
+  /** The sequence counter of each znode that has or had children. */
   readonly counters: ReadonlyMap<string, Counter>
 }
 

@@ -42,7 +42,7 @@ export interface UndoOptions {
   readonly show: (text: string) => void
 }
 
-/** Of each kind, unless it is a dry run. */
+/** The limit of listed znodes for each kind of change. A dry run lists all. */
 const LISTED_MAX = 20
 
 const TAKEN = '  (a new znode has its name: `export --at` has the earlier one)'

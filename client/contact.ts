@@ -14,7 +14,7 @@ const REPORT_SHARE = 0.3
 const PROBE_SHARE = 0.1
 /** The share of the timeout for which a guarded session waits for a silent server. */
 const SILENCE_SHARE = 0.3
-/** Of the requests within this share of the timeout, only one is remembered. */
+/** Only one request is remembered within this share of the timeout. */
 const SAMPLE_SHARE = 0.02
 
 const NEVER = Number.POSITIVE_INFINITY
@@ -29,7 +29,7 @@ interface Touch {
 export class Contact {
   /** The leader heard of the client at this time or later. */
   #confirmedMs = Number.NEGATIVE_INFINITY
-  /** Of this connection, oldest first. */
+  /** The touches of this connection, oldest first. */
   #touches: Touch[] = []
   /** The oldest request whose answer will prove more than is known. 0: none. */
   #xid = 0

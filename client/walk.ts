@@ -24,7 +24,7 @@ export interface Walker<T> {
 }
 
 const AT_ONCE = 200
-/** Of all paths that are read at the same time. */
+/** The total length of all paths that are read at the same time. */
 const BATCH_CHARACTERS = 200_000
 /** The target for the names of all open lists. */
 const NAMES_BYTES: number = 4 << 20

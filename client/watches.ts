@@ -112,7 +112,7 @@ export class Watches {
       return type !== 'created' && meets(kind, type) && (zxid === undefined || zxid > seenZxid)
     })
     if (missed === undefined) this.add(kind, path, watcher, chroot)
-    else tell(watcher, { ...missed, path: chroot.strip(path) })
+    else deliverEvent(watcher, { ...missed, path: chroot.strip(path) })
   }
 
   add(kind: WatchKind, path: string, watcher: Watcher, chroot: Chroot): void {
@@ -181,7 +181,7 @@ export class Watches {
     const cause = zxid > 0n ? zxid : undefined
     this.#expected.get(path)?.early.push({ type: name, zxid: cause })
     for (const [watcher, chroot] of met) {
-      tell(watcher, { type: name, path: chroot.strip(path), zxid: cause })
+      deliverEvent(watcher, { type: name, path: chroot.strip(path), zxid: cause })
     }
     this.#tidyAgain(path)
   }
@@ -196,7 +196,7 @@ export class Watches {
   /** The server had no such watch for a while. */
   interrupted(kind: LastingKind, path: string): void {
     for (const [watcher, chroot] of this.#tables[kind].get(path) ?? []) {
-      tell(watcher, { type: 'reconnected', path: chroot.strip(path), zxid: undefined })
+      deliverEvent(watcher, { type: 'reconnected', path: chroot.strip(path), zxid: undefined })
     }
   }
 
@@ -254,7 +254,7 @@ export class Watches {
 }
 
 /** An exception in a watcher becomes an unhandled rejection, and the other watchers still run. */
-function tell(watcher: Watcher, event: WatchEvent): void {
+function deliverEvent(watcher: Watcher, event: WatchEvent): void {
   try {
     watcher(event)
   } catch (error) {

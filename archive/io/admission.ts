@@ -2,7 +2,7 @@
 import { type Catalog, chainFrom, type Timeline, type Window } from '../catalog.ts'
 import { lineOf, RESTORED_EPOCH_MIN } from '../descent.ts'
 import { unlessDamage } from '../errors.ts'
-import type { Taken } from '../follower.ts'
+import type { ReceivedTree } from '../follower.ts'
 import { keyOf, OWNERS } from '../names.ts'
 import {
   type Claimant,
@@ -30,9 +30,9 @@ import type { TimelineWriter } from './timeline-writer.ts'
 
 /** An ensemble that needs a new timeline. */
 export interface Candidate extends Identity {
-  /** Of that timeline. */
+  /** The name of the new timeline. */
   readonly name: string
-  readonly tree: Taken
+  readonly tree: ReceivedTree
   /** The timeline whose end the leader has contradicted. */
   readonly contradicts: string | undefined
   /** The archive had no timeline of this ensemble when the archiver asked for the tree. */
@@ -61,7 +61,7 @@ interface Options extends Claimant {
 
 export const COLLISION: Refusal = { refusal: undefined, isPermanent: false }
 
-/** For one upload. */
+/** The time allowed for one upload. */
 const UPLOAD_MS = 2000
 /** With a longer interval, the clocks tell the rest of the silence. */
 const WATCHED_MAX_MS = 20_000

@@ -186,7 +186,7 @@ export class ArchiveHistory implements History {
     throw first
   }
 
-  /** Of the line that ends with the newest state. */
+  /** Reads the line of timelines that ends with the newest state. */
   async read(reader: Reader, sinceMs: number = 0): Promise<void> {
     const catalog = await readCatalog(this.#store)
     const line = lineOf(timelinesOf(catalog, this.#choice), newestOf(catalog, this.#choice))

@@ -9,7 +9,7 @@ import { type Instant, Recorder, type RecorderOptions } from './recorder.ts'
 
 export type ArchiverOptions = RecorderOptions & MaintenanceOptions
 
-/** The last segment may take so long at the end. Kubernetes waits 30 s for a pod. */
+/** The last segment may take this long at shutdown. Kubernetes waits 30 s for a pod. */
 const LAST_WRITES_MS = 20_000
 /** An election or a slow request takes less. */
 const TOLERATED_MS = 10_000
@@ -31,13 +31,13 @@ export class Archiver {
 
   /** Works until `signal`. Returns whether the store has all transactions that have arrived. */
   async run(signal: AbortSignal): Promise<boolean> {
-    let said = ''
+    let lastLogged = ''
     const alarm = setInterval(() => {
       const { reason, message } = this.status()
-      if (reason !== said && reason !== 'Starting') {
+      if (reason !== lastLogged && reason !== 'Starting') {
         this.#options.log[reason === 'Archiving' ? 'info' : 'error']('status', { reason, message })
       }
-      said = reason
+      lastLogged = reason
     }, 1000)
     // A copy or a verification in progress is abandoned: the next start repeats it.
     void this.#maintenance.run(signal)

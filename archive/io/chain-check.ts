@@ -5,7 +5,7 @@ import { dataOf, keyOf, type Named } from '../names.ts'
 import { placeOf, type Store } from '../store.ts'
 import { checkSnapshot, fetchSegment, readManifest, unpackSegment } from './objects.ts'
 
-/** Of those that no earlier test has seen. The default interval gives 12 in a minute. */
+/** A check reads at most this many new segments. The default interval gives 12 in a minute. */
 const SEGMENTS_READ_MAX = 64
 /** A larger snapshot is read only if the store has changed it. */
 const SNAPSHOT_READ_MAX_BYTES: number = 16 << 20

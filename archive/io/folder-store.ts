@@ -9,7 +9,7 @@ import { ArchiveError, damaged } from '../errors.ts'
 import { type Chunks, type Listed, placeOf, type Store } from '../store.ts'
 
 const UNFINISHED = /\.[0-9a-f]{8}\.unfinished$/
-/** No archiver still writes a file that has not changed for so long. */
+/** No archiver still writes a file that has not changed for this long. */
 const ABANDONED_MS = 3_600_000
 const STATS_AT_ONCE = 64
 const LISTINGS_MAX = 2

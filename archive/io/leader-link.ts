@@ -5,7 +5,7 @@ import type { Zxid } from '../../lib/wire/ids.ts'
 import { encodeQuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { LinkSecurity } from '../../node/io/links/link-security.ts'
 import { QuorumReceiver } from '../../node/io/links/quorum-receiver.ts'
-import { Follower, type Taken, type Tip } from '../follower.ts'
+import { Follower, type ReceivedTree, type Tip } from '../follower.ts'
 import { newDatabase } from '../replay.ts'
 
 /** How to reach an ensemble. */
@@ -19,7 +19,7 @@ export interface Ensemble {
 
 export interface LinkEvents {
   transaction(zxid: Zxid, entry: Uint8Array): void
-  upToDate(link: Link, tree: Taken | undefined): void
+  upToDate(link: Link, tree: ReceivedTree | undefined): void
   /** All that has arrived from a leader with a quorum was reported. */
   heard(link: Link): void
 }
@@ -100,7 +100,7 @@ export class Link {
 
 /** Soon after an election: Apache's leader remembers only its last 500 transactions. */
 const REDIAL_MS = 200
-/** After so many rounds only each tenth counts: a leader that refuses logs every attempt. */
+/** After this many rounds only each tenth counts: a leader that refuses logs every attempt. */
 const QUICK_ROUNDS = 50
 
 /**
@@ -152,8 +152,8 @@ export async function treeOf(
   { address, follower }: Link,
   ensemble: Ensemble,
   serverId: bigint,
-): Promise<Taken> {
-  let taken: Taken | undefined
+): Promise<ReceivedTree> {
+  let taken: ReceivedTree | undefined
   const learner = { serverId, tip: undefined }
   const second: Link = new Link(address, ensemble, learner, {
     transaction: () => {},

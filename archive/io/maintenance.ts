@@ -66,7 +66,7 @@ interface TimelineState {
 
 const POLL_MS = 250
 const REQUESTS_MAX = 100
-/** Listings of the whole archive cost about so many requests for each check. */
+/** Listings of the whole archive cost about this many requests for each check. */
 const LISTING_REQUESTS = 4
 const KEYS_PER_REQUEST = 1000
 

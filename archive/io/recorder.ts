@@ -10,7 +10,7 @@ import { printHostPort } from '../../lib/wire/config-string.ts'
 import { counterOf, hex } from '../../lib/wire/ids.ts'
 import { timelineIn } from '../catalog.ts'
 import { unlessDamage } from '../errors.ts'
-import { HistoryBreak, type Taken } from '../follower.ts'
+import { HistoryBreak, type ReceivedTree } from '../follower.ts'
 import { keyOf, OWNERS, timelineName } from '../names.ts'
 import {
   adopted,
@@ -45,7 +45,7 @@ export interface RecorderOptions extends Claimant {
   readonly ensemble: Ensemble
   /** Gets the server lines of each leader. */
   readonly onMembers: (text: string) => void
-  /** A transaction waits so long, at most, before it is sent to the store. */
+  /** A transaction waits at most this long before it is sent to the store. */
   readonly intervalMs: number
   readonly retentionMs: number
   /** Time between two checks of the store. */
@@ -74,7 +74,7 @@ export interface RecorderReport {
 
 /** What was committed just before the end may still be on its way. */
 const LAST_READS_MS = 200
-/** A refused archiver asks again after so many checks, also if no owner record has changed. */
+/** A refused archiver asks again after this many checks, also if no owner record has changed. */
 const REFUSED_CHECKS = 60
 
 export class Recorder {
@@ -93,7 +93,7 @@ export class Recorder {
   #identity: Identity | undefined = undefined
   /** The end of a timeline that the leader could not continue. */
   #broken: { readonly writer: TimelineWriter; readonly error: HistoryBreak } | undefined = undefined
-  /** Of the newest timeline, if it was admitted to follow another. */
+  /** The placement of the newest timeline, if it was admitted to follow another. */
   #succession: Placement | undefined = undefined
   #refusal: string | undefined = undefined
   #linkFailure: string | undefined = undefined
@@ -247,7 +247,7 @@ export class Recorder {
   }
 
   /** Transactions wait in the outbox until the timeline is admitted. */
-  #begin(link: Link, tree: Taken): void {
+  #begin(link: Link, tree: ReceivedTree): void {
     const identity = this.#identityOf(link)
     const writtenMs = Math.max(tree.timeMs, tree.database.lastWrite().timeMs)
     const timeMs = Math.max(Date.now(), writtenMs)
@@ -343,7 +343,7 @@ export class Recorder {
    * copy. When this resolves, the timeline in the store reaches the tree. Rejects if the leader
    * changes or the store fails meanwhile.
    */
-  async takeTree(writer: TimelineWriter): Promise<Taken> {
+  async takeTree(writer: TimelineWriter): Promise<ReceivedTree> {
     const link = this.#link
     if (link === undefined) throw new Error(this.#linkFailure)
     const until = async (isSo: () => boolean): Promise<void> => {

@@ -3,7 +3,7 @@ import { invariant } from '../../lib/base/invariant.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import type { Timeline } from '../catalog.ts'
 import { unlessDamage } from '../errors.ts'
-import type { Taken, Tip } from '../follower.ts'
+import type { ReceivedTree, Tip } from '../follower.ts'
 import { keyOf, type Mark, type Segment } from '../names.ts'
 import { encodeRecord, type HeaderFields } from '../records.ts'
 import { txnAt } from '../replay.ts'
@@ -29,7 +29,7 @@ export interface Stored {
   readonly header: HeaderFields
   readonly untilMs: number
   readonly zxid: Zxid
-  /** Of the last transaction; undefined: the timeline has none. */
+  /** The time of the last transaction; undefined: the timeline has none. */
   readonly transactionMs: number | undefined
 }
 
@@ -69,7 +69,7 @@ export class TimelineWriter {
     place: Place,
     name: string,
     ensemble: string | undefined,
-    { database, timeMs }: Taken,
+    { database, timeMs }: ReceivedTree,
     admit: (writer: TimelineWriter) => Promise<HeaderFields | undefined>,
   ): TimelineWriter {
     const zxid = database.lastZxid

@@ -37,9 +37,9 @@ export interface Deletions {
   readonly gaps: readonly Zxid[]
 }
 
-/** A recursive deletion does not pause for so long. */
+/** A recursive deletion does not pause for this long. */
 const PAUSE_MS = 10_000
-/** A person who deletes one branch after the other does not pause for so long. */
+/** A person who deletes one branch after the other does not pause for this long. */
 export const SERIES_PAUSE_MS = 600_000
 /** The consumers of a queue never stop deleting. */
 const SERIES_MAX = 10_000

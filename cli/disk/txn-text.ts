@@ -92,7 +92,7 @@ export function txnText({ zxid, time, session, ...change }: TxnJson): string {
   return `${head}  ${changeText(change)}${rest.join('')}`
 }
 
-/** Of a value, only its beginning is printed. */
+/** Longer values are truncated to this many characters. */
 const SHOWN_MAX = 60
 
 /** The beginning of a text, or the size of other data. '' if there is none. */

@@ -13,7 +13,7 @@ export interface Validity {
   readonly untilMs: number
 }
 
-/** What a member has told. Undefined: it has not. */
+/** A member's answers. Undefined: it gave none. */
 export interface Examined {
   readonly status: MemberStatus
   /** `host:port` of its AdminServer. */
@@ -50,13 +50,16 @@ const MANY_CLIENTS = 'have lowered the limit'
 
 /** `ownMaxBuffer`: the `jute.maxbuffer` that the user has set for clients. */
 export function serversOf(members: readonly Examined[], ownMaxBuffer: number | undefined): Servers {
-  const told = members.flatMap(({ properties }) => (properties === undefined ? [] : [properties]))
-  const buffers = told.map(each => Number(each['jute.maxbuffer']) || DEFAULT_MAX_BUFFER)
+  const reported = members.flatMap(({ properties }) =>
+    properties === undefined ? [] : [properties],
+  )
+  const buffers = reported.map(each => Number(each['jute.maxbuffer']) || DEFAULT_MAX_BUFFER)
   const isOn = (each: Answer): boolean => /^true$/i.test(String(each['zookeeper.enforceQuota']))
   return {
-    maxBufferBytes: ownMaxBuffer ?? (told.length === 0 ? DEFAULT_MAX_BUFFER : Math.min(...buffers)),
+    maxBufferBytes:
+      ownMaxBuffer ?? (reported.length === 0 ? DEFAULT_MAX_BUFFER : Math.min(...buffers)),
     // Any voter may become the leader, which decides.
-    enforcesQuota: told.length === 0 ? undefined : told.every(isOn),
+    enforcesQuota: reported.length === 0 ? undefined : reported.every(isOn),
     areOurs: members.every(({ outlook }) => outlook !== undefined),
   }
 }
@@ -156,12 +159,12 @@ export function checkMembers(members: readonly Examined[], nowMs: number): Repor
   const findings = members.flatMap(member => {
     const name = nameOf(member.status)
     const { outlook = {} } = member
-    const told = {
+    const reported = {
       fromMs: Number(outlook['certificate_not_before']),
       untilMs: Number(outlook['certificate_not_after']),
     }
     // The member knows all of its certificates, also those for other members.
-    const certificate = told.untilMs > 0 ? told : member.certificate
+    const certificate = reported.untilMs > 0 ? reported : member.certificate
     return [
       checkMemory(member, name),
       checkWatchMemory(member, name),

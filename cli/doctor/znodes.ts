@@ -30,7 +30,7 @@ const QUOTA_NEAR = 0.9
 /** A counter that ends within this time is named earlier, unless it has hardly begun. */
 const SOON_MS: number = 90 * DAY_MS
 const BEGUN = 0.1
-/** Of each check, only the worst znodes are named. */
+/** Each check names only its worst znodes. */
 const NAMED_MAX = 5
 
 export class ZnodeChecks {

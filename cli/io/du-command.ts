@@ -30,7 +30,7 @@ export async function du(
   return { text: usageText(usage, by), json: usage, exitCode: isWhole ? 0 : 1 }
 }
 
-/** Of a damaged snapshot, the readable part counts. */
+/** If the snapshot is damaged, its readable part is counted. */
 async function surveySnapshot(
   fileOrFolder: string,
   top: string,

@@ -10,7 +10,7 @@ import { type HostPort, isSameHostPort, printHostPort } from '../../lib/wire/con
 import type { Settings } from './settings.ts'
 
 /** A member, and where its clients connect. */
-export interface Asked {
+export interface MemberAddress {
   readonly id: number | undefined
   readonly place: HostPort
   readonly isVoter: boolean
@@ -28,17 +28,17 @@ const ID_MASK = 0xff
 interface Candidate {
   readonly place: HostPort
   readonly isServing: boolean
-  /** Of the member that answers there. */
+  /** The id of the member that answers there. */
   readonly id?: number | undefined
 }
 
 /** Tries the guessed addresses, those of `settings`, and those that the AdminServers report. */
 export async function locate(
-  members: readonly Asked[],
+  members: readonly MemberAddress[],
   settings: Settings,
   adminPortOf: (index: number) => number,
-): Promise<readonly Asked[]> {
-  const isShared = ({ place }: Asked): boolean =>
+): Promise<readonly MemberAddress[]> {
+  const isShared = ({ place }: MemberAddress): boolean =>
     members.filter(other => isSameHostPort(other.place, place)).length > 1
   const doubtful = members.filter(
     each =>
@@ -61,7 +61,7 @@ export async function locate(
     place => !members.some(member => isSameHostPort(member.place, place)),
   )
   const candidates = [...guessed, ...(await identifyAll(further, settings))]
-  const located = members.map((member): Asked => {
+  const located = members.map((member): MemberAddress => {
     if (!misplaced.includes(member)) return member
     const place = candidates.find(each => isOf(each, member))?.place
     return place === undefined ? { ...member, isUnlocated: true } : { ...member, place }
@@ -78,11 +78,14 @@ export async function locate(
   )
 }
 
-function isOf(candidate: Candidate, { id = 0 }: Asked): boolean {
+function isOf(candidate: Candidate, { id = 0 }: MemberAddress): boolean {
   return candidate.id === (id & ID_MASK)
 }
 
-async function reportedPlace({ id, place: { host } }: Asked, port: number): Promise<HostPort[]> {
+async function reportedPlace(
+  { id, place: { host } }: MemberAddress,
+  port: number,
+): Promise<HostPort[]> {
   const answer = await askAdmin(printHostPort({ host, port }), 'configuration', ADMIN_MS)
   const { server_id: serverId, client_port: clientPort } = answer ?? {}
   return serverId === id && Number(clientPort) > 0 ? [{ host, port: Number(clientPort) }] : []

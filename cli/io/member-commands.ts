@@ -29,27 +29,27 @@ function healthResult(reason: string | undefined, members: number): Result {
   return { text, json: { isHealthy, reason }, exitCode: isHealthy ? 0 : 1 }
 }
 
-export async function passLead(
+export async function handOverCommand(
   { words: [admins], values }: Given,
   { settings }: ToolWorld,
   adminPorts: readonly number[] | undefined,
 ): Promise<Result> {
   const to = values.get('to')
   if (to !== undefined) integerOf('--to', to, 0)
-  const said: string[] = []
+  const lines: string[] = []
   const exitCode = await handOver({
     admins: admins?.split(',') ?? adminsOf(await findEnsemble(settings, undefined), adminPorts),
     to,
     auth: adminAuth(settings),
-    say: line => void said.push(line),
+    print: line => void lines.push(line),
   })
   const isGuessed = admins === undefined && adminPorts === undefined
-  if (isGuessed && said[0]?.startsWith('no AdminServer answers') === true) {
-    said.push('if they have other ports: --admin-port port,port in the order of the members')
+  if (isGuessed && lines[0]?.startsWith('no AdminServer answers') === true) {
+    lines.push('if they have other ports: --admin-port port,port in the order of the members')
   }
   return {
-    text: said.join('\n'),
-    json: { isDone: exitCode === 0, message: said.join('\n') },
+    text: lines.join('\n'),
+    json: { isDone: exitCode === 0, message: lines.join('\n') },
     exitCode,
   }
 }

@@ -31,7 +31,7 @@ import {
   type MemberStatus,
   UNLOCATED,
 } from '../status.ts'
-import { type Asked, locate } from './locate.ts'
+import { locate, type MemberAddress } from './locate.ts'
 import { reportsOf } from './member-reports.ts'
 import type { Settings } from './settings.ts'
 
@@ -39,7 +39,7 @@ const CONNECT_MS = 3000
 const ADMIN_PORT = 8080
 
 export interface Ensemble {
-  readonly members: readonly Asked[]
+  readonly members: readonly MemberAddress[]
   readonly hasGroups: boolean
   readonly adminPort: number
 }
@@ -87,7 +87,7 @@ async function statusByFile(
   adminPorts: readonly number[] = [ensemble.adminPort],
 ): Promise<EnsembleStatus> {
   const [{ hasGroups }, { options }] = [ensemble, settings]
-  const members = await locateFiled(ensemble.members, settings, adminPorts)
+  const members = await locateConfigured(ensemble.members, settings, adminPorts)
   const tls = tlsOf(options)
   const answers = await askAll(members, tls, adminPorts)
   const filed = judge(answers, { hasGroups })
@@ -101,7 +101,9 @@ async function statusByFile(
   const present = membersOf(stated, ensemble.members[0]?.place.port)
   const added = present.filter(({ id }) => !members.some(member => member.id === id))
   const all =
-    added.length === 0 ? members : await locateFiled([...members, ...added], settings, adminPorts)
+    added.length === 0
+      ? members
+      : await locateConfigured([...members, ...added], settings, adminPorts)
   const ports = added.map((_, i) => portFor(adminPorts, members.length + i))
   return judge([...answers, ...(await askAll(all.slice(members.length), tls, ports))], {
     hasGroups: stated.groups.length > 0,
@@ -110,11 +112,11 @@ async function statusByFile(
 }
 
 /** The default of -server may belong to another ensemble than the file. */
-export async function locateFiled(
-  members: readonly Asked[],
+export async function locateConfigured(
+  members: readonly MemberAddress[],
   settings: Settings,
   adminPorts: readonly number[],
-): Promise<readonly Asked[]> {
+): Promise<readonly MemberAddress[]> {
   const filed = members.map(({ place }) => printHostPort(place)).join()
   const server = settings.isNamed === true ? settings.server : filed
   return await locate(members, { ...settings, server }, i => portFor(adminPorts, i))
@@ -125,7 +127,7 @@ function isStandalone(srvr: string): boolean {
   return srvrMode(srvr) === 'standalone'
 }
 
-function namedIn(server: string): readonly Asked[] {
+function namedIn(server: string): readonly MemberAddress[] {
   return parseAddresses(server).servers.map(place => ({ id: undefined, place, isVoter: true }))
 }
 
@@ -205,7 +207,7 @@ export function withOwnHost(membership: Membership, host: string): Membership {
 function membersOf(
   { members }: Pick<Membership, 'members'>,
   port: number | undefined,
-): readonly Asked[] {
+): readonly MemberAddress[] {
   return members.map(({ id, addresses, clientAddress, role }) => {
     const host = addresses[0]?.host ?? ''
     const place = clientAddress ?? { host, port: port ?? 0 }
@@ -264,7 +266,7 @@ export function portFor(ports: readonly number[], index: number): number {
 }
 
 async function askAll(
-  members: readonly Asked[],
+  members: readonly MemberAddress[],
   tls: TlsOptions | undefined,
   adminPorts: readonly number[],
 ): Promise<readonly MemberAnswer[]> {

@@ -33,7 +33,7 @@ import {
 } from '../disk/sides.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
-import type { Asked } from './locate.ts'
+import type { MemberAddress } from './locate.ts'
 import { adminAuth, adminsOf } from './member-commands.ts'
 import { askSrvr, findEnsemble, tlsOf } from './members.ts'
 import type { ToolWorld } from './tool.ts'
@@ -44,7 +44,7 @@ const RECOVER_MS = 30_000
 /** Time for an election and for the snapshots of the other voters. */
 const SERVE_MS = 30_000
 /** A leader that has lost its followers serves until syncLimit, which is usually 10 s. */
-const GIVE_WAY_MS = 15_000
+const STEP_DOWN_MS = 15_000
 const POLL_MS = 200
 const RERUN_ADVICE = 'run `zk recover` to see the present state'
 
@@ -149,7 +149,7 @@ async function awaitLosers(
   before: View,
   readView: () => Promise<View>,
 ): Promise<Remainder | undefined> {
-  const endMs = performance.now() + GIVE_WAY_MS
+  const endMs = performance.now() + STEP_DOWN_MS
   for (;;) {
     const left = remainderOf(chosen, before, await readView())
     if (left === undefined || performance.now() >= endMs) return left
@@ -165,15 +165,15 @@ function isList(where: string | undefined): boolean {
 /** `members`: undefined if only the AdminServers are known. */
 async function viewOf(
   admins: readonly string[],
-  members: readonly Asked[] | undefined,
+  members: readonly MemberAddress[] | undefined,
   world: ToolWorld,
 ): Promise<View> {
   const urls = admins.map(admin => (admin.includes('://') ? admin : `http://${admin}`))
-  const [told, running] = await Promise.all([
+  const [reported, running] = await Promise.all([
     Promise.all(urls.map(ask)),
     Promise.all(members?.map(member => askClientPort(member, world)) ?? urls.map(askMode)),
   ])
-  const answers = told.filter(answer => answer !== undefined)
+  const answers = reported.filter(answer => answer !== undefined)
   const servers = running
     .filter(server => server !== undefined)
     .filter(
@@ -187,7 +187,7 @@ async function viewOf(
 }
 
 async function askClientPort(
-  { id, place }: Asked,
+  { id, place }: MemberAddress,
   { settings }: ToolWorld,
 ): Promise<Server | undefined> {
   const { text } = await askSrvr(place, tlsOf(settings.options))

@@ -133,8 +133,8 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     options: { to: valued('id', 'the voter that becomes the leader'), 'admin-port': ADMIN_PORTS },
     words: [0, 1],
     run: async (given, world) => {
-      const { passLead } = await import('./member-commands.ts')
-      return await passLead(given, world, adminPortsOf(given))
+      const { handOverCommand } = await import('./member-commands.ts')
+      return await handOverCommand(given, world, adminPortsOf(given))
     },
   },
   rebalance: {

@@ -8,8 +8,15 @@ import { type Figure, type Top, topOf } from '../../lib/wire/top.ts'
 import { UNLOCATED } from '../status.ts'
 import { isMeasured, loadsOf, loadsOfMembers, type MemberLoad, type Sample } from '../top.ts'
 import { LiveFeed } from './live-feed.ts'
-import { type Asked, locate } from './locate.ts'
-import { askSrvr, type Ensemble, findEnsemble, locateFiled, portFor, tlsOf } from './members.ts'
+import { locate, type MemberAddress } from './locate.ts'
+import {
+  askSrvr,
+  type Ensemble,
+  findEnsemble,
+  locateConfigured,
+  portFor,
+  tlsOf,
+} from './members.ts'
 import type { Settings } from './settings.ts'
 
 export interface TopSource {
@@ -36,7 +43,7 @@ export async function serverSource(
     const members =
       zooCfg === undefined
         ? locate(found.members, settings, i => portFor(ports, i))
-        : locateFiled(found.members, settings, ports)
+        : locateConfigured(found.members, settings, ports)
     return { ...found, members: await members }
   }
   let ensemble = await find(settings)
@@ -61,8 +68,8 @@ export async function serverSource(
       return loadsOfMembers(members, server)
     },
     ranking: async (by, count) => {
-      const told = live() === undefined ? undefined : await feed?.top(by, count)
-      if (told !== undefined) return told
+      const reported = live() === undefined ? undefined : await feed?.top(by, count)
+      if (reported !== undefined) return reported
       const answers = ensemble.members.map(async ({ id = 0, place: { host } }, i) => {
         return [id, await askAdmin(printHostPort({ host, port: portOf(i) }), 'top')] as const
       })
@@ -93,7 +100,7 @@ function sampled(sample: () => Promise<readonly Sample[]>): TopSource['loads'] {
 }
 
 async function queryMember(
-  { id, place, isUnlocated }: Asked,
+  { id, place, isUnlocated }: MemberAddress,
   adminPort: number,
   tls: Parameters<typeof askSrvr>[1],
 ): Promise<Sample> {

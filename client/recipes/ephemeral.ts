@@ -50,11 +50,11 @@ export class Ephemeral {
     this.path = path
     this.#data = data
     this.#options = options
-    let tell = (): void => {}
+    let onCreated = (): void => {}
     const first = new Promise<void>(resolve => {
-      tell = resolve
+      onCreated = resolve
     })
-    this.ended = this.#stay(tell).catch((error: unknown) => {
+    this.ended = this.#stay(onCreated).catch((error: unknown) => {
       // The znode is deleted before the client reports that it is closed.
       if (!hasCode(error, 'closing', 'sessionExpired')) throw error
     })

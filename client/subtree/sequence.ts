@@ -35,12 +35,12 @@ export async function raiseSequence(
   const child = childOf(path, `zk-${zk.uuid().slice(0, 8)}`)
   const step = [op.create(child), op.delete(child)]
   const stepBytes = 6 * (zk.chroot + child).length + 80
-  const most = Math.min(STEPS_AT_ONCE, Math.ceil(REQUEST_BYTES / stepBytes))
+  const maxSteps = Math.min(STEPS_AT_ONCE, Math.ceil(REQUEST_BYTES / stepBytes))
   for (;;) {
     const stat = await zk.exists(path)
     const rest = stat === undefined ? 0 : wanted - sequenceOf(stat)
     if (rest <= 0) return
     onRest(rest)
-    await zk.multi(Array.from({ length: Math.min(rest, most) }, () => step).flat())
+    await zk.multi(Array.from({ length: Math.min(rest, maxSteps) }, () => step).flat())
   }
 }

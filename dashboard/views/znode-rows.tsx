@@ -10,7 +10,7 @@ import { folderOf, lineOf, type Row, rowsOf, type Slice, visibleRows } from '../
 /** The height of a line in style.css. */
 const ROW_PX = 32
 /** Stats are read this long after the last scrolling. */
-const REST_MS = 80
+const DEBOUNCE_MS = 80
 const REFRESH_MS = 5000
 
 interface RowsProps {
@@ -40,7 +40,7 @@ export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.
   useEffect(() => {
     const paths = visiblePaths.split('\n')
     const show = (): void => void (visiblePaths !== '' && tree.show(paths))
-    const soon = setTimeout(show, REST_MS)
+    const soon = setTimeout(show, DEBOUNCE_MS)
     const timer = setInterval(show, REFRESH_MS)
     return () => {
       clearTimeout(soon)

@@ -13,7 +13,7 @@ export interface MemberClients {
 export interface Shed {
   readonly id: number
   readonly percentage: number
-  /** About so many connections end. */
+  /** About this many connections end. */
   readonly connections: number
 }
 
@@ -68,7 +68,7 @@ export interface Spread {
   readonly mean: number
   /** A member with more connections sheds some. */
   readonly limit: number
-  /** So many clients must move until no member is above the mean. */
+  /** This many clients must move until no member is above the mean. */
   readonly surplus: number
 }
 

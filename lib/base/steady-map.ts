@@ -1,6 +1,6 @@
 import { Ring } from './ring.ts'
 
-/** So many deleted keys keep their place. */
+/** This many deleted keys keep their place. */
 const TOMBSTONES_MAX = 128
 
 interface Slot<V> {

@@ -32,9 +32,9 @@ export interface Recovery {
 export interface RecoveryScope {
   /** If the chosen member was cut off: the newest zxid of the disks that it knew. Otherwise -1. */
   readonly cutOffAt: Zxid
-  /** So many transactions after the recovery end the former sessions. 0: the sessions go on. */
+  /** This many transactions after the recovery end the former sessions. 0: the sessions go on. */
   readonly closings: number
-  /** The chosen member had heard the first so many of `replaced`. It has inherited the others. */
+  /** The chosen member heard this many leading entries of `replaced`, and inherited the rest. */
   readonly heard?: number
 }
 

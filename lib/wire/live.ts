@@ -53,7 +53,7 @@ export interface Member {
   /** `p99` may cover all the time since the start. `recent` is the mean since the last report. */
   readonly fsyncMs: { readonly p99: number | null; readonly recent?: number }
   readonly eventLoopMs: { readonly p99: number | null }
-  /** Of the volumes for data and logs, the one with less free space. */
+  /** The data or the log volume, whichever has less free space. */
   readonly disk: { readonly freeBytes: number | null; readonly sizeBytes: number | null }
   readonly uptimeMs: number | null
 }

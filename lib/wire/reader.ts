@@ -34,7 +34,7 @@ export function longAsNumberAt(bytes: Uint8Array, at: number): number {
  */
 export class Reader {
   bytes: Uint8Array = EMPTY
-  /** Of `bytes`. */
+  /** A view of `bytes`. */
   view: DataView = NO_VIEW
   position: number
   end: number

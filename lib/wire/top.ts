@@ -80,7 +80,7 @@ export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
   }
 }
 
-/** So many siblings with a like load share a row. Few are enough if that load is light. */
+/** This many siblings with a similar load share a row. Few are enough if that load is light. */
 const MANY_SIBLINGS = 8
 const FEW_SIBLINGS = 3
 const LIGHT: Rates = { requests: 20, writes: 20, bytes: 20_000, watches: 20, events: 20 }

@@ -57,7 +57,7 @@ export interface AdminView {
   configuration(): ConfigurationView
   /** Sizes of all files in the data and log directories. */
   directorySizes(): DirectorySizes
-  /** Of the volumes with these directories, the one with less free space. */
+  /** The data or the log volume, whichever has less free space. */
   volume(): VolumeSpace | undefined
   disk(): DiskView
   memory(): MemoryView
@@ -120,7 +120,7 @@ export interface OutlookView {
   readonly diskGrowth: readonly Growth[]
   /** With less free space, writes are refused. */
   readonly diskReserveBytes: number
-  /** Of the clients of this member. */
+  /** Only clients of this member are compared. */
   readonly mostWatches: SessionCount | undefined
   readonly mostEphemerals: SessionCount | undefined
 }

@@ -71,10 +71,10 @@ export function parseNetwork(text: string): Network | undefined {
   const slash = text.indexOf('/')
   const address = parseAddress(slash < 0 ? text : text.slice(0, slash))
   if (address === undefined) return undefined
-  const most = address.length * 8
-  if (slash < 0) return { address, bits: most }
+  const maxBits = address.length * 8
+  if (slash < 0) return { address, bits: maxBits }
   const bitsText = text.slice(slash + 1)
-  if (!/^\d{1,3}$/.test(bitsText) || Number(bitsText) > most) return undefined
+  if (!/^\d{1,3}$/.test(bitsText) || Number(bitsText) > maxBits) return undefined
   return { address, bits: Number(bitsText) }
 }
 

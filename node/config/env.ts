@@ -88,7 +88,7 @@ export function checkStart(
   checkKnownPlaces(config, environment, list, findings)
   findings.throwIfAny()
   warnOfAnonymous(config, variables, findings)
-  return { ...config, warnings: [...config.warnings, ...findings.told] }
+  return { ...config, warnings: [...config.warnings, ...findings.listed] }
 }
 
 /**

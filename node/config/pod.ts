@@ -84,7 +84,7 @@ export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
 }
 
 /** What a member keeps of its disk. */
-interface Kept {
+interface KeptState {
   readonly hasData: boolean
   readonly wipe?: { readonly version: string }
   /** Absent: it starts with the operator's list of members. */
@@ -92,7 +92,11 @@ interface Kept {
   readonly copy?: { readonly epoch: number | undefined; readonly hasVersion: boolean }
 }
 
-function start(world: PodWorld, id: number, { hasData, wipe, savedCfg, copy }: Kept): PodStart {
+function start(
+  world: PodWorld,
+  id: number,
+  { hasData, wipe, savedCfg, copy }: KeptState,
+): PodStart {
   const isListed = listsVoter(world.members, id)
   const isEmptyVoter = !hasData && isListed && world.isVoter
   if (isEmptyVoter && !isFirstStart(world) && !world.isEphemeral) {

@@ -17,13 +17,13 @@ export class ConfigError extends Error {
 const SHOWN_VALUE_MAX = 200
 
 /** Most sentences that are shown, and their length. A file with more is no configuration. */
-const TOLD_MAX = 200
+const LISTED_MAX = 200
 const SENTENCE_MAX = 1000
 
 function cut(sentences: readonly string[]): readonly string[] {
-  const told = sentences.slice(0, TOLD_MAX).map(each => cutText(each, SENTENCE_MAX))
-  const more = sentences.length - told.length
-  return more === 0 ? told : [...told, `... and ${more} more`]
+  const listed = sentences.slice(0, LISTED_MAX).map(each => cutText(each, SENTENCE_MAX))
+  const more = sentences.length - listed.length
+  return more === 0 ? listed : [...listed, `... and ${more} more`]
 }
 
 function cutText(text: string, length: number): string {
@@ -44,7 +44,7 @@ export class Findings {
   }
 
   /** The warnings to show: each once, up to a limit. */
-  get told(): readonly string[] {
+  get listed(): readonly string[] {
     return cut([...new Set(this.warnings)])
   }
 

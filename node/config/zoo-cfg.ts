@@ -90,7 +90,7 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
   const config = withoutUnusableTls(asked, findings)
   validate({ config, ensemble, read, given, findings })
   findings.throwIfAny()
-  return { ...config, warnings: findings.told }
+  return { ...config, warnings: findings.listed }
 }
 
 /**

@@ -61,7 +61,7 @@ if (values.health) {
     admins: values['hand-over'].split(','),
     to: values.to,
     auth: process.env['ZK_ADMIN_AUTH'] ?? DEFAULT_AUTH,
-    say: line => void process.stdout.write(`${line}\n`),
+    print: line => void process.stdout.write(`${line}\n`),
   })
 } else if (values.laptop && !(values.voters === '1' && Number(values.observers ?? 0) === 0)) {
   const { runLaptop } = await import('./dev/laptop.ts')

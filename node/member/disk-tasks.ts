@@ -142,7 +142,7 @@ export class DiskTasks {
     })
   }
 
-  /** Of the entries that wait behind other tasks, such as the installation of a snapshot. */
+  /** The size of the entries that wait for other tasks, such as the installation of a snapshot. */
   get waitingBytes(): number {
     return this.#waitingBytes
   }
@@ -201,7 +201,7 @@ export class DiskTasks {
    * Gives up the tree, because `incoming` needs its memory. If that snapshot is not installed, the
    * end of the role reads the tree from disk again.
    */
-  makeWayFor(incoming: Database): void {
+  releaseTreeFor(incoming: Database): void {
     this.staged = incoming
     this.#enqueue(async () => {
       await this.#endSnapshots()

@@ -224,8 +224,8 @@ export class Housekeeping {
       if (this.#handOverAtMs !== Number.NEGATIVE_INFINITY) this.#handOverWaitMs *= 2
       this.#handOverAtMs = nowMs
     }
-    const isOnItsWay = this.#lead.sinceMs() <= this.#handOverAtMs
-    if (isOnItsWay && nowMs - this.#handOverAtMs < HAND_OVER_GRACE_MS) return
+    const isInProgress = this.#lead.sinceMs() <= this.#handOverAtMs
+    if (isInProgress && nowMs - this.#handOverAtMs < HAND_OVER_GRACE_MS) return
     limits.writesRefusedUntilMs = Number.POSITIVE_INFINITY
   }
 

@@ -82,18 +82,18 @@ export class NetworkInputs implements NetworkEvents {
   }
 
   onProgress(link: LinkId, incoming?: Database): void {
-    if (incoming !== undefined && this.#comparison === undefined) this.#makeWayFor(incoming)
+    if (incoming !== undefined && this.#comparison === undefined) this.#releaseTreeFor(incoming)
     this.#parts.pipeline.limits.pace.renew()
     this.#parts.input({ on: 'progress', link })
   }
 
   /** A member has memory for one large tree. */
-  #makeWayFor(incoming: Database): void {
+  #releaseTreeFor(incoming: Database): void {
     const disk = this.#parts.disk
     if (!disk.isLarge(incoming) || !disk.isLarge(this.#parts.pipeline.database)) return
     if (this.#parts.peer.describe().phase !== 'promised') return
     this.#comparison = this.#compareWith(incoming)
-    disk.makeWayFor(incoming)
+    disk.releaseTreeFor(incoming)
   }
 
   #compareWith(incoming: Database): Comparison {

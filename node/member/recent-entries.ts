@@ -12,20 +12,20 @@ type RecentHistory = NonNullable<DurableState['recent']>
 
 /** The newest entries that recovery has replayed. */
 export class RecentEntries {
-  readonly #most: RecentLimits
+  readonly #limits: RecentLimits
   #entries: Entry[] = []
   #bytes = 0
   #before: Zxid = NO_ZXID
 
-  constructor(most: RecentLimits) {
-    this.#most = most
+  constructor(limits: RecentLimits) {
+    this.#limits = limits
   }
 
   add(zxid: Zxid, bytes: Uint8Array): void {
     this.#entries.push({ zxid, bytes })
     this.#bytes += bytes.length
-    if (this.#entries.length >= this.#most.count * 2) this.#drop(this.#most.count)
-    while (this.#bytes > this.#most.bytes) this.#drop(1)
+    if (this.#entries.length >= this.#limits.count * 2) this.#drop(this.#limits.count)
+    while (this.#bytes > this.#limits.bytes) this.#drop(1)
   }
 
   #drop(count: number): void {

@@ -31,7 +31,7 @@ export class SharedResources implements SnapshotTurn {
   /** The notes of the newest ping on each link. */
   readonly #heard = new Map<LinkId, PingNotes>()
   /** The limits that each learner was told last. */
-  readonly #told = new Map<LinkId, TreeLimits>()
+  readonly #sentLimits = new Map<LinkId, TreeLimits>()
   /** Leader: the tickets of those who write or wait, oldest first. */
   readonly #tickets = new Map<LinkId, number>()
   /** This member's ticket; 0: it neither writes a large snapshot nor waits for its turn. */
@@ -49,7 +49,7 @@ export class SharedResources implements SnapshotTurn {
   became(role: PeerDescription['role']): void {
     this.#role = role
     this.#heard.clear()
-    this.#told.clear()
+    this.#sentLimits.clear()
     this.#tickets.clear()
     this.#ticket = 0
     this.#isGranted = false
@@ -74,7 +74,7 @@ export class SharedResources implements SnapshotTurn {
 
   onLinkClosed(link: LinkId): void {
     this.#heard.delete(link)
-    this.#told.delete(link)
+    this.#sentLimits.delete(link)
     this.#queue(link, 0)
   }
 
@@ -108,8 +108,8 @@ export class SharedResources implements SnapshotTurn {
     const { all } = limits
     const { bytesPerSecond } = this.#options.pace()
     // A learner that is still being synchronised answers no ping, and so reads none.
-    const isKnown = this.#told.get(link) === all
-    if (this.#heard.has(link)) this.#told.set(link, all)
+    const isKnown = this.#sentLimits.get(link) === all
+    if (this.#heard.has(link)) this.#sentLimits.set(link, all)
     return {
       ...(isKnown ? {} : { 'tree-rooms': [...all].flat() }),
       ...(bytesPerSecond === 0 ? {} : { 'write-rate': bytesPerSecond }),
@@ -160,7 +160,7 @@ export class SharedResources implements SnapshotTurn {
     if (this.#hasTurn(OWN)) this.#grant()
   }
 
-  /** So many voters may write that the others are a majority. */
+  /** How many voters may write a snapshot while the others remain a majority. */
   #hasTurn(link: LinkId): boolean {
     if (!this.#tickets.has(link)) return false
     const voters = votersOf(this.#options.describe().committedConfig).length

@@ -38,7 +38,7 @@ export class SpaceWatch {
   readonly #waiting: ((hasSpace: boolean) => void)[] = []
   /** Size of the volume that holds the log. */
   sizeBytes: number = Number.POSITIVE_INFINITY
-  /** Of the volumes with logs and with snapshots, the one with less free space. */
+  /** The data or the log volume, whichever has less free space. */
   scarcest: VolumeSpace | undefined = undefined
 
   constructor(options: SpaceWatchOptions) {

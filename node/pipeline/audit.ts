@@ -10,7 +10,7 @@ import type { Pipeline } from './pipeline.ts'
 import { REQUEST_HEADER_BYTES } from './replies.ts'
 
 /** The request behind a transaction. */
-export interface Asked {
+export interface AuditedRequest {
   readonly connection: Connection | undefined
   readonly type: number
   /** The whole request. */
@@ -18,7 +18,7 @@ export interface Asked {
 }
 
 /** Each member records the requests of its own clients. */
-export function auditCommit(pipeline: Pipeline, asked: Asked, txn: Txn): void {
+export function auditCommit(pipeline: Pipeline, asked: AuditedRequest, txn: Txn): void {
   const { connection } = asked
   const { body } = txn
   if (body.type === OpCode.closeSession) {
@@ -56,7 +56,7 @@ export function auditCommit(pipeline: Pipeline, asked: Asked, txn: Txn): void {
 type Described = Omit<AuditEvent, 'result'>
 
 /** The requested operation, whether it succeeded or not; undefined: it is not audited. */
-function wantedBy({ type, frame }: Asked): Described | undefined {
+function wantedBy({ type, frame }: AuditedRequest): Described | undefined {
   const operation = operationOf(type)
   if (operation?.route !== 'write' || operation.audit === undefined) return undefined
   if (operation.auditRequest === undefined) return { operation: operation.audit }

@@ -101,10 +101,10 @@ export class IdleCloser {
    * had a reply since the start.
    */
   closeIdle(nowMs: number, idleMs: number, afterReplyMs: number = idleMs): void {
-    const most = DRAIN_BURST + (this.#count * (nowMs - this.#startedMs)) / DRAIN_SPREAD_MS
+    const maxClosed = DRAIN_BURST + (this.#count * (nowMs - this.#startedMs)) / DRAIN_SPREAD_MS
     this.#pipeline.turn(() => {
       for (const connection of this.#connections) {
-        if (this.#closedIdle >= most) return
+        if (this.#closedIdle >= maxClosed) return
         const silenceMs = this.#answeredMs.has(connection) ? afterReplyMs : idleMs
         if (!connection.isOpen || !this.#isIdleSince(connection, nowMs - silenceMs)) continue
         connection.endAfterFlush(this.#reason)

@@ -41,7 +41,7 @@ export type RoleName = 'standalone' | 'leader' | 'learner' | 'readOnly'
 
 /** Stages that differ by role. */
 export interface RoleStages {
-  /** `pipeline.reader` stands behind the header. */
+  /** `pipeline.reader` is past the header. */
   readonly write: (
     pipeline: Pipeline,
     connection: Connection,
@@ -132,7 +132,7 @@ export class Pipeline implements ConnectionOwner {
   /** Back-pressure. */
   readonly limits: Limits
   readonly memory: MemoryBudget
-  /** Of a leader or a standalone member, while its role lasts. */
+  /** Set on a leader or a standalone member, while its role lasts. */
   closer: Closer | undefined = undefined
   readonly #stages: Stages
   #isCompacting = false

@@ -8,7 +8,7 @@ import { proposeReap } from './prepare.ts'
 
 /** Deletions are spread evenly; one wake-up makes those of this many milliseconds. */
 const WAKE_UP_MS = 100
-/** Of the paths whose deletions are in flight. */
+/** The total length of the paths whose deletions are in flight. */
 const IN_FLIGHT_CHARACTERS_MAX = 500_000
 
 /**

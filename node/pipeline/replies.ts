@@ -11,7 +11,7 @@ import type { Waiting } from './request.ts'
 export const REPLY_HEADER_BYTES = 16
 export const REQUEST_HEADER_BYTES = 8
 
-/** A copy of the whole request; the reader stands behind the header. */
+/** A copy of the whole request; the reader is past the header. */
 export function frameOf(reader: Reader): Uint8Array {
   return copyOf(reader.bytes, reader.position - REQUEST_HEADER_BYTES, reader.end)
 }

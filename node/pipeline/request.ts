@@ -55,7 +55,7 @@ export class ForwardedWrite {
   readonly type: number
   readonly receivedAtMs: number
   heavy: Weight | undefined = undefined
-  /** Of the REQUEST: the session id, then the client's frame. */
+  /** The payload of the REQUEST: the session id, then the client's frame. */
   readonly #data: Uint8Array
 
   constructor(xid: number, type: number, data: Uint8Array, receivedAtMs: number) {

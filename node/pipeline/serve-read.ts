@@ -18,7 +18,7 @@ import {
 } from './replies.ts'
 
 /**
- * Answers a read from the tree as it is applied now; `pipeline.reader` stands behind the header.
+ * Answers a read from the tree as it is applied now; `pipeline.reader` is past the header.
  * `waited`: where it has been since `receivedAtMs`.
  */
 export function serveRead(

@@ -10,7 +10,7 @@ import type { DataTree } from '../tree/data-tree.ts'
 import type { Closer, Pipeline } from './pipeline.ts'
 import { proposeEnding, proposeEphemeralDeletion } from './prepare.ts'
 
-/** So many deletions are in flight at most. A session with no more ends in one transaction. */
+/** The limit of deletions in flight. A session within it ends in one transaction. */
 export const CLOSED_AT_ONCE_MAX = 5000
 /** A deletion holds several copies of its path, so a longer path counts as several deletions. */
 const USUAL_PATH_BYTES = 256

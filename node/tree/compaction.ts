@@ -2,7 +2,7 @@
 import type { Columns } from './columns.ts'
 import type { Slabs } from './slabs.ts'
 
-/** A step ends after so much work. Looking at a record counts as copying 16 bytes. */
+/** A step ends after this much work. Looking at a record counts as copying 16 bytes. */
 const STEP_BYTES: number = 64 << 10
 const RECORD_BYTES = 16
 

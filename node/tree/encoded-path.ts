@@ -8,9 +8,9 @@ export class EncodedPath {
 
   /** Returns the number of bytes. */
   set(path: string): number {
-    const most = utf8MaxLength(path)
-    if (most > this.#bytes.length) {
-      this.#bytes = new Uint8Array(most * 2)
+    const maxBytes = utf8MaxLength(path)
+    if (maxBytes > this.#bytes.length) {
+      this.#bytes = new Uint8Array(maxBytes * 2)
       this.view = viewOf(this.#bytes)
     }
     return encodeUtf8(path, this.#bytes, 0)

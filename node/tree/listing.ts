@@ -34,7 +34,7 @@ export class Listing {
     tree.listings.add(this)
   }
 
-  /** Of all names as strings of the protocol. */
+  /** The size of all names as strings of the protocol. */
   get sizeBytes(): number {
     return this.#sizeBytes
   }

@@ -178,7 +178,7 @@ export class Slabs {
     return this.#slabs[ref >>> SLAB_UNIT_BITS]!
   }
 
-  /** Of `bytes(ref)`. */
+  /** A view of `bytes(ref)`. */
   view(ref: number): DataView {
     return this.#views[ref >>> SLAB_UNIT_BITS]!
   }

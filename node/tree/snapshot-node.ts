@@ -41,8 +41,8 @@ export function writeSnapshotNode(znodes: Znodes, writer: Writer, id: number): v
   const base = columns.base(id)
   const pathLength = page[base + Field.pathLength]!
   const dataLength = page[base + Field.dataLength]!
-  const most = SNAPSHOT_NODE_BYTES + pathLength + Math.max(0, dataLength)
-  let at = writer.reserve(most)
+  const maxBytes = SNAPSHOT_NODE_BYTES + pathLength + Math.max(0, dataLength)
+  let at = writer.reserve(maxBytes)
   const { view } = writer
   view.setInt32(at, pathLength)
   at = copyBlock(slabs, writer, at + 4, page[base + Field.pathRef]!, pathLength)

@@ -3,7 +3,7 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { isQuorum, type QuorumRule } from './quorum.ts'
 
-/** A member with a leader answers every vote. After so many without an answer it is away. */
+/** A member with a leader answers every vote. After this many without an answer it is away. */
 const UNANSWERED_MAX = 3
 /** Larger than any ensemble. */
 const CONTACTS_MAX = 1024

@@ -166,7 +166,7 @@ export class Election {
   /** A member can be reached again: do not let it wait for the end of a long pause. */
   onPeerUp(peer: PeerId): void {
     const { minNotificationMs } = this.#core.options
-    this.#tell([peer])
+    this.#sendVote([peer])
     if (this.#intervalMs <= minNotificationMs) return
     this.#intervalMs = minNotificationMs
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: minNotificationMs })
@@ -237,7 +237,7 @@ export class Election {
     this.#established.delete(from)
     const { round } = this.#core.voting
     const isLate = notification.round < round
-    if (isLate) this.#tell([from])
+    if (isLate) this.#sendVote([from])
     if (this.#core.disk.isBlank) {
       this.#disks.hear(from, notification)
       this.#helpTheBest()
@@ -368,10 +368,10 @@ export class Election {
   /** At a start observers are told too: their answers show what their disks hold. */
   #notifyAll(): void {
     const { me, members } = this.#core
-    this.#tell([...members.voters, ...this.#disks.awaitedObservers()].filter(id => id !== me))
+    this.#sendVote([...members.voters, ...this.#disks.awaitedObservers()].filter(id => id !== me))
   }
 
-  #tell(to: readonly PeerId[]): void {
+  #sendVote(to: readonly PeerId[]): void {
     if (to.length === 0) return
     const notification = this.#core.notification(this.#proposal, SenderState.looking)
     this.#core.emit({ do: 'notify', to, notification })

@@ -65,9 +65,9 @@ export class HandOver {
     }
     const next = candidates.findLast(handle => this.#isReady(handle))
     if (next === undefined) return
-    const told = [...this.#handles.values()].filter(understands).map(({ link }) => link)
+    const recipients = [...this.#handles.values()].filter(understands).map(({ link }) => link)
     const data = encodeDesignatedLeader(next.id, undefined)
-    core.send(told, packet(PacketType.handOver, history.last, data))
+    core.send(recipients, packet(PacketType.handOver, history.last, data))
     core.leave(`hands over to ${next.id} at ${hex(history.last)}`, next.id)
   }
 

@@ -27,7 +27,7 @@ class Source {
   readonly closed: string[] = []
   readonly counts: Extract<Effect, { do: 'count' }>[] = []
   committedTo: Zxid | undefined = undefined
-  /** Of the latest `readLog`. */
+  /** The token of the latest `readLog`. */
   token = -1
 
   constructor(count: number, open: number, options: Partial<ZabOptions>) {

@@ -49,7 +49,7 @@ export class Leadership {
   /** A voter is looking for a leader: the voters that this leader waits for may be gone. */
   onLookingVoter(id: PeerId): void {
     this.#searching.add(id)
-    this.#giveWay()
+    this.#yieldLeadership()
   }
 
   onIntroduced(id: PeerId): void {
@@ -60,7 +60,7 @@ export class Leadership {
     this.#halfTicks++
     this.#phaseHalfTicks++
     if (this.#halfTicks % 2 === 0) this.#checkQuorum()
-    this.#giveWay()
+    this.#yieldLeadership()
   }
 
   /**
@@ -119,7 +119,7 @@ export class Leadership {
     })
   }
 
-  #giveWay(): void {
+  #yieldLeadership(): void {
     const { me, members, quorumWait } = this.#core
     if (this.#leader.isEstablished() || this.#searching.size === 0) return
     if (!quorumWait.isOver(this.#halfTicks)) return

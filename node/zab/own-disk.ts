@@ -157,7 +157,7 @@ export class OwnDisk {
     return this.#isIncomplete && upTo !== undefined && lasts.every(last => last < upTo)
   }
 
-  /** Of the history up to `last`. */
+  /** The lineage of the history up to `last`. */
   lineage(last: Zxid): Lineage {
     return { terms: endingAt(this.#history.terms, last), recovery: this.#recovery }
   }

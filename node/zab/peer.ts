@@ -54,7 +54,7 @@ export interface PeerDescription {
   /** The leader before named this one, in a hand-over or a reconfiguration. */
   readonly isAppointed: boolean
   readonly isServing: boolean
-  /** Of the established role; -1 before. */
+  /** The epoch of the established role; -1 before. */
   readonly epoch: number
   readonly acceptedEpoch: number
   readonly currentEpoch: number

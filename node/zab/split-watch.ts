@@ -78,9 +78,9 @@ export class SplitWatch {
     const isConfirmed =
       firstAt < this.#askedAt && lastAt - firstAt >= this.#graceHalfTicks(from, vote)
     const isRival = former?.isRival === true || isConfirmed
-    const isNews = isRival && this.rivals.length === 0
+    const isFirstRival = isRival && this.rivals.length === 0
     this.#sightings.set(from, { leader, firstAt, lastAt, isRival })
-    if (isNews) this.#warn()
+    if (isFirstRival) this.#warn()
   }
 
   /**

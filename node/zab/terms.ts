@@ -1,6 +1,6 @@
 /**
  * The terms of a history: for each epoch its first and its last transaction. They outlive the log,
- * so two members can tell where their histories part without reading a file.
+ * so two members can tell where their histories diverge without reading a file.
  */
 import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
 import type { Term } from '../../lib/wire/disk-report.ts'

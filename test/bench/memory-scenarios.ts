@@ -20,7 +20,7 @@ import type { Figures, Scenario } from './scenarios.ts'
 import { BenchServer, type Kind } from './servers.ts'
 
 const GROWING_VALUES = 500
-/** One of so many znodes survives the deletions. */
+/** One in this many znodes survives the deletions. */
 const KEPT_EVERY = 1000
 const ONE_SHOT_ROUNDS = 20_000
 /** Time for a server to return memory or to clean up after a client. */

@@ -77,7 +77,7 @@ async function explain(seed: number, job: Job, first: unknown): Promise<Outcome>
   return { seed, simulatedMs: 0, text: both, isFailed: true }
 }
 
-async function work(job: Job, tell: (outcome: Outcome) => void): Promise<void> {
+async function work(job: Job, report: (outcome: Outcome) => void): Promise<void> {
   for (let seed = job.first; seed < job.end; seed += job.step) {
     let outcome: Outcome
     try {
@@ -85,7 +85,7 @@ async function work(job: Job, tell: (outcome: Outcome) => void): Promise<void> {
     } catch (error) {
       outcome = await explain(seed, job, error)
     }
-    tell(outcome)
+    report(outcome)
     if (outcome.isFailed) return
   }
 }
@@ -105,15 +105,15 @@ async function main(): Promise<void> {
   const startedMs = performance.now()
   let simulatedMs = 0
   let seeds = 0
-  const tell = (outcome: Outcome): void => {
+  const report = (outcome: Outcome): void => {
     simulatedMs += outcome.simulatedMs
     seeds++
     process.stdout.write(`seed ${outcome.seed} ${outcome.text}\n`)
     if (outcome.isFailed) process.exit(1)
   }
   const jobs = Array.from({ length: step }, (_, i) => ({ ...common, first: first + i }))
-  if (step === 1) await work(jobs[0]!, tell)
-  else await Promise.all(jobs.map(job => inThread(job, tell)))
+  if (step === 1) await work(jobs[0]!, report)
+  else await Promise.all(jobs.map(job => inThread(job, report)))
   const seconds = (performance.now() - startedMs) / 1000
   const rate = (simulatedMs / 1000 / seconds).toFixed(0)
   const hours = (simulatedMs / 3_600_000).toFixed(2)
@@ -123,9 +123,9 @@ async function main(): Promise<void> {
   )
 }
 
-function inThread(job: Job, tell: (outcome: Outcome) => void): Promise<void> {
+function inThread(job: Job, report: (outcome: Outcome) => void): Promise<void> {
   const worker = new Worker(new URL(import.meta.url), { workerData: job })
-  worker.on('message', tell)
+  worker.on('message', report)
   return new Promise((resolve, reject) => {
     worker.once('error', reject)
     worker.once('exit', () => resolve())

@@ -52,7 +52,7 @@ export class ControlGroup {
     return Math.min(hidden || Number.POSITIVE_INFINITY, ...limits)
   }
 
-  /** Of the group and of its ancestors. */
+  /** The limits of the group and of its ancestors. */
   limits(): readonly MemoryLimit[] {
     // An administrator may move a running process.
     const membership = this.#read('/proc/self/cgroup')

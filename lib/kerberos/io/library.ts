@@ -59,22 +59,25 @@ function signaturesOf(koffi: Koffi): Record<FunctionName, readonly CType[]> {
   const oids = pointerTo({ count: 'size_t', elements: oid })
   const entry = pointerTo({ key: 'str', value: 'str' })
   const store = pointerTo({ count: 'uint32_t', elements: entry })
-  const [made, changed] = [koffi.out(koffi.pointer(opaque)), koffi.inout(koffi.pointer(opaque))]
+  const [outPointer, inOutPointer] = [
+    koffi.out(koffi.pointer(opaque)),
+    koffi.inout(koffi.pointer(opaque)),
+  ]
   const [output, number] = [koffi.out(buffer), koffi.inout(koffi.pointer(flags))]
   return {
-    gss_import_name: [buffer, oid, made],
-    gss_canonicalize_name: [opaque, oid, made],
+    gss_import_name: [buffer, oid, outPointer],
+    gss_canonicalize_name: [opaque, oid, outPointer],
     gss_display_name: [opaque, output, opaque],
-    gss_release_name: [changed],
-    gss_acquire_cred_from: [opaque, flags, oids, int, store, made, opaque, opaque],
-    gss_inquire_cred: [opaque, made, opaque, opaque, opaque],
+    gss_release_name: [inOutPointer],
+    gss_acquire_cred_from: [opaque, flags, oids, int, store, outPointer, opaque, opaque],
+    gss_inquire_cred: [opaque, outPointer, opaque, opaque, opaque],
     gss_store_cred_into: [opaque, int, oid, flags, flags, store, opaque, opaque],
     gss_export_cred: [opaque, output],
-    gss_import_cred: [buffer, made],
-    gss_release_cred: [changed],
+    gss_import_cred: [buffer, outPointer],
+    gss_release_cred: [inOutPointer],
     gss_init_sec_context: [
       opaque,
-      changed,
+      inOutPointer,
       opaque,
       oid,
       flags,
@@ -87,11 +90,11 @@ function signaturesOf(koffi: Koffi): Record<FunctionName, readonly CType[]> {
       number,
     ],
     gss_accept_sec_context: [
-      changed,
+      inOutPointer,
       opaque,
       buffer,
       opaque,
-      made,
+      outPointer,
       opaque,
       output,
       opaque,
@@ -100,7 +103,7 @@ function signaturesOf(koffi: Koffi): Record<FunctionName, readonly CType[]> {
     ],
     gss_wrap: [opaque, int, flags, buffer, opaque, output],
     gss_unwrap: [opaque, buffer, output, opaque, opaque],
-    gss_delete_sec_context: [changed, opaque],
+    gss_delete_sec_context: [inOutPointer, opaque],
     gss_display_status: [flags, int, opaque, number, output],
     gss_release_buffer: [buffer],
   }
@@ -127,20 +130,20 @@ export class Library {
     })
     this.#koffi = koffi
     this.#functions = Object.fromEntries(functions) as Record<FunctionName, CFunction>
-    const made = koffi.out(koffi.pointer('void *'))
-    this.#initContext = file.func('krb5_init_context', 'int', [made])
-    this.#hostRealm = file.func('krb5_get_host_realm', 'int', ['void *', 'str', made])
+    const outPointer = koffi.out(koffi.pointer('void *'))
+    this.#initContext = file.func('krb5_init_context', 'int', [outPointer])
+    this.#hostRealm = file.func('krb5_get_host_realm', 'int', ['void *', 'str', outPointer])
   }
 
-  /** Throws KerberosError with the library's own words. */
+  /** Throws KerberosError with the library's message. */
   call(name: FunctionName, ...args: readonly unknown[]): void {
     const minor: Out<number> = [0]
     const major = this.#functions[name](minor, ...args)
     if (major >>> ERROR_SHIFT === 0) return
     // The minor status has the cause. The major one is mostly "Unspecified GSS failure".
     const cause = minor[0] === 0 ? '' : this.#statusText(minor[0], MINOR_STATUS)
-    const isTold = !/^(|Success|Unknown (code|error) 0)$/.test(cause)
-    throw new KerberosError(isTold ? cause : this.#statusText(major, MAJOR_STATUS))
+    const hasCause = !/^(|Success|Unknown (code|error) 0)$/.test(cause)
+    throw new KerberosError(hasCause ? cause : this.#statusText(major, MAJOR_STATUS))
   }
 
   /** Calls `fill` with a buffer for the library. Returns a copy of the bytes in it. */

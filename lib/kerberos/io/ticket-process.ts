@@ -6,7 +6,7 @@
 import { KerberosError, type KerberosLogin } from '../ports.ts'
 import { ClientContext, logIn, openAcceptor, type PackedTickets, withRealm } from './gss.ts'
 import { library } from './library.ts'
-import type { Delivery, Order, Ticket } from './ticket-order.ts'
+import type { Ticket, TicketRequest, TicketResponse } from './ticket-messages.ts'
 
 function firstTicket({ principal, keytab, ticketCache }: KerberosLogin): PackedTickets {
   if (keytab !== undefined) {
@@ -35,7 +35,7 @@ function failureOf(error: unknown): { readonly failure: string } {
   return { failure: error.message }
 }
 
-function deliver({ login, services }: Order): Delivery {
+function deliver({ login, services }: TicketRequest): TicketResponse {
   try {
     const first = firstTicket(login)
     return services.map(service => {
@@ -50,4 +50,4 @@ function deliver({ login, services }: Order): Delivery {
   }
 }
 
-process.stdout.write(JSON.stringify(deliver(JSON.parse(process.argv[2] ?? '') as Order)))
+process.stdout.write(JSON.stringify(deliver(JSON.parse(process.argv[2] ?? '') as TicketRequest)))

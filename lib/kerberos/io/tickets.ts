@@ -8,7 +8,7 @@ import { KerberosError, type KerberosLogin } from '../ports.ts'
 import { GssapiClient, type Opening } from '../sasl-gssapi.ts'
 import { ClientContext } from './gss.ts'
 import { library } from './library.ts'
-import type { Delivery, Order, Ticket } from './ticket-order.ts'
+import type { Ticket, TicketRequest, TicketResponse } from './ticket-messages.ts'
 
 /** The library tries each KDC of the realm for up to ten seconds. */
 const KDC_LIMIT_MS = 60_000
@@ -44,7 +44,7 @@ class Entry {
   }
 
   /** An old ticket stays until there is a new one. */
-  take(result: Delivery[number]): void {
+  take(result: TicketResponse[number]): void {
     const nowMs = performance.now()
     this.attempt = undefined
     if ('failure' in result) {
@@ -79,8 +79,8 @@ export class Tickets {
   renew(services: readonly string[]): void {
     const due = [...new Set(services)].filter(service => this.#entryOf(service).isDue)
     if (due.length === 0) return
-    const attempt = order({ login: this.#login, services: due }).then(delivery => {
-      for (const [i, service] of due.entries()) this.#entryOf(service).take(delivery[i]!)
+    const attempt = request({ login: this.#login, services: due }).then(response => {
+      for (const [i, service] of due.entries()) this.#entryOf(service).take(response[i]!)
       const failureOf = (service: string): string | undefined => this.#entryOf(service).failure
       for (const failure of new Set(due.map(failureOf))) {
         const same = due.filter(service => failureOf(service) === failure)
@@ -130,9 +130,9 @@ function program(): string {
 }
 
 /** Never rejects. The process does not keep this one alive, and ends with it. */
-async function order(wanted: Order): Promise<Delivery> {
+async function request(wanted: TicketRequest): Promise<TicketResponse> {
   try {
-    return JSON.parse(await outputOf([program(), JSON.stringify(wanted)])) as Delivery
+    return JSON.parse(await outputOf([program(), JSON.stringify(wanted)])) as TicketResponse
   } catch (error) {
     return wanted.services.map(() => ({ failure: (error as Error).message }))
   }

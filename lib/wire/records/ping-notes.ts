@@ -30,7 +30,7 @@ export interface PingNotes {
   readonly 'unlisted-lease'?: number
   /** Observer master: the age of the oldest report of its observers, in milliseconds. */
   readonly 'observer-lag'?: number
-  /** Observer master: it has lost an observer, whose lease lasts for so many milliseconds. */
+  /** Observer master: it has lost an observer, whose lease lasts for this many milliseconds. */
   readonly 'lost-lease'?: number
   /** Observer master: the observers that have joined it since its last report, a note for each. */
   readonly joined?: readonly number[]

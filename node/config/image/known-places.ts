@@ -13,7 +13,7 @@ export type ListFolder = (path: string) => readonly string[]
 
 type Folders = Pick<Config, 'dataDir' | 'dataLogDir'>
 
-/** Of the official image, Altinity's manifests, Confluent's image and Debian's package. */
+/** Used by the official image, Altinity's manifests, Confluent's image and Debian's package. */
 const PLACES: readonly string[] = [
   '/data',
   '/datalog',

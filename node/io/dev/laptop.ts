@@ -38,13 +38,13 @@ export async function runLaptop(options: LaptopOptions): Promise<void> {
     makeDirs(options.dataDir)
   } catch (error) {
     const reason = `no folder can be made there (${(error as Error).message})`
-    say(`${resolve(options.dataDir)}: ${reason}; --data names another place`)
+    print(`${resolve(options.dataDir)}: ${reason}; --data names another place`)
     process.exit(1)
   }
   const taken = await new DirectoryLocks().take([options.dataDir])
   if (taken !== undefined) {
     const owner = `${resolve(options.dataDir)} already (pid ${taken.pid ?? 'unknown'})`
-    say(`an ensemble runs in ${owner}; --data names another place`)
+    print(`an ensemble runs in ${owner}; --data names another place`)
     process.exit(1)
   }
   const members = await prepare(options)
@@ -56,19 +56,19 @@ export async function runLaptop(options: LaptopOptions): Promise<void> {
       member.process = undefined
       if (isStopping) return
       if (code === EXIT_DATA_DIR) {
-        say(
+        print(
           `member ${member.id} cannot use its directory, ${join(member.dir, 'member.log')} says why`,
         )
         return
       }
-      say(`member ${member.id} ended (${signal ?? `exit code ${code}`}), it is started again`)
+      print(`member ${member.id} ended (${signal ?? `exit code ${code}`}), it is started again`)
       setTimeout(() => {
         if (!isStopping) start(member)
       }, RESTART_MS)
     })
   }
   for (const member of members) start(member)
-  introduce(members, options)
+  printAddresses(members, options)
   const watch = setInterval(() => void report(members), POLL_MS)
   const stop = (): void => {
     if (isStopping) return
@@ -85,7 +85,7 @@ export async function runLaptop(options: LaptopOptions): Promise<void> {
   process.once('disconnect', stop)
 }
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`  ${line}\n`)
 }
 
@@ -164,22 +164,22 @@ function launch(member: LaptopMember): ChildProcess {
   return child
 }
 
-function introduce(members: readonly LaptopMember[], options: LaptopOptions): void {
+function printAddresses(members: readonly LaptopMember[], options: LaptopOptions): void {
   const hosts = members.map(member => `127.0.0.1:${portOf(member, 'client')}`).join(',')
   const first = members[0]!
-  say('')
+  print('')
   const observers = options.observers === 1 ? '1 observer' : `${options.observers} observers`
-  say(`${options.voters} voters and ${observers} are starting,`)
-  say(`their data and logs are in ${resolve(options.dataDir)}`)
-  say('')
-  say(`connect:  zkCli.sh -server ${hosts}`)
-  say(`look:     http://127.0.0.1:${portOf(first, 'admin')}/dashboard/`)
-  say(
+  print(`${options.voters} voters and ${observers} are starting,`)
+  print(`their data and logs are in ${resolve(options.dataDir)}`)
+  print('')
+  print(`connect:  zkCli.sh -server ${hosts}`)
+  print(`look:     http://127.0.0.1:${portOf(first, 'admin')}/dashboard/`)
+  print(
     `admin:    http://127.0.0.1:${portOf(first, 'admin')}/commands (one port more for each member)`,
   )
-  say(`metrics:  http://127.0.0.1:${portOf(first, 'metrics')}/metrics (likewise)`)
-  say('stop:     Ctrl-C')
-  say('')
+  print(`metrics:  http://127.0.0.1:${portOf(first, 'metrics')}/metrics (likewise)`)
+  print('stop:     Ctrl-C')
+  print('')
 }
 
 let lastReport = ''
@@ -189,7 +189,7 @@ async function report(members: readonly LaptopMember[]): Promise<void> {
   const line = (await Promise.all(members.map(stateOf))).join(', ')
   if (line === lastReport) return
   lastReport = line
-  say(line)
+  print(line)
 }
 
 async function stateOf(member: LaptopMember): Promise<string> {

@@ -49,9 +49,9 @@ export class FileDisk implements Disk {
   read(file: string, at: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
     return withFile(file, 'r', async handle => {
       const { size } = await handle.stat()
-      const most = Math.max(0, Math.min(length, size - at))
-      const fits = buffer !== undefined && buffer.length >= most
-      const bytes = fits ? buffer.subarray(0, most) : new Uint8Array(most)
+      const maxBytes = Math.max(0, Math.min(length, size - at))
+      const fits = buffer !== undefined && buffer.length >= maxBytes
+      const bytes = fits ? buffer.subarray(0, maxBytes) : new Uint8Array(maxBytes)
       let filled = 0
       while (filled < bytes.length) {
         const { bytesRead } = await handle.read(bytes, filled, bytes.length - filled, at + filled)

@@ -2,11 +2,11 @@
  * A transaction log that is being written (docs/decisions/0004-o-dsync.md).
  *
  * Its preallocated part has no blocks, and a write that needs a new block also waits for the file
- * system's own records. So such a write carries zeros behind its bytes, and the following writes
+ * system's metadata. So such a write carries zeros after its bytes, and the following writes
  * find their blocks.
  *
  * A write bypasses the page cache if it can. If the file system refuses that or takes only a part,
- * the same bytes take the ordinary way.
+ * the same bytes go through the page cache.
  */
 import fs from 'node:fs'
 import { promisify } from 'node:util'
@@ -16,7 +16,7 @@ import { alignedZeros, blockEnd, blockStart, DirectBlocks } from './direct-block
 
 const ZEROS: Uint8Array = alignedZeros(256 << 10)
 /** Longer writes would need new blocks so often that the zeros only double the disk's work. */
-const ZEROS_BEHIND_MAX_BYTES: number = 64 << 10
+const PADDED_WRITE_MAX_BYTES: number = 64 << 10
 
 const { O_CREAT, O_EXCL, O_RDWR } = fs.constants
 /** Some platforms lack it. There, fdatasync follows each write. */
@@ -57,7 +57,7 @@ export class OpenLog implements LogFile {
   readonly #syncAfterWrite: boolean
   /** Undefined: all writes go through the page cache. */
   #blocks: DirectBlocks | undefined
-  /** As preallocated. */
+  /** The preallocated size of the file. */
   #size = 0
   /** No write has reached beyond this offset. */
   #writtenTo = 0
@@ -154,7 +154,7 @@ export class OpenLog implements LogFile {
   #withZeros(bytes: Uint8Array, at: number): Uint8Array[] {
     const end = at + bytes.length
     if (end <= this.#writtenTo) return [bytes]
-    const isShort = bytes.length <= ZEROS_BEHIND_MAX_BYTES
+    const isShort = bytes.length <= PADDED_WRITE_MAX_BYTES
     const freeBytes = blockStart(this.#size) - end
     const count = isShort ? Math.max(0, Math.min(ZEROS.length, freeBytes)) : 0
     this.#writtenTo = end + count

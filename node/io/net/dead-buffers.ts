@@ -7,7 +7,7 @@ import { collectYoung } from '../process/garbage.ts'
 /** With less, the writes in flight would survive two collections, and stay until a full one. */
 const COLLECTED_EVERY_BYTES: number = 4 << 20
 
-/** Of all sockets: they share one heap. */
+/** One count for all sockets, because they share one heap. */
 let receivedBytes = 0
 
 /** Call this when the bytes of a read have been handled. */

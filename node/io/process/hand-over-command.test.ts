@@ -45,10 +45,10 @@ async function ensemble(
 
 test('the command finds the leader, and waits for its successor', async () => {
   const { admins, asked } = await ensemble(3, 2, 3)
-  const said: string[] = []
-  const say = (line: string): void => void said.push(line)
-  equal(await handOver({ admins, to: '3', auth: 'digest a:b', say }), 0)
-  deepEqual(said, ['member 3 is the leader now, instead of 2'])
+  const printed: string[] = []
+  const print = (line: string): void => void printed.push(line)
+  equal(await handOver({ admins, to: '3', auth: 'digest a:b', print }), 0)
+  deepEqual(printed, ['member 3 is the leader now, instead of 2'])
   deepEqual(asked, [
     '1 POST /commands/hand_over?to=3 digest a:b',
     '2 POST /commands/hand_over?to=3 digest a:b',
@@ -57,33 +57,33 @@ test('the command finds the leader, and waits for its successor', async () => {
 
 test('a refusal quotes the leader', async () => {
   const { admins } = await ensemble(2, 1, 0)
-  const said: string[] = []
-  const say = (line: string): void => void said.push(line)
-  equal(await handOver({ admins, to: undefined, auth: 'digest a:b', say }), 1)
-  deepEqual(said, ['member 1 is still the leader: Not authorized'])
+  const printed: string[] = []
+  const print = (line: string): void => void printed.push(line)
+  equal(await handOver({ admins, to: undefined, auth: 'digest a:b', print }), 1)
+  deepEqual(printed, ['member 1 is still the leader: Not authorized'])
 })
 
 test('an unsuitable successor is refused, and the present leader needs no hand-over', async () => {
   const { admins, asked } = await ensemble(3, 2, 0)
-  const said: string[] = []
-  const say = (line: string): void => void said.push(line)
-  equal(await handOver({ admins, to: '7', auth: 'digest a:b', say }), 1)
+  const printed: string[] = []
+  const print = (line: string): void => void printed.push(line)
+  equal(await handOver({ admins, to: '7', auth: 'digest a:b', print }), 1)
   equal(asked.length, 3)
-  equal(await handOver({ admins, to: '2', auth: 'digest a:b', say }), 0)
+  equal(await handOver({ admins, to: '2', auth: 'digest a:b', print }), 0)
   equal(asked.length, 3)
-  deepEqual(said, [
+  deepEqual(printed, [
     'member 2 is still the leader: 7 is not a synced voter',
     'member 2 is the leader already',
   ])
 })
 
 test('an unreachable AdminServer is not reported as a missing leader', async () => {
-  const said: string[] = []
-  const say = (line: string): void => void said.push(line)
-  equal(await handOver({ admins: ['127.0.0.1:1'], to: undefined, auth: '', say }), 1)
+  const printed: string[] = []
+  const print = (line: string): void => void printed.push(line)
+  equal(await handOver({ admins: ['127.0.0.1:1'], to: undefined, auth: '', print }), 1)
   const { admins } = await ensemble(1, -1, 0)
-  equal(await handOver({ admins, to: undefined, auth: '', say }), 1)
-  deepEqual(said, [
+  equal(await handOver({ admins, to: undefined, auth: '', print }), 1)
+  deepEqual(printed, [
     'no AdminServer answers at 127.0.0.1:1',
     `no member leads, according to ${admins[0]}`,
   ])

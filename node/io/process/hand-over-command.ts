@@ -18,7 +18,7 @@ export interface HandOverRequest {
   readonly to: string | undefined
   /** Scheme and credentials for changing commands of the AdminServer. */
   readonly auth: string
-  readonly say: (line: string) => void
+  readonly print: (line: string) => void
 }
 
 const ANSWER_MS = 2000
@@ -27,49 +27,49 @@ const CHANGE_MS = 15_000
 const POLL_MS = 100
 
 /** Returns the exit code: 0 once another member leads. */
-export async function handOver({ admins, to, auth, say }: HandOverRequest): Promise<0 | 1> {
+export async function handOver({ admins, to, auth, print }: HandOverRequest): Promise<0 | 1> {
   const before = await leaderOf(admins)
   if (before === undefined) {
     const answers = await Promise.all(admins.map(admin => ask(admin, 'leader')))
     const isReached = answers.some(answer => answer !== undefined)
     const places = admins.join(', ')
-    say(
+    print(
       isReached ? `no member leads, according to ${places}` : `no AdminServer answers at ${places}`,
     )
     return 1
   }
   if (to !== undefined && Number(to) === before) {
-    say(`member ${before} is the leader already`)
+    print(`member ${before} is the leader already`)
     return 0
   }
   const query = to === undefined ? '' : `?to=${encodeURIComponent(to)}`
   let problem = 'its AdminServer was not reached'
   for (const admin of admins) {
     const answer = await ask(admin, `hand_over${query}`, auth)
-    if (answer?.status === 200) return awaitChange(admins, before, say)
+    if (answer?.status === 200) return awaitChange(admins, before, print)
     // Followers refuse. The leader may be a later entry of the list.
     const refusal = answer === undefined ? NOT_LEADING : String(answer.body['error'])
     if (refusal !== NOT_LEADING) problem = refusal
   }
-  say(`member ${before} is still the leader: ${problem}`)
+  print(`member ${before} is still the leader: ${problem}`)
   return 1
 }
 
 async function awaitChange(
   admins: readonly string[],
   before: number,
-  say: (line: string) => void,
+  print: (line: string) => void,
 ): Promise<0 | 1> {
   const startMs = performance.now()
   while (performance.now() - startMs < CHANGE_MS) {
     await new Promise(resolve => setTimeout(resolve, POLL_MS))
     const now = await leaderOf(admins)
     if (now !== undefined && now !== before) {
-      say(`member ${now} is the leader now, instead of ${before}`)
+      print(`member ${now} is the leader now, instead of ${before}`)
       return 0
     }
   }
-  say(`member ${before} is still the leader: no successor took over in time. Its log says why`)
+  print(`member ${before} is still the leader: no successor took over in time. Its log says why`)
   return 1
 }
 

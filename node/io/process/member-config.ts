@@ -117,7 +117,7 @@ function readConfig(args: readonly string[], environment: Environment): Config {
   findings.throwIfAny()
   const readFile = reader(findings)
   const config = configOf(args, { systemProperties, readFile })
-  return { ...config, warnings: [...findings.told, ...config.warnings] }
+  return { ...config, warnings: [...findings.listed, ...config.warnings] }
 }
 
 function configOf(
@@ -168,7 +168,7 @@ function fromEnvironment(environment: ReadonlyMap<string, string>): EnvironmentS
   const readFile = reader(findings)
   const input = { environment, javaProperties: javaProperties(), readFile }
   const { config, ...setup } = configFromEnvironment(input)
-  return { ...setup, config: { ...config, warnings: [...findings.told, ...config.warnings] } }
+  return { ...setup, config: { ...config, warnings: [...findings.listed, ...config.warnings] } }
 }
 
 /** Java system properties that configuration files may refer to. */

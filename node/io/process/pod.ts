@@ -54,7 +54,7 @@ export async function preparePod(
   mounts: PodPaths = POD_PATHS,
 ): Promise<PreparedPod> {
   const paths = { ...mounts, data: dataDirOn(mounts.data, environment.get(ADOPT_VARIABLE)) }
-  let said = ''
+  let lastPrinted = ''
   for (;;) {
     const world = readWorld(environment, paths)
     const hasLog = hasLogVolume(world)
@@ -66,8 +66,8 @@ export async function preparePod(
       return { ...begin(start, paths, hasLog), ...(migrating === undefined ? {} : { migrating }) }
     }
     if (start.do === 'refuse') refuse(start.reason, EXIT_INVALID)
-    if (start.reason !== said) process.stdout.write(`${start.reason}\n`)
-    said = start.reason
+    if (start.reason !== lastPrinted) process.stdout.write(`${start.reason}\n`)
+    lastPrinted = start.reason
     await new Promise(resolve => setTimeout(resolve, ASK_AGAIN_MS))
   }
 }

@@ -45,9 +45,9 @@ export function watchSaslUsers(
     if (users !== undefined && clients.users !== undefined) changed(clients.users)
   }
   if (path !== undefined && (users ?? inForce.members?.login) !== undefined) {
-    const told = (): void =>
+    const logReload = (): void =>
       log.info('SASL users changed', { path, users: inForce.clients.users?.size ?? 0 })
-    watchFile(path, timers, log, () => take(readAgain()), told)
+    watchFile(path, timers, log, () => take(readAgain()), logReload)
   }
   const passwordOf: PasswordOf = user => {
     const present = inForce.clients.users?.get(user)?.reveal()

@@ -168,6 +168,8 @@ function issuerError(path: Path, at: number): string | undefined {
   const isOldRoot = at === path.length - 1 && facts.version < 3 && issuer.subject === issuer.issuer
   if (!issuer.ca && !isOldRoot) return 'is no authority'
   const below = path.slice(1, at).filter(({ subject, issuer: by }) => subject !== by).length
-  const most = pathLengthOf(facts)
-  return most !== undefined && below > most ? 'may not vouch for other authorities' : undefined
+  const maxDepth = pathLengthOf(facts)
+  return maxDepth !== undefined && below > maxDepth
+    ? 'may not vouch for other authorities'
+    : undefined
 }

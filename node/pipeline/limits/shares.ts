@@ -10,7 +10,7 @@ import type { TurnTime } from '../turn.ts'
 export const SHARE_MS = 2
 /** However many connections wait, a round has only this many further shares. */
 const WOKEN_PER_ROUND = 2
-/** The clock is read for one of so many cheap requests. A power of two. */
+/** The clock is read for one in this many cheap requests. A power of two. */
 const REQUESTS_PER_CHECK = 16
 /** With this much output, requests are not cheap. */
 const MUCH_OUTPUT_BYTES: number = 64 << 10

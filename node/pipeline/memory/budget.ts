@@ -3,7 +3,7 @@
  * a fixed part of it. Clients have the rest, and what the tree leaves free.
  *
  * Exact sums would slow every request down. So requests and replies only use up a credit, which is
- * no larger than the free memory. Then a review measures all holders, and makes the largest pay.
+ * no larger than the free memory. Then a review measures all holders, and drops the largest.
  */
 import type { Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
@@ -207,7 +207,7 @@ export class MemoryBudget {
     return this.#shares.limitBytes !== limitBytes
   }
 
-  /** Measures all holders, and drops those that must pay. Only within a turn. */
+  /** Measures all holders, and drops the largest if needed. Only within a turn. */
   review(): void {
     const nowMs = this.#ports.clock.monotonicMs()
     this.#measure(nowMs)

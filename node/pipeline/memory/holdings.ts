@@ -1,4 +1,4 @@
-/** What each client makes the member hold, and which clients pay when that is too much. */
+/** What each client makes the member hold, and which clients are dropped if that is too much. */
 
 /** A client connection, or an HTTP connection with an answer that is being sent. */
 export interface Holder {
@@ -25,9 +25,9 @@ const TRIVIAL_BYTES: number = 4 << 10
 /** Buffers weigh once more for each such time that they have not been empty. */
 const AGE_STEP_MS = 250
 const AGE_WEIGHT_MAX = 16
-/** Among small holders that differ by less, the newest pays first. */
+/** Among small holders that differ by less, the newest is dropped first. */
 const ALIKE_BYTES: number = 16 << 10
-/** A large holder pays before small ones, unless one address has so many times as much. */
+/** A large holder is dropped before small ones, unless one address has this many times as much. */
 const LARGE_WEIGHT = 8
 
 /** The memory of one holder at the last review. */
@@ -80,7 +80,7 @@ export function sum(holdings: Iterable<Holding>, bytesOf: (each: Holding) => num
   return bytes
 }
 
-/** The order in which holders pay for buffers. Watches count too above `giantBytes`. */
+/** The order in which holders are dropped for buffers. Watches count too above `giantBytes`. */
 export function byBuffers(all: readonly Holding[], giantBytes: number, nowMs: number): Holding[] {
   return descending(all, each => {
     const retained = each.retainedBytes > giantBytes ? each.retainedBytes * AGE_WEIGHT_MAX : 0
@@ -89,7 +89,7 @@ export function byBuffers(all: readonly Holding[], giantBytes: number, nowMs: nu
 }
 
 /**
- * The order in which holders pay for connections and watches. The small ones of an address count
+ * The order of dropping holders for connections and watches. The small ones of an address count
  * together. `all` is in the order of arrival.
  */
 export function byRetained(all: readonly Holding[], smallBytes: number): Holding[] {

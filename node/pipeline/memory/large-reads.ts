@@ -6,7 +6,7 @@ import { childNamesBytes } from '../../tree/replies.ts'
 
 export const LARGE_OUTPUT_BYTES: number = 32 << 10
 
-/** An estimate before the reply is written. `reader` stands behind the header, and stays there. */
+/** An estimate before the reply is written. `reader` is past the header, and stays there. */
 export function isLargeRead(tree: DataTree, type: number, reader: Reader): boolean {
   const { position, remaining, view } = reader
   const isList = isListType(type)

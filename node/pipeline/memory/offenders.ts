@@ -1,11 +1,11 @@
-/** Names the clients that pay when memory is short, in the log and for the status. */
+/** Names the clients that are refused or dropped for lack of memory, in the log and the status. */
 import { shownBytes } from '../../../lib/base/amounts.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { Holder, Holding } from './holdings.ts'
 
-/** The status names a client for this long after it has paid. */
+/** The status names a client for this long after it was refused or dropped. */
 const SHOWN_MS = 10_000
 
 export class Offenders {
@@ -29,7 +29,7 @@ export class Offenders {
     return this.#disconnections
   }
 
-  /** Which client has paid just now, and for what. */
+  /** Which client was refused or dropped just now, and why. */
   get latest(): string | undefined {
     const { text, atMs } = this.#latest
     return this.#clock.monotonicMs() - atMs < SHOWN_MS ? text : undefined

@@ -15,7 +15,7 @@ export class TreeGrowth {
   readonly #tree: DataTree
   readonly #changes: PendingChanges
   readonly #limit: TreeLimit
-  /** Of the transactions that are proposed and not yet applied. */
+  /** The growth by transactions that are proposed and not yet applied. */
   #pendingBytes = 0
   /** Exists while the tree is full, or nearly so. */
   #reserve: Reserve | undefined = undefined

@@ -52,7 +52,7 @@ export class TreeLimit {
     return Math.min(this.ownBytes, this.ofOthers?.bytes ?? Number.POSITIVE_INFINITY)
   }
 
-  /** Of the voter that sets the limit. */
+  /** The reserve of the voter that sets the limit. */
   get reserveBytes(): number {
     const { dataBytes, reserveBytes } = this.#budget.shares
     return (this.bytes * reserveBytes) / (dataBytes - reserveBytes)

@@ -22,7 +22,7 @@ import { WatchMode } from '../../tree/watch-table.ts'
 import type { Connection } from '../connection.ts'
 import type { Read } from './operation.ts'
 
-/** Of a longer list of names, the rest is written when the client is ready for it. */
+/** The rest of a longer list of names is written when the client is ready for it. */
 const LIST_MAX_BYTES = 500_000
 
 /** Sets a one-shot watch, or returns the error that refuses the whole read. */

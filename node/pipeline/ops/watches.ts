@@ -121,7 +121,7 @@ function rearm(
   }
   for (const path of data) {
     const node = tree.find(path)
-    if (node === NOT_FOUND) tell(connection, EventType.nodeDeleted, path)
+    if (node === NOT_FOUND) deliverEvent(connection, EventType.nodeDeleted, path)
     else if (tree.long(node, Field.mzxid) > since) {
       tellReader(database, connection, EventType.nodeDataChanged, path, node)
     } else restore(path, 'data', WatchMode.standard)
@@ -133,7 +133,7 @@ function rearm(
   }
   for (const path of child) {
     const node = tree.find(path)
-    if (node === NOT_FOUND) tell(connection, EventType.nodeDeleted, path)
+    if (node === NOT_FOUND) deliverEvent(connection, EventType.nodeDeleted, path)
     else if (tree.long(node, Field.pzxid) > since) {
       tellReader(database, connection, EventType.nodeChildrenChanged, path, node)
     } else restore(path, 'child', WatchMode.standard)
@@ -146,7 +146,7 @@ function rearm(
 /** Catch-up events carry zxid -1. */
 const CATCH_UP = -1n
 
-function tell(connection: Connection, type: EventType, path: string): void {
+function deliverEvent(connection: Connection, type: EventType, path: string): void {
   const frame = new Writer(64 + path.length * 3)
   writeNotification(frame, type, path, CATCH_UP)
   connection.notify(frame.bytes, frame.length)
@@ -159,5 +159,5 @@ function tellReader(
   path: string,
   node: number,
 ): void {
-  if (connection.mayRead(database.tree.acl(node))) tell(connection, type, path)
+  if (connection.mayRead(database.tree.acl(node))) deliverEvent(connection, type, path)
 }

@@ -30,7 +30,7 @@ const quorum = isLeader
   ? lead(`${dataDir}/log`, leaderPort === undefined ? undefined : Number(leaderPort))
   : await follow(`${dataDir}/log`, Number(leaderPort))
 
-/** Of the newest value that a client has written. */
+/** The size of the newest value that a client has written. */
 let valueBytes = 0
 /** Whether the watch of each connection is persistent. The loads watch a single znode. */
 const watchers = new Map<Socket, boolean>()

@@ -47,9 +47,9 @@ export interface Question {
 export interface Answer extends Question {
   /** Undefined: the connection was lost, and the outcome is unknown. */
   readonly error: number | undefined
-  /** Of the transaction for a write, of the member's tree for a read. */
+  /** The zxid of the transaction for a write, of the member's tree for a read. */
   readonly zxid: bigint
-  /** Of a sequential znode with its number. */
+  /** The path of a sequential znode, with its number. */
   readonly madePath?: string | undefined
   /** Read value. */
   readonly data?: string | undefined

@@ -72,7 +72,7 @@ function partsOf(request: Request): proto.MultiOp[] {
   return parts
 }
 
-/** The reader stands behind the header of the reply. */
+/** The reader is past the header of the reply. */
 export function readReply(kind: Kind, error: number, reader: Reader): Reply {
   if (error !== ErrorCode.ok) return { error }
   switch (kind) {

@@ -32,14 +32,14 @@ registerHooks({
   },
 })
 
-function tell(seed: number, violation: string | undefined): void {
+function report(seed: number, violation: string | undefined): void {
   parentPort?.postMessage({ seed, violation } satisfies Played, [])
 }
 
 // Only now is the production code loaded.
 const { planOf, playScene, runSeed } = await import('../run.ts')
 const { SCENES } = await import('../scenes/table.ts')
-tell(0, undefined)
+report(0, undefined)
 for (let seed = 1; seed <= seeds; seed++) {
   let violation: string | undefined
   try {
@@ -49,7 +49,7 @@ for (let seed = 1; seed <= seeds; seed++) {
   } catch (error) {
     violation = String(error).replace(/^(Violation|Error): /, '')
   }
-  tell(seed, violation)
+  report(seed, violation)
   if (violation !== undefined) break
 }
 process.exit(0)

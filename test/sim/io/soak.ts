@@ -37,8 +37,12 @@ async function outcomeOf(seed: number): Promise<Outcome> {
   return { seed, simulatedMs, struck: [...(seen?.struck ?? [])], violation }
 }
 
-async function work(first: number, step: number, tell: (outcome: Outcome) => void): Promise<void> {
-  for (let seed = first; ; seed += step) tell(await outcomeOf(seed))
+async function work(
+  first: number,
+  step: number,
+  report: (outcome: Outcome) => void,
+): Promise<void> {
+  for (let seed = first; ; seed += step) report(await outcomeOf(seed))
 }
 
 /** Code that differs from its commit is named so. */
@@ -68,7 +72,7 @@ async function main(): Promise<void> {
   let savedMs = performance.now()
   const first = summary.nextSeed
   process.stdout.write(`commit ${code}, from seed ${first}; Ctrl+C ends, and ${file} is kept\n`)
-  const tell = (outcome: Outcome): void => {
+  const report = (outcome: Outcome): void => {
     summary = addOutcome(summary, code, outcome)
     const { seed, violation } = outcome
     if (violation !== undefined) process.stdout.write(`seed ${seed}: ${violation}\n`)
@@ -87,7 +91,7 @@ async function main(): Promise<void> {
     const worker = new Worker(new URL(import.meta.url), {
       workerData: { first: first + i, step: jobs },
     })
-    worker.on('message', tell)
+    worker.on('message', report)
     return new Promise((_, reject) => worker.once('error', reject))
   })
   await Promise.all(threads)

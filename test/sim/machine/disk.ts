@@ -15,7 +15,7 @@ export class Device {
   slowestLogMs = 1
   quickestLogMs = 0
   sizeBytes: number = 64 << 20
-  /** Of a hundred operations, as many fail with EIO. */
+  /** The share of operations that fail with EIO. */
   errorPercent = 0
 
   heal(): void {

@@ -264,11 +264,11 @@ export class Machine {
       this.#world.trace(`${this.id} ${event} ${text.join(' ')}`)
     }
     const quiet = this.#world.isTracing ? trace : nothing
-    const tell = (event: string, facts: LogFacts = {}): void => {
+    const emit = (event: string, facts: LogFacts = {}): void => {
       quiet(event, facts)
       if (!process.isGone) this.onLog(event, facts)
     }
-    return { trace: quiet, debug: quiet, info: tell, warn: tell, error: tell }
+    return { trace: quiet, debug: quiet, info: emit, warn: emit, error: emit }
   }
 }
 

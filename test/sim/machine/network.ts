@@ -114,7 +114,7 @@ export class SimulatedNetwork implements Network, Endpoint {
   connect({ to, attempt, port }: Call): void {
     this.#net.connect(this, to, port, link => {
       if (link !== undefined) this.#open(link)
-      this.#tell(events => {
+      this.#emit(events => {
         if (link === undefined) events.onConnectFailed(attempt, 'not reached')
         else events.onConnected(attempt, link)
       })
@@ -203,11 +203,11 @@ export class SimulatedNetwork implements Network, Endpoint {
 
   onVote(from: PeerId, message: unknown): void {
     const content = message as Uint8Array
-    this.#tell(events => events.onNotification(from, this.#isApache ? plainVote(content) : content))
+    this.#emit(events => events.onNotification(from, this.#isApache ? plainVote(content) : content))
   }
 
   onPeer(peer: PeerId, isUp: boolean): void {
-    this.#tell(events => {
+    this.#emit(events => {
       if (isUp) events.onPeerUp(peer)
       else events.onPeerDown(peer)
     })
@@ -215,7 +215,7 @@ export class SimulatedNetwork implements Network, Endpoint {
 
   onAccepted(link: LinkId): void {
     this.#open(link)
-    this.#tell(events => events.onAccepted(link))
+    this.#emit(events => events.onAccepted(link))
   }
 
   onLinkDown(link: LinkId): void {
@@ -235,7 +235,7 @@ export class SimulatedNetwork implements Network, Endpoint {
 
   // -------------------------------------------------------------------------------------- parts
 
-  #tell(event: (events: NetworkEvents) => void): void {
+  #emit(event: (events: NetworkEvents) => void): void {
     this.#process.enter(() => {
       if (this.#events !== undefined) event(this.#events)
     })

@@ -6,15 +6,15 @@ import type { Listed, Store } from '../../../../archive/store.ts'
 import type { World } from '../../world.ts'
 import { sleep, trueMs } from './runtime.ts'
 
-export interface Kept extends Listed {
+export interface StoredObject extends Listed {
   readonly content: Buffer
 }
 
 export type Access = 'write' | 'remove'
 
 export class Bucket {
-  readonly objects: Map<string, Kept> = new Map()
-  /** Of the requests. A request that fails may have had its effect. */
+  readonly objects: Map<string, StoredObject> = new Map()
+  /** The share of requests that fail. A failed request may have had its effect. */
   failingPercent = 0
   capacityBytes: number = Number.POSITIVE_INFINITY
   clockErrorMs = 0
@@ -40,7 +40,7 @@ export class Bucket {
   /** Without `onChange`, requests take no time and never fail: that is the view of the checkers. */
   open(onChange?: (access: Access, key: string) => void): Store {
     const { objects } = this
-    const travel = async (): Promise<void> => {
+    const networkHop = async (): Promise<void> => {
       if (onChange === undefined) return
       const { random } = this.#world
       await sleep(random.between(1, 30))
@@ -49,28 +49,28 @@ export class Bucket {
     return {
       location: 's3://sim',
       list: async (prefix: string, after: string = '') => {
-        await travel()
+        await networkHop()
         return [...objects.values()].filter(({ key }) => key.startsWith(prefix) && key > after)
       },
       async *read(key) {
-        await travel()
+        await networkHop()
         const found = objects.get(key)
         if (found?.isCold !== false) throw damaged(key, found ? 'is cold' : 'is missing')
         yield found.content
       },
       write: async (key, chunks) => {
         const content = await buffer(Readable.from(chunks))
-        await travel()
+        await networkHop()
         const { capacityBytes } = this
         if (Number.isFinite(capacityBytes) && this.usedBytes + content.length > capacityBytes) {
           throw new ArchiveError('store', 'the store is full')
         }
         onChange?.('write', key)
         this.put(key, content)
-        await travel()
+        await networkHop()
       },
       remove: async key => {
-        await travel()
+        await networkHop()
         if (objects.delete(key)) onChange?.('remove', key)
       },
     }

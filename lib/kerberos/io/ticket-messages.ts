@@ -2,19 +2,19 @@
 import type { KerberosLogin } from '../ports.ts'
 import type { PackedTickets } from './gss.ts'
 
-export interface Order {
+export interface TicketRequest {
   readonly login: KerberosLogin
   /** Principals, with or without their realm. */
   readonly services: readonly string[]
 }
 
 export interface Ticket {
-  /** With its realm. */
+  /** The principal, with its realm. */
   readonly service: string
   readonly tickets: PackedTickets
   /** By the wall clock, as the library judges it. */
   readonly endsAtMs: number
 }
 
-/** For each service of the order. */
-export type Delivery = readonly (Ticket | { readonly failure: string })[]
+/** One result for each service of the request. */
+export type TicketResponse = readonly (Ticket | { readonly failure: string })[]
