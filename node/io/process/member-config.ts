@@ -3,7 +3,7 @@
  * laptop defaults.
  */
 import { readFileSync, statSync } from 'node:fs'
-import { homedir, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { dirname, resolve, sep } from 'node:path'
 import { parseLogLevel } from '../../../lib/base/line-log.ts'
 import type { LogLevel } from '../../../lib/base/ports.ts'
@@ -23,7 +23,7 @@ import { listFolder } from '../image/list-folder.ts'
 import { shellFilesIn, withShellFiles } from '../image/shell-files.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './exit-codes.ts'
 import type { PreparedPod } from './pod.ts'
-import { userName } from './system-info.ts'
+import { userHome, userName } from './system-info.ts'
 
 export interface MemberSettings {
   readonly config: Config
@@ -174,7 +174,7 @@ function fromEnvironment(environment: ReadonlyMap<string, string>): EnvironmentS
 /** Java system properties that configuration files may refer to. */
 function javaProperties(): ReadonlyMap<string, string> {
   return new Map([
-    ['user.home', homedir()],
+    ['user.home', userHome()],
     ['user.name', userName()],
     ['user.dir', process.cwd()],
     ['java.io.tmpdir', tmpdir()],

@@ -38,12 +38,21 @@ function environment(version: string): readonly (readonly [string, string])[] {
     ['os.arch', os.arch() === 'x64' ? 'amd64' : os.arch()],
     ['os.version', os.release()],
     ['user.name', userName()],
-    ['user.home', os.homedir()],
+    ['user.home', userHome()],
     ['user.dir', process.cwd()],
     ['os.memory.free', megabytes(heapTotal - heapUsed)],
     ['os.memory.max', megabytes(maxMemoryBytes())],
     ['os.memory.total', megabytes(heapTotal)],
   ]
+}
+
+/** A user id without an entry in passwd has no home, unless HOME is set. Java gives `?` then. */
+export function userHome(): string {
+  try {
+    return os.homedir()
+  } catch {
+    return '?'
+  }
 }
 
 /** A container may run under a user id without a name. */
