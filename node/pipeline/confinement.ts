@@ -1,6 +1,6 @@
 /**
  * Confines a SASL user to its subtrees (sasl.md "Subtrees"), even if the ACL of another znode
- * grants access. The request alone decides, so a member refuses a request without asking the leader.
+ * grants access. The request alone decides, so a member refuses it without asking the leader.
  */
 
 import { ErrorCode } from '../../lib/wire/errors.ts'
