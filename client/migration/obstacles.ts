@@ -309,7 +309,7 @@ function* ofSecurity({ settings: { keys, hasAllKeys } = {} }: OldEnsemble, targe
   }
   const providers = [...keys].filter(([key]) => key.startsWith('authProvider.'))
   if (providers.some(([, name]) => name.includes('SASL')) && !target.hasClientSasl) {
-    const remedy = 'Set auth and create the same users as ZkUsers, or set kerberos.'
+    const remedy = 'Set auth and create ZkUsers with the same names and passwords, or set kerberos.'
     yield obstacle('ClientSasl', 'Switch', 'Only the old members offer SASL to clients.', remedy)
   }
 }

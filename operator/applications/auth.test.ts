@@ -6,37 +6,15 @@ import type { JsonObject } from '../api/manifest.ts'
 import { objectAt, textAt } from '../api/read.ts'
 import { assertHealthy, SEED, steps } from '../controller/testing/story.ts'
 import { TestWorld } from '../controller/testing/world.ts'
-import { reconcileApplications } from './reconcile.ts'
+import { runBothLoops } from './testing/both-loops.ts'
 
 const KERBEROS = { secretName: 'keytab', krb5Conf: '\n', members: { principal: 'zkquorum/zk' } }
-
-/** Both loops. Returns whether the cluster has settled. */
-async function run(world: TestWorld, rounds: number): Promise<boolean> {
-  const { kube, ensemble, random } = world
-  const clock = { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs }
-  const tree = {
-    open: () => ({
-      ensure: async () => {},
-      setQuota: async () => undefined,
-      setTenantQuota: async () => undefined,
-      remove: async () => true,
-      setRootAcl: async () => {},
-      close: () => {},
-    }),
-  }
-  const ports = { kube, ensemble, random, clock, tree, namespaces: [''] }
-  for (let round = 0; round < rounds; round += 5) {
-    await reconcileApplications(ports, 'apps', 'zk')
-    if (await world.settle(5)) return true
-  }
-  return false
-}
 
 /** Returns the number of restarts that the change needs. */
 async function change(world: TestWorld, spec: JsonObject): Promise<number> {
   world.log.length = 0
   world.edit(spec)
-  ok(await run(world, 2000), world.log.join('\n'))
+  ok(await runBothLoops(world, 2000), world.log.join('\n'))
   assertHealthy(world)
   return steps(world).filter(step => step.includes('restartPod')).length
 }
@@ -75,7 +53,7 @@ test('members change between passwords and Kerberos at any moment, and keep the 
     world.issue('keytab')
     await change(world, {})
     world.edit({ auth: { members: null }, kerberos: KERBEROS })
-    await run(world, rounds)
+    await runBothLoops(world, rounds)
     await change(world, { auth: { members: {} }, kerberos: null })
     deepEqual(stages(world), ['required'])
   }
@@ -87,11 +65,11 @@ test('a foreign Secret and a missing password are reported', async () => {
   world.issue('zk-logins')
   const before = structuredClone(world.kube.find('Secret', 'zk-logins'))
   world.edit({ auth: { members: { password: { secretName: 'given' } } } })
-  await run(world, 30)
+  await runBothLoops(world, 30)
   equal(world.condition('Degraded')['reason'], 'NameTaken')
   deepEqual([stages(world), world.kube.find('Secret', 'zk-logins')], [[undefined], before])
   world.revoke('zk-logins')
-  await run(world, 30)
+  await runBothLoops(world, 30)
   match(textAt(world.condition('Degraded'), 'message') ?? '', /Secret given does not exist/)
   const metadata = { name: 'given', namespace: 'apps' }
   world.kube.create({ ...KINDS.secret, metadata, data: { password: btoa('word') } })

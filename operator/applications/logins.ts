@@ -8,43 +8,16 @@ import { jaasSection, LoginsKey, memberSections } from '../desired/auth.ts'
 import { commonLabels } from '../desired/labels.ts'
 import { ownerOf } from '../desired/manifest.ts'
 import { names } from '../desired/names.ts'
-import { secretData, secretText } from './passwords.ts'
-
-const STATE_KEY = 'state.json'
+import { type Logins, STATE_KEY, storedLogins } from '../observe/stored-logins.ts'
+import { secretData } from './passwords.ts'
 
 /** A section needs at least one user. No ZkUser can have this name. */
 const PLACEHOLDER = 'zkcluster:unused'
 
-export interface Login {
-  /** Of its ZkUser. */
-  readonly uid: string
-  readonly name: string
-  readonly password: string
-  /** The first revision with this password. */
-  readonly since: number
-  readonly previous?: string | undefined
-  /** Paths between commas; absent: it is not confined. */
-  readonly subtrees?: string | undefined
-  /** The first revision with this value of `subtrees`. */
-  readonly subtreesSince?: number
-}
-
-export interface Logins {
-  /** Members report it. It is the time of the last change, so it grows also in a new Secret. */
-  readonly revision: number
-  readonly placeholder: string
-  readonly member: { readonly name: string; readonly password: string }
-  readonly users: readonly Login[]
-}
-
 /** The content of the Secret; new passwords if there is none. */
 export function readLogins(secret: unknown, random: Random): Logins {
-  try {
-    const found = JSON.parse(secretText(secret, STATE_KEY) ?? '') as Logins | null
-    if (Array.isArray(found?.users)) return found
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error
-  }
+  const stored = storedLogins(secret)
+  if (stored !== undefined) return stored
   const member = { name: 'member', password: newPassword(random) }
   return { revision: 0, placeholder: newPassword(random), member, users: [] }
 }

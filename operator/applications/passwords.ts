@@ -1,17 +1,18 @@
 /** Passwords: from Secrets of users, or generated. */
 
 import type { Random } from '../../lib/base/ports.ts'
-import { decodeBase64, encodeBase64 } from '../../lib/wire/base64.ts'
-import { decodeUtf8, hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
+import { encodeBase64 } from '../../lib/wire/base64.ts'
+import { hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 import { newPassword, reportNewPassword } from '../act/credentials.ts'
 import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Labels } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
-import { annotationOf, textAt } from '../api/read.ts'
+import { annotationOf } from '../api/read.ts'
 import type { PasswordSource } from '../api/types.ts'
 import { jaasSection } from '../desired/auth.ts'
 import { Annotation } from '../desired/labels.ts'
+import { secretText } from '../observe/stored-logins.ts'
 import { no } from '../plan/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import { NotReadyError } from './not-ready.ts'
@@ -26,13 +27,6 @@ export interface PasswordPorts {
 const PASSWORD_BYTES_MAX = 128
 
 /** The text at a key of a Secret. */
-export function secretText(secret: unknown, key: string): string | undefined {
-  const encoded = textAt(secret, 'data', key)
-  if (encoded === undefined) return undefined
-  const bytes = decodeBase64(encoded)
-  return decodeUtf8(bytes, 0, bytes.length)
-}
-
 export function secretData(texts: Labels): Labels {
   const entries = Object.entries(texts).map(([key, text]) => [
     key,

@@ -90,7 +90,7 @@ test('five claims of a plain StatefulSet are refused for three voters', async ()
   }
 })
 
-test('owners of files, variables and quotas are checked before the stop', async () => {
+test('owners of files, variables, quotas and kept objects are checked before the stop', async () => {
   const world = beside({ ...BITNAMI, auth: {} }, THREE)
   const create = (kind: Kind, name: string, body: object, namespace = 'apps'): unknown =>
     world.kube.create({ ...kind, metadata: { name, namespace }, ...body })
@@ -106,6 +106,9 @@ test('owners of files, variables and quotas are checked before the stop', async 
   match(await verdict(world), /^SettingsDiffer: .* config.enforceQuota/)
   world.edit({ config: { enforceQuota: 'false' } })
   match(await verdict(world), /^OldEnsembleExists/)
+  const annotations = { 'helm.sh/resource-policy': 'keep' }
+  world.kube.create({ ...KINDS.service, metadata: { name: 'zk', namespace: 'apps', annotations } })
+  match(await verdict(world), /^NameTaken: Service\/zk would outlast helm uninstall/)
 })
 
 test('members start only when the objects and pods of the old ensemble are gone', async () => {

@@ -138,14 +138,17 @@ export function deleteOld({ layout, namespace, name, release }: OldWorkload): st
   ].join(' && ')
 }
 
+export function deletePolicy({ namespace, name }: OldWorkload, { meta }: ZkCluster): string {
+  const policy = `networkpolicy/${oldPolicyName(name, meta.name)}`
+  return kubectl(namespace, 'delete', policy, '--ignore-not-found')
+}
+
 /** Removes `migrateFrom`, and the objects that the other commands have created. */
 export function cleanUp(old: OldWorkload, cluster: ZkCluster): string {
-  const { name, namespace } = cluster.meta
-  const remove = (where: string, object: string): string =>
-    kubectl(where, 'delete', object, '--ignore-not-found')
+  const secret = `secret/${superUserSecret(cluster)}`
   return [
     patchCluster(cluster, { migrateFrom: null }),
-    remove(old.namespace, `networkpolicy/${oldPolicyName(old.name, name)}`),
-    remove(namespace, `secret/${superUserSecret(cluster)}`),
+    deletePolicy(old, cluster),
+    kubectl(cluster.meta.namespace, 'delete', secret, '--ignore-not-found'),
   ].join(' && ')
 }

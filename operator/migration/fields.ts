@@ -62,7 +62,8 @@ export const MIGRATE_FROM: Field = {
       description:
         '`Check` only lists obstacles. `Shadow` starts members that follow without a vote. ' +
         '`Switch` moves the votes to them, and `Shadow` moves them back. `Finish` removes the old ' +
-        'members from the configuration, and cannot be undone.',
+        'members from the configuration, and cannot be undone. Back at `Check`, the status names the ' +
+        'steps that give the migration up.',
     },
     ...SOURCE_FIELDS,
     accept: {

@@ -4,6 +4,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
+import { runBothLoops } from '../applications/testing/both-loops.ts'
 import { assertHealthy, SEED, settled, voters } from '../controller/testing/story.ts'
 import { TestWorld } from '../controller/testing/world.ts'
 import { TestOldWorkload } from './testing/old-workload.ts'
@@ -235,6 +236,37 @@ test("the status leads through Bitnami's steps, and Switch waits for a safe list
   match(await next(), /'CHART: zookeeper' && helm uninstall -n old.*"migrateFrom":null/)
   world.edit({ migrateFrom: null })
   equal(await next(), '')
+})
+
+test('back at Check, the status gives up without cutting off clients or old members', async () => {
+  const world = begin('Shadow')
+  await reach(world, 'Shadow', 'Switch')
+  const next = async (): Promise<string> => {
+    await settle(world)
+    return JSON.stringify(status(world)['next'])
+  }
+  const { workload } = world
+  workload.variables = { ZOO_SERVERS: 'zk-0.zk-headless.apps.svc.cluster.local:2888:3888::11' }
+  world.edit({ extraServices: [{ name: 'former' }] })
+  ask(world, 'Check')
+  match(await next(), /Service former would be deleted/)
+  deepEqual(voters(world), OLD)
+  world.edit({ extraServices: null })
+  match(await next(), /helm upgrade .*zooServers.":null/)
+  workload.variables = {}
+  match(await next(), /delete zkcluster.zk pvc.data-zk-0 pvc.data-zk-1 pvc.data-zk-2 --/)
+  for (const id of OLD) world.old.stop(id)
+  await world.settle(5)
+  equal(textAt(status(world), 'next', 'command'), undefined)
+})
+
+test('Switch waits until the SASL users of the old members exist', async () => {
+  const world = begin('Shadow')
+  world.edit({ auth: {}, config: { enforceQuota: 'false' } })
+  world.workload.variables = { ...world.workload.variables, ZOO_SERVER_USERS: 'app,solr' }
+  ok(await runBothLoops(world, 500))
+  ask(world, 'Switch')
+  await assertStuck(world, 'MigrationBlocked', /ClientSasl: .* login of app and solr/)
 })
 
 test('the status offers no stage to a ZkCluster with the name of the old objects', async () => {

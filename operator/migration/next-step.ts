@@ -6,6 +6,7 @@ import type { ZkCluster } from '../api/objects.ts'
 import type { NextStep, ObstacleStatus } from '../api/types.ts'
 import { clientHost } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'
+import { servingLeader } from '../plan/gate.ts'
 import type { Step } from '../plan/steps.ts'
 import { listed, voterPods } from '../plan/world.ts'
 import type { Observed, ObservedMigration, OldMember } from '../ports/observed.ts'
@@ -23,6 +24,7 @@ import {
   setVariables,
   takeOverServices,
 } from './commands.ts'
+import { giveUpStep } from './give-up.ts'
 import type { OldPod, OldWorkload } from './old-ensemble.ts'
 import { goneMembers, isAccepted, OLD_ADDRESS_MS, reachedStage } from './progress.ts'
 import { staticServers, zooServers } from './static-servers.ts'
@@ -43,10 +45,14 @@ export function nextStep(now: Situation): NextStep | undefined {
   if (wanted === undefined) return undefined
   const old = typeof migration.workload === 'string' ? undefined : migration.workload
   const reached = reachedStage(observed, migration)
-  const urgent = advise(
-    obstacles.find(({ name }) => name === 'TwoEnsembles') ??
-      obstacles.find(({ blocks }) => blocks === 'Shadow'),
-  )
+  // Without an old leader, the new members may have the only copy of the data.
+  const givesUp =
+    wanted === 'Check' && reached === 'Shadow' && servingLeader(observed)?.old !== undefined
+  const urgent =
+    advise(obstacles.find(({ name }) => name === 'TwoEnsembles')) ??
+    (old && awaitRestart(now, old)) ??
+    (givesUp ? giveUpStep(observed, now.input, old) : undefined) ??
+    advise(obstacles.find(({ blocks }) => blocks === 'Shadow'))
   if (urgent !== undefined) return urgent
   if (!migration.hasBegun && now.step.step === 'refused' && now.step.reason === 'NameTaken') {
     const remedy = 'Delete this ZkCluster, and create it with another name.'
@@ -63,13 +69,14 @@ export function nextStep(now: Situation): NextStep | undefined {
     case 'Check':
       return wanted === 'Shadow' ? undefined : setStage(now, 'Shadow', 'Start the new members.')
     case 'Shadow':
+      if (wanted === 'Check') return undefined
       return (
         (old && prepareOld(now, old)) ??
         advise(obstacles.find(({ name }) => name !== 'StaticServers')) ??
         awaitNewMembers(observed) ??
         (old && preventSplit(now, old)) ??
         advise(obstacles[0]) ??
-        (isForward ? undefined : setStage(now, 'Switch', switchText(old)))
+        (isForward ? undefined : setStage(now, 'Switch', switchText(observed.cluster)))
       )
     case 'Switch':
       if (!isForward) return undefined
@@ -85,9 +92,20 @@ export function nextStep(now: Situation): NextStep | undefined {
 
 const FINISH_TEXT = 'Remove the old members from the configuration. This cannot be undone.'
 
-function switchText(old: OldWorkload | undefined): string {
-  const undo = ' To give up instead, restore zooServers before you delete this ZkCluster.'
-  return `Move the votes to the new members.${old?.layout === 'bitnami' ? undo : ''}`
+function switchText({ spec }: ZkCluster): string {
+  const hasLogins = (spec.auth ?? spec.kerberos ?? spec.tls?.clients) !== undefined
+  const first = hasLogins ? " First try the clients' logins on them." : ''
+  return `Move the votes to the new members.${first} To give up instead, set the stage to Check.`
+}
+
+/** A pod that has just restarted is no lost member. */
+function awaitRestart(now: Situation, { pods }: OldWorkload): NextStep | undefined {
+  const { nowMs } = now.observed
+  const young = pods.find(
+    pod => pod.changedMs !== undefined && nowMs - pod.changedMs < OLD_ADDRESS_MS,
+  )
+  if (young === undefined || !has(now, 'MemberDown')) return undefined
+  return { description: `Wait until ${young.name} has restarted, and all old members serve.` }
 }
 
 export function afterFinish(cluster: ZkCluster, { workload }: ObservedMigration): NextStep {

@@ -2,7 +2,7 @@
 
 import type { OldQuestions } from '../../client/migration/old-ensemble.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'
-import type { JsonObject } from '../api/manifest.ts'
+import type { JsonObject, Labels } from '../api/manifest.ts'
 import type { ExtraService, MigrationSource } from '../api/types.ts'
 import type { ReconfigOutcome, Reconfiguration } from '../ports/ensemble-api.ts'
 
@@ -39,6 +39,7 @@ export interface OldWorkload {
   readonly release:
     | { readonly name: string; readonly namespace: string; readonly version: string }
     | undefined
+  readonly labels: Labels
   readonly selector: JsonObject
   /** A change of the template restarts no pod. */
   readonly isOnDelete: boolean
@@ -55,6 +56,8 @@ export interface OldWorkload {
 
 export interface OldPod {
   readonly name: string
+  /** When it was created or, if it is terminating, deleted. */
+  readonly changedMs: number | undefined
   /** Undefined: it is not ready. */
   readonly readySinceMs: number | undefined
   /** The template has a setting for the migration that this pod lacks. */

@@ -44,7 +44,20 @@ export function reachedStage(
   return old.length === 0 ? 'Switch' : 'Switching'
 }
 
-function targetOf({ cluster: { spec } }: Observed, { record }: ObservedMigration): Target {
+/** The SASL users that Bitnami's variables name. */
+function oldUsers({ workload }: ObservedMigration): readonly string[] {
+  if (typeof workload === 'string') return []
+  return workload.variables.get('ZOO_SERVER_USERS')?.match(/[^,;\s]+/g) ?? []
+}
+
+/** Undefined unless the members take passwords from ZkUsers. */
+function newUsers({ cluster, logins }: Observed): readonly string[] | undefined {
+  return cluster.spec.kerberos === undefined ? logins?.userNames : undefined
+}
+
+function targetOf(observed: Observed, migration: ObservedMigration): Target {
+  const { spec } = observed.cluster
+  const { record } = migration
   const keys = memberSettings(spec)
   return {
     voters: spec.voters,
@@ -54,7 +67,8 @@ function targetOf({ cluster: { spec } }: Observed, { record }: ObservedMigration
     hasMemberSasl: (spec.kerberos ?? spec.auth)?.members !== undefined,
     hasClientTls: spec.tls?.clients !== undefined,
     hasClientSasl:
-      (spec.kerberos ?? spec.auth) !== undefined || keys.has('java.security.auth.login.config'),
+      newUsers(observed)?.length !== 0 &&
+      ((spec.kerberos ?? spec.auth) !== undefined || keys.has('java.security.auth.login.config')),
   }
 }
 
@@ -67,7 +81,8 @@ export function obstaclesOf(
     ...targetOf(observed, migration),
     gone: goneMembers(observed, migration),
   })
-  const all = [...found, ...ofShadow(observed, migration)]
+  const own = [...ofShadow(observed, migration)]
+  const all = [...found.filter(({ name }) => !own.some(each => each.name === name)), ...own]
   return all.filter(({ name }) => name === 'MemberDown' || !isAccepted(observed, name))
 }
 
@@ -92,6 +107,11 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
   const forgetful =
     reachedStage(observed, migration) === 'Shadow' && staticServers(observed, migration)
   if (forgetful) yield forgetful
+  const missing = oldUsers(migration).filter(user => newUsers(observed)?.includes(user) === false)
+  if (missing.length > 0) {
+    const message = `The new members would refuse the SASL login of ${listed(missing)}.`
+    yield obstacle('ClientSasl', 'Switch', message, 'Create a ZkUser with the same password.')
+  }
   const pods = voterPods(observed)
   const unreached = pods.flatMap(pod => {
     const isDue = pod.isReady && observed.nowMs - pod.changedMs > CALLED_MS

@@ -53,6 +53,7 @@ async function readWorkload(
     name,
     layout: readLayout(template),
     release: readRelease(set),
+    labels: set.metadata.labels ?? {},
     selector,
     isOnDelete: textAt(set, 'spec', 'updateStrategy', 'type') === 'OnDelete',
     container: textAt(serverContainer(template), 'name') ?? '',
@@ -103,6 +104,7 @@ function readPod(pod: LiveObject, template: JsonObject): OldPod {
     !(own.get(name) ?? '').includes(wanted.get(name) ?? '')
   return {
     name: pod.metadata.name,
+    changedMs: parseTime(pod.metadata.deletionTimestamp ?? pod.metadata.creationTimestamp),
     readySinceMs: isReady ? parseTime(textAt(ready, 'lastTransitionTime')) : undefined,
     needsRestart:
       NEEDED_VARIABLES.some(isLacking) || hasScriptProbe(pod) !== hasScriptProbe(template),

@@ -7,6 +7,7 @@ import { Annotation, Label } from '../desired/labels.ts'
 import { FIELD_MANAGER, names } from '../desired/names.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import type { ObservedLogins } from '../ports/observed.ts'
+import { storedLogins } from './stored-logins.ts'
 
 /** `pod` is a pod or the template of a set. */
 export function readAuth(pod: unknown): AuthStage | undefined {
@@ -28,5 +29,6 @@ export async function observeLogins(
     isForeign,
     applied: annotationOf(secret, Annotation.authApplied),
     problem: annotationOf(secret, Annotation.authProblem) || undefined,
+    userNames: storedLogins(secret)?.users.map(user => user.name) ?? [],
   }
 }

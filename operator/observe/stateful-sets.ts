@@ -27,6 +27,7 @@ export function readObject(object: LiveObject): ObservedObject {
     applied: annotationOf(object, Annotation.applied),
     isEdited: isEdited(object),
     generation: object.metadata.generation,
+    isKeptByHelm: annotationOf(object, 'helm.sh/resource-policy') === 'keep',
     controllerUid: controller?.uid,
     controller: controller && shortKey(controller),
     isManaged: object.metadata.labels?.[Label.managedBy] === FIELD_MANAGER,

@@ -158,6 +158,14 @@ export function awaitOldEnsemble(
   if (observed.cluster.spec.adoptFrom === undefined || !isAboutToAdopt(observed)) return undefined
   const left = needed.filter(key => holderOf(observed, key) === 'other').map(shortKey)
   if (left.length === 0) return undefined
+  const kept = left.filter(key => observed.sameNamed.get(key)?.isKeptByHelm === true)
+  if (kept.length > 0 && observed.predecessor !== undefined) {
+    const way = "remove the annotation helm.sh/resource-policy from the old release's values"
+    return refused(
+      'NameTaken',
+      `${listed(kept)} would outlast helm uninstall, and no member could start: ${way}`,
+    )
+  }
   const message = `the claims can be adopted; members start when these are gone: ${listed(left)}`
   return wait('OldEnsembleExists', message)
 }

@@ -29,6 +29,8 @@ export interface ObservedObject {
   readonly isEdited: boolean | undefined
   /** Counts the changes of its spec; undefined: its kind has no such counter. */
   readonly generation: number | undefined
+  /** `helm uninstall` leaves it. */
+  readonly isKeptByHelm?: boolean
   /** Uid of its controller. */
   readonly controllerUid: string | undefined
   /** The same as `Kind/name`. */
@@ -197,6 +199,7 @@ export interface ObservedLogins {
   /** Hash of the `spec.auth` whose passwords and ACLs were last in force. */
   readonly applied: string | undefined
   readonly problem: string | undefined
+  readonly userNames: readonly string[]
 }
 
 export interface ObservedMigration {

@@ -374,7 +374,7 @@ void describe('live migration', () => {
     await phases.report('bitnami')
   })
 
-  void test("the commands of the status lead from Bitnami's layout to the end", async () => {
+  void test("the commands of the status lead from Bitnami's layout back, and to the end", async () => {
     await cleanUp()
     const old = await start({ layout: 'bitnami', name: 'old' })
     const servers = `${old.clientHost}:2181`
@@ -406,6 +406,14 @@ void describe('live migration', () => {
         assert.equal(mode, 'observer')
       }
     })
+    await ask('Check')
+    await typeUntil(/delete zkcluster/)
+    assert.equal(await roles('default', 'old-0'), OLD_VOTERS)
+    assert.doesNotMatch(
+      await kubectl('get', 'statefulset/old', 'service/old', '-o=yaml'),
+      /demo-|keep/,
+    )
+    await createEnsemble({ migrateFrom: { servers, superUserSecret: `${NAME}-old-super-user` } })
     await typeUntil(/helm uninstall/)
     assert.equal(await address(), first)
     assert.doesNotMatch(await kubectl('get', 'secrets,networkpolicies'), /-old-super-user|old-from/)

@@ -10,7 +10,7 @@ import { connect, type ZkClient } from '../../../client/io/index.ts'
 import { KINDS, type Kind } from '../../../operator/api/kinds.ts'
 import type { JsonObject } from '../../../operator/api/manifest.ts'
 import { conditionOf, textAt } from '../../../operator/api/read.ts'
-import { secretData, secretText } from '../../../operator/applications/passwords.ts'
+import { secretData } from '../../../operator/applications/passwords.ts'
 import {
   type ApplicationPorts,
   reconcileApplications,
@@ -22,6 +22,7 @@ import { testCluster } from '../../../operator/desired/testing/input.ts'
 import { answerOf, MemberClient } from '../../../operator/io/member-client.ts'
 import { TreeClient } from '../../../operator/io/tree-client.ts'
 import { systemRandom } from '../../../operator/io/world.ts'
+import { secretText } from '../../../operator/observe/stored-logins.ts'
 import type { MemberAnswer } from '../../../operator/ports/ensemble-api.ts'
 import { type Server, type ServerOptions, startServer } from '../harness/server.ts'
 

@@ -950,7 +950,8 @@ spec:
                         - Finish
                       description: "`Check` only lists obstacles. `Shadow` starts members that follow without a vote.
                         `Switch` moves the votes to them, and `Shadow` moves them back. `Finish`
-                        removes the old members from the configuration, and cannot be undone."
+                        removes the old members from the configuration, and cannot be undone. Back
+                        at `Check`, the status names the steps that give the migration up."
                       default: Check
                     servers:
                       type: string

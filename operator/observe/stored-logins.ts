@@ -1,0 +1,46 @@
+/** Reads the passwords of a cluster from its Secret `<name>-logins`. */
+import { decodeBase64 } from '../../lib/wire/base64.ts'
+import { decodeUtf8 } from '../../lib/wire/utf8.ts'
+import { textAt } from '../api/read.ts'
+
+export const STATE_KEY = 'state.json'
+
+export interface Login {
+  /** Of its ZkUser. */
+  readonly uid: string
+  readonly name: string
+  readonly password: string
+  /** The first revision with this password. */
+  readonly since: number
+  readonly previous?: string | undefined
+  /** Paths between commas; absent: it is not confined. */
+  readonly subtrees?: string | undefined
+  /** The first revision with this value of `subtrees`. */
+  readonly subtreesSince?: number
+}
+
+export interface Logins {
+  /** Members report it. It is the time of the last change, so it grows also in a new Secret. */
+  readonly revision: number
+  readonly placeholder: string
+  readonly member: { readonly name: string; readonly password: string }
+  readonly users: readonly Login[]
+}
+
+/** Undefined if the Secret is missing or damaged. */
+export function storedLogins(secret: unknown): Logins | undefined {
+  try {
+    const found = JSON.parse(secretText(secret, STATE_KEY) ?? '') as Logins | null
+    if (Array.isArray(found?.users)) return found
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+  }
+  return undefined
+}
+
+export function secretText(secret: unknown, key: string): string | undefined {
+  const encoded = textAt(secret, 'data', key)
+  if (encoded === undefined) return undefined
+  const bytes = decodeBase64(encoded)
+  return decodeUtf8(bytes, 0, bytes.length)
+}
