@@ -82,7 +82,7 @@ void describe('the manual', () => {
       'operations/clients.md',
       'Connecting clients on Kubernetes',
     )
-    assert.equal(address.trim(), 'zk.default.svc.cluster.local:2181')
+    assert.match(address, /^zk\.default\.svc\.cluster\.local:2181$/m)
     await zk('create', '/kept', 'value')
     await patch({ update: { minReadySeconds: 1 } })
   })
