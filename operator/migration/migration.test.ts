@@ -322,6 +322,14 @@ test('a ZkCluster that is created again over its claims continues the migration'
   createSecret(world)
   await reach(world, 'Shadow')
   deepEqual(listedIds(world), OLD)
+  for (let left = 3; left > 0 && obstacles(world).length > 0; left--) {
+    const advice = textAt(status(world), 'next', 'description') ?? ''
+    const [, pod = ''] = /^(\S+) has not started as part of a migration/.exec(advice) ?? []
+    ok(pod !== '', advice)
+    world.kube.delete(world.kube.find('Pod', pod)!)
+    await settle(world)
+  }
+  await reach(world, 'Switch')
 })
 
 function startList({ kube }: TestWorld): string | undefined {

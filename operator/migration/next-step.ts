@@ -219,7 +219,7 @@ function moveClients(now: Situation, old: OldWorkload): NextStep | undefined {
   }
   if (!has(now, 'ClientsLeft')) return undefined
   const isNear = old.namespace === now.observed.cluster.meta.namespace
-  const which = isNear ? 'Clients that name single old pods' : 'All clients'
+  const which = isNear ? 'Clients that name old pods or their headless Service' : 'All clients'
   const purpose = `so that its clients move. ${which} need the address ${clientHost(now.input)} first`
   return restartNext(now, old, ({ answer }) => (answer?.connections ?? 0) > 0, purpose)
 }

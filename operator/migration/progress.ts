@@ -118,7 +118,14 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
     const silent = isDue && !isCommittedVoter(observed, pod.id) ? silentTowards(pod, migration) : []
     return silent.length === 0 ? [] : [`${pod.name} by ${listed(silent.map(old => old.name))}`]
   })
-  if (unreached.length > 0) {
+  // A ZkCluster that is created again learns of its migration only from members that run.
+  const unaware = pods.find(
+    ({ id, answer }) => answer?.isServing && !answer.shadow && !isCommittedVoter(observed, id),
+  )
+  if (unaware !== undefined) {
+    const message = `${unaware.name} has not started as part of a migration, so it tests no route.`
+    yield obstacle('PodsUnreachable', 'Switch', message, 'Delete that pod. It has no vote.')
+  } else if (unreached.length > 0) {
     yield obstacle(
       'PodsUnreachable',
       'Switch',

@@ -83,6 +83,8 @@ interface Process {
   /** The operator's credentials that the member learnt when it started. */
   readonly operator: Credentials | undefined
   id: number
+  /** A member reads this only when it starts. */
+  isMigrating?: boolean
   state: 'waiting' | 'looking' | 'serving'
   /** The image and configuration it runs; a broken one never starts. */
   connections: number
@@ -182,6 +184,7 @@ export class TestEnsemble implements EnsembleApi {
     if (start.do === 'refuse') this.violations.push(`${process.pod}: ${start.reason}`)
     if (start.do !== 'start') return
     process.id = start.id
+    process.isMigrating = mounted.migrating !== undefined
     if (start.wipe !== undefined) {
       Object.assign(disk, emptyDisk(), { wipedAt: start.wipe.version })
     }
@@ -419,7 +422,7 @@ export class TestEnsemble implements EnsembleApi {
       refusal: disk.isDiverged === true ? 'another history' : this.refusals.get(process.pod),
       setAside: disk.setAside ?? [],
       split: this.heardSplit,
-      shadow: this.shadow,
+      shadow: process.isMigrating === true ? this.shadow : undefined,
     }
   }
 
