@@ -65,7 +65,7 @@ slim)
 esac
 case " $ADDONS " in *" kerberos "* | *" stand-ins "*) [ -x /usr/sbin/debootstrap ] || missing+=(debootstrap) ;; esac
 for each in etcd:etcd-server containerd:containerd runc:runc iptables:iptables conntrack:conntrack \
-  catatonit:catatonit buildah:buildah openssl:openssl ip:iproute2 mkfs.xfs:xfsprogs; do
+  catatonit:catatonit buildah:buildah openssl:openssl ip:iproute2 pgrep:procps mkfs.xfs:xfsprogs; do
   PATH="$PATH:/usr/sbin:/sbin" command -v "${each%%:*}" > /dev/null || missing+=("${each#*:}")
 done
 [ -x /usr/lib/cni/bridge ] || missing+=(containernetworking-plugins)

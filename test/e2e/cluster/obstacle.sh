@@ -24,8 +24,8 @@ if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
   for controller in cpu cpuset memory pids; do
     grep -qw "$controller" "$memory/cgroup.controllers" || { echo "control groups lack the controller $controller"; exit; }
   done
-  # In version 2, only the machine's own root may both have processes and pass on controllers. It has no cgroup.type.
-  [ ! -e "$memory/cgroup.type" ] || [ -z "$(< "$memory/cgroup.procs")" ] ||
+  # A container's processes must leave its group (lib.sh). Those of another pid namespace appear as 0, and cannot be moved.
+  [ ! -e "$memory/cgroup.type" ] || ! grep -qx 0 "$memory/cgroup.procs" ||
     { echo "the control group of this container cannot pass on its controllers; start it with --cgroupns=host"; exit; }
 fi
 mkdir "$memory/obstacle.$$" 2> /dev/null && rmdir "$memory/obstacle.$$" ||
