@@ -3,16 +3,16 @@
  * each round, our servers take turns with Apache's and with a second set of ours. That set is the
  * control: its intervals should include 1.
  */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { BenchEnsemble } from './ensemble.ts'
 import type { LoadResult } from './load/measure.ts'
 import { prime, runLoad } from './load/run-load.ts'
 import { WORKLOADS, type Workload, workloadNamed } from './load/workloads.ts'
 import type { BenchOptions } from './options.ts'
-import { digits, type NumberField, thisMachine } from './report.ts'
+import { FIGURES, type PairedLoad, pairedPage, storePaired } from './paired-results.ts'
 import { build, type LoadedKind } from './servers.ts'
-import { median, pairedRatio } from './statistics.ts'
+import { writeSummaries } from './summary.ts'
 
 export const PAIRED_DEFAULTS: readonly string[] = ['--rounds', '8', '--seconds', '10']
 
@@ -25,18 +25,6 @@ const IDLE: Workload = {
   rate: 100,
   keys: 0,
 }
-
-const FIGURES: readonly (readonly [
-  title: string,
-  field: NumberField | 'rssBytes',
-  divisor: number,
-])[] = [
-  ['requests a second', 'operationsPerSecond', 1],
-  ['CPU per request, us', 'cpuUs', 1],
-  ['median latency, us', 'p50Us', 1],
-  ['p99 latency, us', 'p99Us', 1],
-  ['memory, MiB', 'rssBytes', 2 ** 20],
-]
 
 interface Contender {
   readonly name: string
@@ -56,13 +44,16 @@ export async function benchPaired(options: BenchOptions, command: string): Promi
     against === undefined
       ? [await start('Apache', 'apache', options), await start('control', 'ours', options)]
       : [await start('other', 'ours', options, resolve(against))]
-  for (const workload of workloads) await measureRounds(workload, [ours, ...others], options)
-  for (const { ensemble } of [ours, ...others]) await ensemble.remove()
-  const page = pageOf(workloads, ours, others, command)
-  process.stdout.write(page)
-  if (against !== undefined) return
-  mkdirSync(out, { recursive: true })
-  writeFileSync(join(out, `paired-${members === 1 ? 'standalone' : `${members}-voters`}.md`), page)
+  const all = [ours, ...others]
+  const loads: PairedLoad[] = []
+  for (const workload of workloads) {
+    await measureRounds(workload, all, options)
+    loads.push({ name: workload.name, command, rounds: roundsOf(workload, all) })
+    if (against === undefined) storePaired(out, members, loads)
+  }
+  for (const { ensemble } of all) await ensemble.remove()
+  process.stdout.write(pairedPage(loads))
+  writeSummaries()
 }
 
 async function start(
@@ -98,35 +89,15 @@ async function measureRounds(
   }
 }
 
-function pageOf(
-  workloads: readonly Workload[],
-  ours: Contender,
-  others: readonly Contender[],
-  command: string,
-): string {
-  const titles = ['load', 'figure', 'ours', ...others.map(({ name }) => `ours ÷ ${name}`)]
-  const rows = workloads.flatMap(({ name, rate }) =>
-    FIGURES.filter(([, field]) => rate === 0 || field !== 'operationsPerSecond').map(
-      ([title, field, divisor]) => {
-        const values = ({ results }: Contender): readonly number[] =>
-          results.filter(each => each.name === name).map(each => each[field] / divisor)
-        const ratios = others
-          .map(other => pairedRatio(values(ours), values(other)))
-          .map(({ ratio, low, high }) => `${digits(ratio)} (${digits(low)} to ${digits(high)})`)
-        return [name, title, digits(median(values(ours))), ...ratios]
-      },
-    ),
+/** The throughput of a load with a fixed rate says nothing. */
+function roundsOf(workload: Workload, contenders: readonly Contender[]): PairedLoad['rounds'] {
+  const fields = FIGURES.map(([, field]) => field).filter(
+    field => workload.rate === 0 || field !== 'operationsPerSecond',
   )
-  const { cpu, cores, kernel, node } = thisMachine()
-  return [
-    '# Paired rounds',
-    '',
-    `${cpu}, ${cores} cores; Linux ${kernel}; Node.js ${node}. \`${command}\``,
-    '',
-    '"Ours" is the median over the rounds. A ratio is the geometric mean over the rounds, with its 95 % interval.',
-    'Memory is that of all members, after a warm-up at full load.',
-    '',
-    ...[titles, titles.map(() => '---'), ...rows].map(cells => `| ${cells.join(' | ')} |`),
-    '',
-  ].join('\n')
+  return Object.fromEntries(
+    contenders.map(({ name, results }) => {
+      const own = results.filter(each => each.name === workload.name)
+      return [name, Object.fromEntries(fields.map(field => [field, own.map(each => each[field])]))]
+    }),
+  )
 }

@@ -9,7 +9,7 @@ export function median(values: readonly number[]): number {
 /** The 97.5 % quantile of Student's t for 1, 2, … degrees of freedom. The last one is cautious for more. */
 const T_QUANTILES = [12.71, 4.3, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26, 2.23, 2.2, 2.18]
 
-interface Estimate {
+export interface Estimate {
   readonly ratio: number
   readonly low: number
   readonly high: number

@@ -17,9 +17,17 @@ test('the pages show the results that are in the tree', () => {
 test('the list has a row for each goal that the page of a run marks as missed', () => {
   assert.ok(RUNS.length > 0)
   for (const run of RUNS) {
-    const rows = missedGoals([run]).split('\n').length - 2
+    const rows = missedGoals([{ ...run, paired: [] }]).split('\n').length - 2
     assert.equal(rows, toMarkdown(run).match(/MISSED/g)?.length ?? 0)
   }
+})
+
+test('paired rounds count instead of the short ones, also where they are worse', () => {
+  const run = RUNS.find(({ loads, isBusy }) => loads.length > 20 && isBusy !== true)!
+  const rounds = { ours: { p99Us: [90, 90] }, Apache: { p99Us: [10, 10] } }
+  const runs = [{ ...run, paired: [{ name: 'set-at-500', command: '', rounds }] }]
+  assert.match(headline(runs), /all loads .*9\.00 \(set-at-500\)/)
+  assert.match(missedGoals(runs), /set-at-500: p99 latency \| 9\.00 \(9\.00 to 9\.00\)/)
 })
 
 test('a range begins with the worst load', () => {

@@ -6,14 +6,20 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { figureGoal, isRead, loadGoal } from './goals.ts'
 import { type Workload, workloadNamed } from './load/workloads.ts'
+import { estimate, type PairedLoad, printEstimate, readPaired } from './paired-results.ts'
 import { configurationOf, digits, loadRatio, type NumberField, type Results } from './report.ts'
 import { readResults } from './stored-results.ts'
 
 const RESULTS = join(import.meta.dirname, 'results')
 
+/** The configurations that the README shows, with their numbers of voters. */
+const HEADLINES: Readonly<Record<string, number>> = { standalone: 1, '3 voters': 3 }
+
 export interface Run extends Results {
   /** The name of its page in results/. */
   readonly page: string
+  /** Loads that also have paired rounds. Those figures count, because they are more exact. */
+  readonly paired?: readonly PairedLoad[]
 }
 
 interface Load {
@@ -33,8 +39,20 @@ export function readRuns(): readonly Run[] {
   const files = globSync('*.json', { cwd: RESULTS }).sort()
   return files.flatMap(file => {
     const page = `${basename(file, '.json')}.md`
-    return readResults(join(RESULTS, file)).map(run => ({ ...run, page }))
+    return readResults(join(RESULTS, file)).map(run => {
+      const voters = HEADLINES[configurationOf(run)]
+      return { ...run, page, paired: voters === undefined ? [] : readPaired(RESULTS, voters) }
+    })
   })
+}
+
+function findPaired({ paired }: Run, name: string): PairedLoad | undefined {
+  return paired?.find(each => each.name === name)
+}
+
+function ratioOf(run: Run, name: string, field: NumberField): number {
+  const paired = findPaired(run, name)
+  return paired === undefined ? loadRatio(run, name, field) : estimate(paired, field).ratio
 }
 
 function loadsOf(runs: readonly Run[]): readonly Load[] {
@@ -71,8 +89,10 @@ export function missedGoals(runs: readonly Run[]): string {
   for (const { run, workload } of loadsOf(runs)) {
     const { name } = workload
     const { cpu = Infinity, throughput = 0, p99 = Infinity } = loadGoal(workload, run)
-    const ratio = (field: NumberField): number => loadRatio(run, name, field)
+    const ratio = (field: NumberField): number => ratioOf(run, name, field)
     const shown = (field: NumberField): string => {
+      const paired = findPaired(run, name)
+      if (paired !== undefined) return `${printEstimate(estimate(paired, field))} ×, paired`
       const floor = loadRatio(run, name, field, 'bare')
       const own = `${ratio(field).toPrecision(3)} ×`
       return Number.isNaN(floor) ? own : `${own} (bare: ${floor.toPrecision(3)})`
@@ -121,10 +141,18 @@ const EVENTS: readonly (readonly [string, string, string])[] = [
   ['dataset', 'memory per znode, bytes', 'memory per znode, standalone, bytes'],
 ]
 
+/** The words of the README for figures of paired rounds: load, field, words. */
+const LIGHT: readonly (readonly [string, string, string])[] = [
+  ['set-at-500', 'p99Us', '500 writes a second: p99 latency'],
+  ['set-at-500', 'cpuUs', 'the same: CPU'],
+  ['idle-1000', 'cpuUs', '1,000 idle sessions: CPU'],
+  ['idle-1000', 'rssBytes', 'the same: memory'],
+]
+
 /** From the worst load to the best. */
 function rangeOf(loads: readonly Load[], field: NumberField): string {
   const sorted = loads
-    .map(({ run, workload: { name } }) => ({ name, ratio: loadRatio(run, name, field) }))
+    .map(({ run, workload: { name } }) => ({ name, ratio: ratioOf(run, name, field) }))
     .sort((a, b) => (field === 'operationsPerSecond' ? a.ratio - b.ratio : b.ratio - a.ratio))
   const [worst, best] = [sorted[0], sorted.at(-1)]
   if (worst === undefined || best === undefined) return '-'
@@ -133,7 +161,7 @@ function rangeOf(loads: readonly Load[], field: NumberField): string {
 }
 
 export function headline(runs: readonly Run[]): string {
-  const sizes = ['standalone', '3 voters']
+  const sizes = Object.keys(HEADLINES)
   const loads = loadsOf(runs)
   const ranges = RANGES.map(([words, field, counts]) => [
     words,
@@ -144,6 +172,14 @@ export function headline(runs: readonly Run[]): string {
       return rangeOf(chosen, field)
     }),
   ])
+  const light = LIGHT.map(([name, field, words]) => [
+    words,
+    ...sizes.map(size => {
+      const run = runs.find(each => configurationOf(each) === size)
+      const paired = run && findPaired(run, name)
+      return paired === undefined ? '-' : printEstimate(estimate(paired, field))
+    }),
+  ])
   const figures = figuresOf(runs).filter(({ run }) => sizes.includes(configurationOf(run)))
   const events = EVENTS.flatMap(([scenario, name, words]) =>
     figures
@@ -152,6 +188,7 @@ export function headline(runs: readonly Run[]): string {
   )
   return [
     tableOf(['zkcluster ÷ Apache, worst load to best', ...sizes], ranges),
+    tableOf(['zkcluster ÷ Apache, with 95 % interval', ...sizes], light),
     tableOf(['figure', 'zkcluster', 'Apache'], events),
   ].join('\n\n')
 }
