@@ -89,11 +89,13 @@ export async function recover(
   const exitCode = split === undefined ? 0 : 1
   const json = { disks: disks.map(diskJson), split: split ?? null }
   const table = [disksText(disks), '', split ?? [], noticesOf(disks)].flat()
-  if (member === undefined) return { text: [...table, adviceOf(view)].join('\n'), json, exitCode }
+  const listed = ensemble?.members.flatMap(({ id }) => id ?? []) ?? []
+  if (member === undefined) {
+    return { text: [...table, ...adviceOf(view, listed)].join('\n'), json, exitCode }
+  }
   const chosen = chosenOf(view, member, named)
   checkRecoveryAllowed(chosen, servers)
   const voters = named ?? chosen.voters
-  const listed = ensemble?.members.flatMap(({ id }) => id ?? []) ?? []
   const losses = lossesOf(chosen.own, disks, [...chosen.voters, ...voters, ...listed])
   const reached = [
     ...answers.map(({ own }) => own.member),
@@ -236,11 +238,21 @@ function disksOf(answers: readonly Answer[]): readonly MemberDisk[] {
   )
 }
 
-function adviceOf(view: View): string {
-  if (view.disks.every(isServing) && splitOf(view) === undefined) {
-    return 'These members serve one history. There is nothing to decide.'
+/** A member that shows no disk may be the one that waits for a decision. */
+function adviceOf(view: View, listed: readonly PeerId[]): readonly string[] {
+  const { answers, disks } = view
+  const unseen = [...new Set([...listed, ...answers.flatMap(({ voters }) => voters)])].filter(
+    id => !answers.some(({ own }) => own.member === id),
+  )
+  const caveat = `No AdminServer shows the disk of member ${unseen.join(', ')}. If their ports differ, name them with --admin-port.`
+  const caveats = unseen.length === 0 ? [] : [caveat]
+  if (!disks.every(isServing) || splitOf(view) !== undefined) {
+    return [
+      ...caveats,
+      'To see what it costs to keep the data of member N, add: --member N --dry-run',
+    ]
   }
-  return 'To see what it costs to keep the data of member N, add: --member N --dry-run'
+  return [`These members serve one history. ${caveats[0] ?? 'There is nothing to decide.'}`]
 }
 
 function chosenOf(

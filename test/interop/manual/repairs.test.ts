@@ -126,6 +126,11 @@ void test('the commands of the manual repair an ensemble', async t => {
       await type(one, commandBlocks(DISKS, 'Decide on machines')[0])
       assert.equal((await ensemble.awaitServing()).id, 1)
     })
+    await t.test('zk recover gives no all-clear for members that it did not see', async () => {
+      const said = await shell.capture(`zk recover localhost:${one.ports.admin}`)
+      assert.match(JSON.stringify(said), /No AdminServer shows the disk of member 2, 3\./)
+      assert.doesNotMatch(JSON.stringify(said), /nothing to decide/)
+    })
     await t.test('a deleted subtree returns from an archive', async () => {
       const [archive, list] = commandBlocks(BACKUPS, 'Backups')
       await type(one, archive)
