@@ -56,6 +56,8 @@ void describe('two leaders after a recovery', () => {
       for (const pod of [ALONE, OTHERS[0]]) await zkIn('default', pod, 'create', `/of-${pod}`, 'x')
 
       await mend()
+      // The lone voter stops serving when it hears the others, which outdates earlier commands.
+      await awaitCondition('Degraded', 'True', /data of demo-0 \(\d+ znodes/)
       await decideFor(chosen)
       await ready(3)
       for (const pod of [ALONE, ...OTHERS]) {
