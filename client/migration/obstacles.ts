@@ -116,7 +116,7 @@ function ensembleObstacle({
       'Standalone',
       'Shadow',
       `${addressesOf(alone)} is a standalone server, which no member can follow.`,
-      'Restart it with standaloneEnabled=false, reconfigEnabled=true, a myid and its own server line.',
+      'Restart it with standaloneEnabled=false, reconfigEnabled=true, initLimit, syncLimit, a myid and its own server line.',
     )
   }
   const asked = servers.map(each => ({ ...each, failure: each.failure ?? 'it lists no members' }))
