@@ -12,11 +12,8 @@ import type { Observed } from '../ports/observed.ts'
 import { deletePolicy, kubectl, setValues } from './commands.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 
-/** Helm takes null for the chart's default. */
-const FORMER_VALUES = {
-  zooServers: null,
-  service: { annotations: { 'helm.sh/resource-policy': null } },
-}
+/** With `--reuse-values`, Helm would keep the present value for a null. */
+const FORMER_VALUES = { zooServers: '' }
 
 /** The Services come first: Helm 4 refuses to upgrade a release whose Service has other values. */
 export function giveUpStep(

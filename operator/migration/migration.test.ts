@@ -252,7 +252,7 @@ test('back at Check, the status gives up without cutting off clients or old memb
   match(await next(), /Service former would be deleted/)
   deepEqual(voters(world), OLD)
   world.edit({ extraServices: null })
-  match(await next(), /helm upgrade .*zooServers.":null/)
+  match(await next(), /helm upgrade .*zooServers.":."."/)
   workload.variables = {}
   match(await next(), /delete zkcluster.zk pvc.data-zk-0 pvc.data-zk-1 pvc.data-zk-2 --/)
   for (const id of OLD) world.old.stop(id)

@@ -234,6 +234,10 @@ export const reportMigration: Rule = ({ observed }) => {
   if (reached !== (wanted === 'Check' ? 'Shadow' : wanted)) {
     return blocked(observed, migration, wanted) ?? wait('NotSettled', `on the way to ${wanted}`)
   }
+  if (wanted === 'Check') {
+    const message = 'only the old members vote; status.migration.next names the steps to give up'
+    return { step: 'settled', message: `Check: ${message}` }
+  }
   const next = reached === 'Shadow' ? 'Switch' : 'Finish'
   const names = obstaclesOf(observed, migration).map(({ name }) => name)
   const state = reached === 'Shadow' ? 'the new members follow' : 'only the new members vote'

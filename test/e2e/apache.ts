@@ -195,11 +195,12 @@ export async function withChart<T>(
   const { hosts, ids } = ensemble
   const values = {
     updateStrategy: { type: 'RollingUpdate', rollingUpdate: {} },
-    zooServers: hosts.map((host, i) => `${host}:2888:3888::${ids[i]}`).join(' '),
+    zooServers: '',
+    ownServers: hosts.map((host, i) => `${host}:2888:3888::${ids[i]}`).join(' '),
     service: { annotations: {} },
   }
   const objects = bitnamiObjects(ensemble).map(each =>
-    JSON.stringify(each).replaceAll(/"(\.Values[.\w]+)"/g, ' {{ toJson $1 }} '),
+    JSON.stringify(each).replaceAll(/"(\.Values[.\w| ]+)"/g, ' {{ $1 | toJson }} '),
   )
   try {
     await mkdir(join(chart, 'templates'))
@@ -458,7 +459,9 @@ function container(
     JVMFLAGS: all.join(' '),
     FIRST_ID: String(firstId),
     SETTINGS: lines.join('\n'),
-    ...(options.layout === 'bitnami' && { ZOO_SERVERS: '.Values.zooServers' }),
+    ...(options.layout === 'bitnami' && {
+      ZOO_SERVERS: '.Values.zooServers | default .Values.ownServers',
+    }),
   }
   return {
     name: 'zookeeper',

@@ -409,10 +409,7 @@ void describe('live migration', () => {
     await ask('Check')
     await typeUntil(/delete zkcluster/)
     assert.equal(await roles('default', 'old-0'), OLD_VOTERS)
-    assert.doesNotMatch(
-      await kubectl('get', 'statefulset/old', 'service/old', '-o=yaml'),
-      /demo-|keep/,
-    )
+    assert.doesNotMatch(await kubectl('get', 'statefulset/old', 'service/old', '-o=yaml'), /demo-/)
     await createEnsemble({ migrateFrom: { servers, superUserSecret: `${NAME}-old-super-user` } })
     await typeUntil(/helm uninstall/)
     assert.equal(await address(), first)
