@@ -6,6 +6,7 @@
  */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
+import { until } from '../interop/harness/wait.ts'
 import { apply, awaitSettled, kubectl, whileCordoned } from './kube.ts'
 import { awaitCondition, decideFor, removeEnsemble, zkIn } from './members.ts'
 import { createEnsemble, installOperator, NAME, READY_MS, ready } from './scene.ts'
@@ -56,8 +57,12 @@ void describe('two leaders after a recovery', () => {
       for (const pod of [ALONE, OTHERS[0]]) await zkIn('default', pod, 'create', `/of-${pod}`, 'x')
 
       await mend()
-      // The lone voter stops serving when it hears the others, which outdates earlier commands.
-      await awaitCondition('Degraded', 'True', /data of demo-0 \(\d+ znodes/)
+      // A decision covers only the writes of which the chosen member has heard.
+      for (const pod of [ALONE, ...OTHERS]) {
+        const hasHeard = async (): Promise<boolean> =>
+          (await kubectl('logs', pod)).includes('"two ensembles"')
+        await until(`${pod} hears the other side`, hasHeard, READY_MS, 1000)
+      }
       await decideFor(chosen)
       await ready(3)
       for (const pod of [ALONE, ...OTHERS]) {
