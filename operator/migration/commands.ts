@@ -89,22 +89,19 @@ function superUserSecret({ meta }: ZkCluster): string {
 export function addSuperUser(
   old: OldWorkload,
   cluster: ZkCluster,
+  variable: string,
   pairs: readonly string[],
 ): string {
   const { name, namespace } = cluster.meta
   const secret = superUserSecret(cluster)
   const create = kubectl(namespace, 'create', 'secret', 'generic', secret)
   const flag = '-Dzookeeper.DigestAuthenticationProvider.superDigest'
-  // The shell reads the present flags, because they may hold passwords.
-  const container = `.spec.template.spec.containers[?(@.name=="${old.container}")]`
-  const path = `-o=jsonpath={${container}.env[?(@.name=="SERVER_JVMFLAGS")].value}`
   return [
-    `flags=$(${kubectl(old.namespace, 'get', `statefulset/${old.name}`, path)})`,
     'password=$(openssl rand -hex 16)',
     'digest=$(printf super:%s "$password" | openssl sha1 -binary | base64)',
     `${create} --from-literal=username=super --from-literal=password="$password"`,
     kubectl(namespace, 'label', 'secret', secret, `${Label.cluster}=${name}`),
-    `${setVariables(old, pairs)} SERVER_JVMFLAGS="$flags ${flag}=super:$digest"`,
+    `${setVariables(old, pairs)} ${variable}="${flag}=super:$digest"`,
     patchCluster(cluster, { migrateFrom: { superUserSecret: secret } }),
   ].join(' && ')
 }

@@ -260,6 +260,17 @@ test('back at Check, the status gives up without cutting off clients or old memb
   equal(textAt(status(world), 'next', 'command'), undefined)
 })
 
+test('the super user goes into a variable that the old release does not set', async () => {
+  const world = begin('Shadow')
+  world.edit({ migrateFrom: { superUserSecret: null } })
+  world.workload.variables = { SERVER_JVMFLAGS: '-Dzookeeper.snapCount=9' }
+  await settle(world)
+  match(
+    textAt(status(world), 'next', 'command') ?? '',
+    / zookeeper JDK_JAVA_OPTIONS="-D\S+superDigest/,
+  )
+})
+
 test('Switch waits until the SASL users of the old members exist', async () => {
   const world = begin('Shadow')
   world.edit({ auth: {}, config: { enforceQuota: 'false' } })

@@ -173,25 +173,35 @@ function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined 
   const pairs = Object.entries(switches)
     .filter(([obstacle, name]) => has(now, obstacle) && !variables.has(name))
     .map(([, name]) => `${name}=yes`)
-  // A super user that exists is never replaced: the user has to name its Secret. Flags that come
-  // from a Secret may hold one.
-  const needsSuperUser =
-    has(now, 'NoPermission') &&
-    variables.get('SERVER_JVMFLAGS') !== '' &&
-    ![...variables].join().includes('superDigest')
-  if (pairs.length === 0 && !needsSuperUser) return undefined
+  const variable = has(now, 'NoPermission') ? superUserVariable(old) : undefined
+  if (pairs.length === 0 && variable === undefined) return undefined
   if (!old.isOnDelete) {
     const purpose = 'Turn off rolling restarts of the old members, which do not wait for a quorum.'
     return setValues(old, purpose, ON_DELETE)
   }
   const ownPart =
-    has(now, 'NoPermission') && !needsSuperUser
+    has(now, 'NoPermission') && variable === undefined
       ? ' Before they do, see that their flags name a super user, and set migrateFrom.superUserSecret.'
       : ''
   return {
     description: `Let the operator check and reconfigure the old members. No pod restarts yet.${ownPart}`,
-    command: needsSuperUser ? addSuperUser(old, cluster, pairs) : setVariables(old, pairs),
+    command:
+      variable === undefined
+        ? setVariables(old, pairs)
+        : addSuperUser(old, cluster, variable, pairs),
   }
+}
+
+/**
+ * A variable for flags that the release does not set, because Helm would refuse or undo a change of
+ * its own. Undefined if a super user may exist, also in flags from a Secret: it is never replaced.
+ */
+function superUserVariable({ variables }: OldWorkload): string | undefined {
+  const mayExist =
+    variables.get('SERVER_JVMFLAGS') === '' || [...variables].join().includes('superDigest')
+  return mayExist
+    ? undefined
+    : ['SERVER_JVMFLAGS', 'JDK_JAVA_OPTIONS'].find(name => !variables.has(name))
 }
 
 function preventSplit(now: Situation, old: OldWorkload): NextStep | undefined {

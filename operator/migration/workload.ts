@@ -93,6 +93,7 @@ const NEEDED_VARIABLES = [
   'ZOO_ENABLE_ADMIN_SERVER',
   'SERVER_JVMFLAGS',
   'JVMFLAGS',
+  'JDK_JAVA_OPTIONS',
 ] as const
 
 function readPod(pod: LiveObject, template: JsonObject): OldPod {
