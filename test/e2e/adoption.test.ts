@@ -69,9 +69,9 @@ class Site {
   }
 
   async #until(what: string, holds: (cluster: Cluster) => boolean): Promise<void> {
-    const look = async (): Promise<true | undefined> =>
+    const check = async (): Promise<true | undefined> =>
       holds(await read<Cluster>('-n', this.old.namespace, 'zkcluster', this.#name)) || undefined
-    await poll(what, look, CHANGE_MS, 2000)
+    await poll(what, check, CHANGE_MS, 2000)
   }
 
   degraded(message: RegExp): Promise<void> {
@@ -91,11 +91,11 @@ class Site {
 
   /** Runs `work`, and waits until another pod of this name is ready. */
   async replaces(pod: string, work: () => Promise<unknown>): Promise<void> {
-    const look = (): Promise<Pod> => read<Pod>('-n', this.old.namespace, 'pod', pod)
-    const { uid } = (await look()).metadata
+    const readPod = (): Promise<Pod> => read<Pod>('-n', this.old.namespace, 'pod', pod)
+    const { uid } = (await readPod()).metadata
     await work()
     const isNew = async (): Promise<true | undefined> => {
-      const now = await look().catch(() => undefined)
+      const now = await readPod().catch(() => undefined)
       return (now !== undefined && now.metadata.uid !== uid && isReady(now)) || undefined
     }
     await poll(`${pod} is replaced`, isNew, CHANGE_MS, 2000)

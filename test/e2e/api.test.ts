@@ -57,7 +57,7 @@ function pod(fields: JsonObject): JsonObject {
   return { pod: fields }
 }
 
-const REFUSED: readonly (readonly [name: string, spec: JsonObject, why: RegExp])[] = [
+const REFUSED: readonly (readonly [name: string, spec: JsonObject, reason: RegExp])[] = [
   ['even', { voters: 4 }, /an even number needs allowEvenVoters/],
   ['many', { voters: 11 }, /less than or equal to 9/],
   ['x-observers', {}, /names that end in -observers/],
@@ -141,16 +141,16 @@ const REFUSED: readonly (readonly [name: string, spec: JsonObject, why: RegExp])
   ],
 ]
 
-for (const [name, spec, why] of REFUSED) {
-  test(`refused: ${why.source}`, async () => {
+for (const [name, spec, reason] of REFUSED) {
+  test(`refused: ${reason.source}`, async () => {
     await rejects(apply(cluster(name, spec)), (error: Error & { stderr?: string }) => {
-      match(error.stderr ?? error.message, why)
+      match(error.stderr ?? error.message, reason)
       return true
     })
   })
 }
 
-const CHANGES: readonly (readonly [change: JsonObject, why: RegExp | undefined])[] = [
+const CHANGES: readonly (readonly [change: JsonObject, reason: RegExp | undefined])[] = [
   [{ storage: { data: { size: '16Gi' } } }, undefined],
   [{ storage: { data: { size: '4Gi' } } }, /a claim cannot shrink/],
   [{ storage: { data: { storageClassName: 'x' } } }, undefined],
@@ -179,9 +179,9 @@ const CHANGES: readonly (readonly [change: JsonObject, why: RegExp | undefined])
   [{ config: { [PASSWORD]: 'x' } }, /a password would be readable/],
 ]
 
-for (const [change, why] of CHANGES) {
+for (const [change, reason] of CHANGES) {
   const text = JSON.stringify(change)
-  test(`${why === undefined ? 'allowed' : 'refused'}: ${text}`, async () => {
+  test(`${reason === undefined ? 'allowed' : 'refused'}: ${text}`, async () => {
     const tls = { members: { secretName: 'members' } }
     const memberServices = { loadBalancerClass: 'a' }
     await apply(cluster('changing', { config: { tickTime: '2000' }, tls, memberServices }))
@@ -191,10 +191,10 @@ for (const [change, why] of CHANGES) {
     const patch = JSON.stringify({ spec: change })
     const how = ['--dry-run=server', '--type=merge', '-p', patch]
     const patching = kubectl('patch', 'zk', 'changing', ...own, ...how)
-    if (why === undefined) await patching
+    if (reason === undefined) await patching
     else {
       await rejects(patching, (error: Error & { stderr?: string }) => {
-        match(error.stderr ?? error.message, why)
+        match(error.stderr ?? error.message, reason)
         return true
       })
     }

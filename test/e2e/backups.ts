@@ -37,11 +37,11 @@ export function clustersIn(namespace: string): Clusters {
     isSo: (status: ZkClusterStatus) => boolean,
   ): Promise<ZkClusterStatus> {
     let last: ZkClusterStatus = {}
-    const look = async (): Promise<ZkClusterStatus | undefined> => {
+    const check = async (): Promise<ZkClusterStatus | undefined> => {
       last = (await read<{ status?: ZkClusterStatus }>('-n', namespace, 'zk', name)).status ?? {}
       return isSo(last) ? last : undefined
     }
-    return await poll(String(isSo), look, WAIT_MS, 1000).catch((cause: unknown) => {
+    return await poll(String(isSo), check, WAIT_MS, 1000).catch((cause: unknown) => {
       throw new Error(`${String(isSo)}: ${JSON.stringify(last, null, 1)}`, { cause })
     })
   }

@@ -48,12 +48,12 @@ type Status = ZkClusterStatus & { readonly migration?: MigrationStatus }
 /** Waits for a status of the present spec. Rejects with what the members and the operator say. */
 async function until(what: string, isSo: (status: Status) => boolean): Promise<Status> {
   let last: Status = {}
-  const look = async (): Promise<Status | undefined> => {
+  const check = async (): Promise<Status | undefined> => {
     const found = await read<{ metadata: { generation: number }; status?: Status }>('zk', NAME)
     last = found.status ?? {}
     return last.observedGeneration === found.metadata.generation && isSo(last) ? last : undefined
   }
-  return await poll(what, look, WAIT_MS, 1000).catch(async (cause: unknown) => {
+  return await poll(what, check, WAIT_MS, 1000).catch(async (cause: unknown) => {
     const logs = await Promise.all([
       kubectl('-n', OPERATOR_NAMESPACE, 'logs', 'deploy/zk-operator', '--tail=20'),
       kubectl('logs', '-l', `zkcluster.dev/cluster=${NAME}`, '--prefix', '--tail=20'),

@@ -65,8 +65,8 @@ void describe('refused growth', () => {
       await writeFile(order, `NodeExpandVolume ${word}`)
       const size = `${i + 2}Gi`
       await resize(size)
-      const why = `does not grow to ${size}: .*code = ${code}.*no new pod can mount it`
-      await awaitCondition('Degraded', 'True', new RegExp(why))
+      const reason = `does not grow to ${size}: .*code = ${code}.*no new pod can mount it`
+      await awaitCondition('Degraded', 'True', new RegExp(reason))
       const uid = await uidOf(VOTER)
       await patch({ config: { snapCount: `${i + 6}000` } })
       const refusal = new RegExp(`could not start again: .*code = ${code}`)

@@ -34,8 +34,8 @@ for file in test/e2e/*.test.ts; do
   [ -n "$chosen" ] || continue
   if [ -n "${KUBECONFIG:-}" ] && [ -n "$(lacking "$file")" ]; then
     echo "$file is left out: E2E_ADDONS does not name $(lacking "$file" | xargs)" >&2
-  elif addons "$file" | grep -qx previous && why="$(test/e2e/cluster/previous.sh --obstacle)" && [ -n "$why" ]; then
-    echo "$file CANNOT RUN: $why." >&2
+  elif addons "$file" | grep -qx previous && reason="$(test/e2e/cluster/previous.sh --obstacle)" && [ -n "$reason" ]; then
+    echo "$file CANNOT RUN: $reason." >&2
     [ $# -eq 0 ] || exit 1
   else
     TESTS+=("$file")
@@ -52,8 +52,8 @@ esac
 
 [ -z "${KUBECONFIG:-}" ] || exec "${RUN[@]}"
 ADDONS="$(addons /dev/null "${TESTS[@]}" | xargs)"
-why="$(test/e2e/cluster/obstacle.sh)"
-[ -z "$why" ] || { echo "No Kubernetes can be made on this machine: $why." >&2; exit 1; }
+reason="$(test/e2e/cluster/obstacle.sh)"
+[ -z "$reason" ] || { echo "No Kubernetes can be made on this machine: $reason." >&2; exit 1; }
 
 missing=()
 case "${E2E_BASE:=tiny}" in

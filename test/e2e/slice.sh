@@ -8,9 +8,9 @@ CACHE="${ZKCLUSTER_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/zkcluster}"
 
 # Always uses its own cluster: `npm run test:all` must not touch the cluster that kubectl is configured for.
 unset KUBECONFIG
-why="$(test/e2e/cluster/obstacle.sh "${E2E_BIN:-$CACHE/e2e/bin}")"
-if [ -n "$why" ]; then
-  echo "The end-to-end slice (Kubernetes on this machine) is LEFT OUT: $why." >&2
+reason="$(test/e2e/cluster/obstacle.sh "${E2E_BIN:-$CACHE/e2e/bin}")"
+if [ -n "$reason" ]; then
+  echo "The end-to-end slice (Kubernetes on this machine) is LEFT OUT: $reason." >&2
   [ "${E2E_SLICE:-}" != required ] || { echo "E2E_SLICE=required: that is a failure." >&2; exit 1; }
   exit 0
 fi
