@@ -469,6 +469,7 @@ function container(
     imagePullPolicy: 'IfNotPresent',
     command: ['bash', '-ec', script],
     env: Object.entries(env).map(([name, value]) => ({ name, value })),
+    ports: [{ name: 'client', containerPort: PORTS.client }],
     readinessProbe: { tcpSocket: { port: PORTS.client }, periodSeconds: 2 },
   }
 }
@@ -505,7 +506,11 @@ function service(metadata: object, spec: object): object {
 }
 
 function servicePorts(ports: Readonly<Record<string, number>>): readonly object[] {
-  return Object.entries(ports).map(([name, port]) => ({ name: `tcp-${name}`, port }))
+  return Object.entries(ports).map(([name, port]) => ({
+    name: `tcp-${name}`,
+    port,
+    targetPort: name === 'client' ? name : port,
+  }))
 }
 
 function budget(metadata: object, matchLabels: Labels): object {
