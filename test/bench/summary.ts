@@ -179,7 +179,7 @@ export function headline(runs: readonly Run[]): string {
       const paired = run && findPaired(run, name)
       return paired === undefined ? '-' : printEstimate(estimate(paired, field))
     }),
-  ])
+  ]).filter(([, ...cells]) => cells.some(cell => cell !== '-'))
   const figures = figuresOf(runs).filter(({ run }) => sizes.includes(configurationOf(run)))
   const events = EVENTS.flatMap(([scenario, name, words]) =>
     figures
@@ -188,7 +188,9 @@ export function headline(runs: readonly Run[]): string {
   )
   return [
     tableOf(['zkcluster ÷ Apache, worst load to best', ...sizes], ranges),
-    tableOf(['zkcluster ÷ Apache, with 95 % interval', ...sizes], light),
+    ...(light.length === 0
+      ? []
+      : [tableOf(['zkcluster ÷ Apache, with 95 % interval', ...sizes], light)]),
     tableOf(['figure', 'zkcluster', 'Apache'], events),
   ].join('\n\n')
 }
