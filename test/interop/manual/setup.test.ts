@@ -7,6 +7,7 @@ import { fourLetter } from '../harness/four-letter.ts'
 import { until } from '../harness/wait.ts'
 import { type Replacements, Shell } from './shell.ts'
 
+const DISKS = 'operations/wrong-disk.md'
 const ENSEMBLE = 'user/ensemble.md'
 const RECONFIG = 'user/reconfig.md'
 const SASL = 'user/sasl.md'
@@ -32,11 +33,12 @@ function append(file: string, lines: string | undefined): string {
 void test('the commands of the manual set an ensemble up', async t => {
   const ports = await portsOfExamples()
   await using shell = new Shell(ports, { ZK_SERVER: `127.0.0.1:${ports[2181]}` })
-  const serves = (id: number, mode: string = ''): Promise<void> => {
+  const answers = (id: number, text: string): Promise<void> => {
     const ask = (): Promise<string> => fourLetter(Number(ports[`218${id}`]), 'srvr').catch(String)
-    const hasMode = async (): Promise<boolean> => (await ask()).includes(`Mode: ${mode}`)
-    return until(`member ${id} serves ${mode}`, hasMode, START_MS)
+    const hasText = async (): Promise<boolean> => (await ask()).includes(text)
+    return until(`member ${id} answers "${text}"`, hasText, START_MS)
   }
+  const serves = (id: number, mode: string = ''): Promise<void> => answers(id, `Mode: ${mode}`)
 
   await t.test('three members elect a leader', async () => {
     const [start, status] = commandBlocks(ENSEMBLE, 'Three members by hand')
@@ -59,7 +61,7 @@ void test('the commands of the manual set an ensemble up', async t => {
   await shell.run('pids=(none $(jobs -p))')
   for (const id of [1, 2, 3]) {
     await shell.run(`kill \${pids[${id}]}; wait \${pids[${id}]}
-      node dist/node/main.js zk/${id}/zoo.cfg > zk/${id}/log 2>&1 &`)
+      node dist/node/main.js zk/${id}/zoo.cfg > zk/${id}/log 2>&1 & pids[${id}]=$!`)
     for (const each of [1, 2, 3]) await serves(each)
   }
 
@@ -77,13 +79,29 @@ void test('the commands of the manual set an ensemble up', async t => {
       for (const each of [1, 2, 3]) await serves(each)
     }
   })
+  const [start, add, remove] = commandBlocks(RECONFIG, 'Add, remove, bring back')
   await t.test('a new member replaces the first one', async () => {
-    const [start, add, remove] = commandBlocks(RECONFIG, 'Add, remove, bring back')
     await shell.run(start)
+    await shell.run('pids[4]=$!')
     await serves(4)
     await shell.run(add)
     await serves(4, 'follower')
     const voters = (await shell.run(remove)).match(/^server\.\d(?==.*participant)/gm)
     assert.deepEqual(voters, ['server.2', 'server.3', 'server.4'])
+  })
+  await t.test('after a lost quorum, a member returns at a new address', async () => {
+    const lost = [1, 3, 4].map(id => `\${pids[${id}]}`).join(' ')
+    await shell.run(`kill -KILL ${lost}; wait ${lost} || true; rm -r zk/3 zk/4`)
+    await answers(2, 'not currently serving')
+    const [shrink] = commandBlocks(DISKS, 'Too few machines are left')
+    await shell.run(shrink, { 'zoo.cfg': `127.0.0.1:${ports[8082]}`, 1: 2 })
+    await shell.run(commandBlocks(RECONFIG, 'Replace lost machines')[0])
+    // Member 4 moves to the ports that member 1 has left.
+    const moved = { 2184: ports[2181]!, 2884: ports[2881]!, 3884: ports[3881]! }
+    await shell.run(start, moved)
+    await serves(1)
+    const voters = (await shell.run(add, moved)).match(/^server\.\d(?==.*participant)/gm)
+    assert.deepEqual(voters, ['server.2', 'server.4'])
+    await serves(1, 'follower')
   })
 })
