@@ -95,7 +95,7 @@ void test('the commands of the manual set an ensemble up', async t => {
     await answers(2, 'not currently serving')
     const [shrink] = commandBlocks(DISKS, 'Too few machines are left')
     await shell.run(shrink, { 'zoo.cfg': `127.0.0.1:${ports[8082]}`, 1: 2 })
-    await shell.run(commandBlocks(RECONFIG, 'Replace lost machines')[0])
+    await shell.run(commandBlocks(RECONFIG, 'Replace lost machines')[0], { '2,3': '3,4' })
     // Member 4 moves to the ports that member 1 has left.
     const moved = { 2184: ports[2181]!, 2884: ports[2881]!, 3884: ports[3881]! }
     await shell.run(start, moved)
