@@ -191,8 +191,11 @@ class Player {
       const own = events.map(event => `${eventText(event)} ${this.#zxid(event.zxid)}`)
       // The ephemerals of a session are deleted in no particular order.
       if (step.do === 'close') own.sort(byText)
-      // The position of an event between the replies is part of the protocol's guarantees.
-      else own.forEach((event, n) => (own[n] = `${event} as frame ${this.#frame(i, events[n])}`))
+      else if (i === step.session) {
+        // The position of an event between the replies is part of the protocol's guarantees. Other
+        // sessions only get the reply to `sync`, which Apache can send before the event.
+        own.forEach((event, n) => (own[n] = `${event} as frame ${this.#frame(i, events[n])}`))
+      }
       texts.push(...own.map(event => `event in ${i}: ${event}`))
       if (!client.raw.isClosed) continue
       texts.push(`closed ${i}; ${await this.#connect(i, {})}`)

@@ -124,11 +124,11 @@ export async function reattach(port: number, written: Written): Promise<void> {
   }
 }
 
-/** Names of the files of a kind (`log` or `snapshot`) in a data directory, oldest first. */
+/** The files of a kind (`log` or `snapshot`) that a member would load, oldest first. */
 export async function files(dataDir: string, kind: string): Promise<readonly string[]> {
   const names = await readdir(join(dataDir, 'version-2'))
   return names
-    .filter(name => name.startsWith(`${kind}.`))
+    .filter(name => name.startsWith(`${kind}.`) && !name.endsWith('.tmp'))
     .sort((a, b) => zxidOf(a) - zxidOf(b))
     .map(name => join(dataDir, 'version-2', name))
 }
