@@ -8,3 +8,8 @@ test("only zkCli.sh has Apache's words for a refused write", () => {
   assert.equal(errorText(error, 'classic'), 'Not a read-only call: /a')
   assert.match(errorText(error, 'plain'), /^The server refuses the write: \/a\n.*memory/)
 })
+
+test('a refused reconfig names the setting that allows a single voter', () => {
+  const error = new ZkError('badArguments', { operation: 'reconfig', path: undefined })
+  assert.match(errorText(commandError(error), 'plain'), /standaloneEnabled=false/)
+})

@@ -106,7 +106,7 @@ export function commandError(error: unknown): CommandError {
   }
   const sentence = SENTENCES[code]
   if (sentence === undefined || path === undefined) {
-    return new CommandError(shownName(error.message), ADVICE[code], EXIT_FAILED, error)
+    return new CommandError(shownName(error.message), adviceOf(error), EXIT_FAILED, error)
   }
   return new CommandError(sentence + shownName(path), adviceOf(error), EXIT_FAILED, error)
 }
@@ -118,6 +118,9 @@ function systemMessage(error: Error & { readonly code?: string; readonly path?: 
 }
 
 function adviceOf({ code, operation, path, reason }: ZkError): string | undefined {
+  if (code === 'badArguments' && operation === 'reconfig') {
+    return 'check the server lines; to leave one voter, the leader needs standaloneEnabled=false'
+  }
   if (code !== 'noNode') return ADVICE[code]
   if (operation === 'create') return `${shownName(reason)}: create it first, or use create -p`
   return path === '/' ? 'the chroot of -server does not exist: create it first' : undefined

@@ -68,7 +68,7 @@ test('without a quorum the missing voters are counted', () => {
   assert.deepEqual([status.hasQuorum, status.servingVoters], [false, 0])
   const text = statusText(status)
   assert.match(text, /not reachable: connect ECONNREFUSED/)
-  assert.match(text, /No quorum: 0 of 3 voters serve; writes need 2 more/)
+  assert.match(text, /No quorum: 0 of 3 voters serve; writes need 2 more.*`zk recover` first/)
 })
 
 test('members that were not asked are not counted', () => {

@@ -285,7 +285,9 @@ function quorumText({
   if (!hasQuorum) {
     const missing = margin === undefined ? 'others' : `${-margin} more`
     const areWaiting = members.every(({ isVoter, refusal }) => !isVoter || refusal !== undefined)
-    const remedy = areWaiting ? 'The members wait for you' : 'Start the members that are missing'
+    const remedy = areWaiting
+      ? 'The members wait for you'
+      : 'Start the members that are missing. If a majority of the disks is lost, run `zk recover` first'
     return `No quorum: ${count}; writes need ${missing}. ${remedy}.`
   }
   if (margin === undefined) return `Quorum: ${count}.`

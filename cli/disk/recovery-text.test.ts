@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { makeZxid } from '../../lib/wire/ids.ts'
 import { diskOf } from '../../node/zab/testing/disks.ts'
-import { type MemberDisk, noQuorumText } from './recovery-text.ts'
+import { lossesOf, type MemberDisk, noQuorumText } from './recovery-text.ts'
 
 function chosen(member: number, epoch: number): MemberDisk {
   const recovery = { epoch, timeMs: 0, replaced: [], voters: [], observers: [] }
@@ -12,4 +13,14 @@ function chosen(member: number, epoch: number): MemberDisk {
 test('a decision of the same moment is named, and an earlier one is not', () => {
   assert.match(noQuorumText(1, [chosen(1, 7), chosen(3, 7)]), /chose member 3 at the same moment/)
   assert.match(noQuorumText(1, [chosen(1, 7), chosen(3, 6)]), /Start its voters/)
+})
+
+test('a write before the known terms is kept if both disks have a later transaction', () => {
+  const restored = (member: number, terms: string): MemberDisk => {
+    return { member, state: 'no leader', report: diskOf(terms, { lastWrite: makeZxid(1, 5) }) }
+  }
+  const first = restored(1, '7a:2')
+  const loss = (terms: string): string => lossesOf(first, [restored(2, terms)], []).join()
+  assert.equal(loss('7a:4'), 'Member 2 loses nothing.')
+  assert.match(loss('7b:4'), /may lose its changes up to 0x100000005/)
 })

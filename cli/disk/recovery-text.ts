@@ -155,9 +155,19 @@ function areDifferent(a: MemberDisk, b: MemberDisk): boolean {
 /** Whether `chosen` has every change of `disk`; undefined: unknown. */
 function isKeptBy(chosen: MemberDisk, disk: MemberDisk): boolean | undefined {
   const { lastWrite, terms, znodes } = disk.report
-  return (
-    znodes === 0 || (!areDifferent(chosen, disk) && contains(chosen.report.terms, terms, lastWrite))
-  )
+  if (znodes === 0) return true
+  if (areDifferent(chosen, disk)) return false
+  const isContained = contains(chosen.report.terms, terms, lastWrite)
+  // The terms do not reach back to restored data. A later common transaction includes that data.
+  return isContained === undefined && lastCommonZxid(chosen, disk) >= lastWrite ? true : isContained
+}
+
+/** The newest transaction that both disks are known to have; 0: none. */
+function lastCommonZxid({ report: a }: MemberDisk, { report: b }: MemberDisk): bigint {
+  return [...a.terms, ...b.terms]
+    .map(({ last }) => last)
+    .filter(zxid => contains(a.terms, b.terms, zxid) && contains(b.terms, a.terms, zxid))
+    .reduce((newest, zxid) => (zxid > newest ? zxid : newest), 0n)
 }
 
 function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
@@ -166,13 +176,9 @@ function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
     const old = `Member ${member} was not reached, so its disk may hold more than the table shows.`
     return `${old} ${riskText(chosen)}`
   }
-  const { terms } = chosen.report
   const [isDifferent, isKept] = [areDifferent(chosen, disk), isKeptBy(chosen, disk)]
   if (isKept === true) return `Member ${member} loses nothing.`
-  const common = report.terms
-    .flatMap(({ last }) => [last, ...terms.map(term => term.last).filter(zxid => zxid < last)])
-    .filter(zxid => contains(terms, report.terms, zxid) && contains(report.terms, terms, zxid))
-    .reduce((a, b) => (a > b ? a : b), 0n)
+  const common = lastCommonZxid(chosen, disk)
   const after = common === 0n || isDifferent ? '' : ` after ${hex(common)}`
   const time = lastWriteTime(report)
   const range = `its changes${after} up to ${hex(report.lastWrite)}${time ? ` (${time})` : ''}`
