@@ -49,15 +49,15 @@ void test('the commands of the manual set an ensemble up', async t => {
     assert.match(await shell.run(events), /"event":"vote".*"event":"serving"/s)
   })
 
-  // All settings share one rolling restart. Only member 1 gets TLS and SASL.
+  // All settings share one rolling restart. Member 1 gets SASL, and member 3 TLS.
   const [certificates, connectWithTls] = commandBlocks(TLS, 'For clients')
   const [enableSasl, logIn] = commandBlocks(SASL, 'Clients')
   const [users, bob] = commandBlocks(SASL, 'Clients', '')
   await shell.run(commandBlocks(RECONFIG, 'Enable it')[0])
   await shell.run(append('jaas.conf', users))
   await shell.run(append('client-jaas.conf', bob))
-  for (const block of [certificates, enableSasl])
-    await shell.run(block, { 'zoo.cfg': 'zk/1/zoo.cfg' })
+  await shell.run(enableSasl, { 'zoo.cfg': 'zk/1/zoo.cfg' })
+  await shell.run(certificates, { 'zoo.cfg': 'zk/3/zoo.cfg' })
   await shell.run('pids=(none $(jobs -p))')
   for (const id of [1, 2, 3]) {
     await shell.run(`kill \${pids[${id}]}; wait \${pids[${id}]}
@@ -80,28 +80,28 @@ void test('the commands of the manual set an ensemble up', async t => {
     }
   })
   const [start, add, remove] = commandBlocks(RECONFIG, 'Add, remove, bring back')
-  await t.test('a new member replaces the first one', async () => {
+  await t.test('a new member replaces the third one', async () => {
     await shell.run(start)
     await shell.run('pids[4]=$!')
     await serves(4)
     await shell.run(add)
     await serves(4, 'follower')
     const voters = (await shell.run(remove)).match(/^server\.\d(?==.*participant)/gm)
-    assert.deepEqual(voters, ['server.2', 'server.3', 'server.4'])
+    assert.deepEqual(voters, ['server.1', 'server.2', 'server.4'])
   })
   await t.test('after a lost quorum, a member returns at a new address', async () => {
-    const lost = [1, 3, 4].map(id => `\${pids[${id}]}`).join(' ')
-    await shell.run(`kill -KILL ${lost}; wait ${lost} || true; rm -r zk/3 zk/4`)
-    await answers(2, 'not currently serving')
+    const lost = [2, 3, 4].map(id => `\${pids[${id}]}`).join(' ')
+    await shell.run(`kill -KILL ${lost}; wait ${lost} || true; rm -r zk/2 zk/4`)
+    await answers(1, 'not currently serving')
     const [shrink] = commandBlocks(DISKS, 'Too few machines are left')
-    await shell.run(shrink, { 'zoo.cfg': `127.0.0.1:${ports[8082]}`, 1: 2 })
-    await shell.run(commandBlocks(RECONFIG, 'Replace lost machines')[0], { '2,3': '3,4' })
-    // Member 4 moves to the ports that member 1 has left.
-    const moved = { 2184: ports[2181]!, 2884: ports[2881]!, 3884: ports[3881]! }
+    await shell.run(shrink, { 'zoo.cfg': `127.0.0.1:${ports[8081]}` })
+    await shell.run(commandBlocks(RECONFIG, 'Replace lost machines')[0], { '2,3': '2,4' })
+    // Member 4 moves to the ports that member 3 has left.
+    const moved = { 2184: ports[2183]!, 2884: ports[2883]!, 3884: ports[3883]! }
     await shell.run(start, moved)
-    await serves(1)
+    await serves(3)
     const voters = (await shell.run(add, moved)).match(/^server\.\d(?==.*participant)/gm)
-    assert.deepEqual(voters, ['server.2', 'server.4'])
-    await serves(1, 'follower')
+    assert.deepEqual(voters, ['server.1', 'server.4'])
+    await serves(3, 'follower')
   })
 })
