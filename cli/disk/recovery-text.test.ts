@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid } from '../../lib/wire/ids.ts'
 import { diskOf } from '../../node/zab/testing/disks.ts'
-import { lossesOf, type MemberDisk, noQuorumText } from './recovery-text.ts'
+import { backupText, lossesOf, type MemberDisk, noQuorumText, votersText } from './recovery-text.ts'
 
 function chosen(member: number, epoch: number): MemberDisk {
   const recovery = { epoch, timeMs: 0, replaced: [], voters: [], observers: [] }
@@ -23,4 +23,16 @@ test('a write before the known terms is kept if both disks have a later transact
   const loss = (terms: string): string => lossesOf(first, [restored(2, terms)], []).join()
   assert.equal(loss('7a:4'), 'Member 2 loses nothing.')
   assert.match(loss('7b:4'), /may lose its changes up to 0x100000005/)
+})
+
+test('a plan for a member without a quorum points to a newer backup', () => {
+  assert.match(backupText(chosen(1, 7)).join(), /`zk backups` shows a later zxid than 0x100000009/)
+  assert.deepEqual(backupText({ ...chosen(1, 7), state: 'leads' }), [])
+})
+
+test('a plan says when its voters stop an ensemble that serves', () => {
+  const plan = (reached: readonly number[]): string =>
+    votersText([1, 2, 3], [1], reached, [{ ...chosen(1, 7), state: 'leads' }]).join()
+  assert.match(plan([1]), /stops serving all clients/)
+  assert.doesNotMatch(plan([1, 2]), /stops serving/)
 })

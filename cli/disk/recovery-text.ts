@@ -187,6 +187,15 @@ function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
   return `Member ${member} ${verb} ${range}${later}. It keeps a copy in its folder set-aside.`
 }
 
+/** An archive may be newer than every disk that is left. */
+export function backupText(chosen: MemberDisk): readonly string[] {
+  if (isServing(chosen) || chosen.report.last < 0n) return []
+  return [
+    `If \`zk backups\` shows a later zxid than ${hex(chosen.report.last)}, a restore keeps more ` +
+      'writes (docs/operations/wrong-disk.md#what-a-recovery-does).',
+  ]
+}
+
 /** `former`: the voters until now. `reached`: the members that are known to run. */
 export function votersText(
   voters: readonly PeerId[],
@@ -205,8 +214,8 @@ export function votersText(
     const all = [...voters, ...dropped].sort((a, b) => a - b).join(',')
     lines.push(
       `If Apache ZooKeeper runs on ${named(unknown)}: such members keep their former voters, and ` +
-        'can form a second ensemble. Keep them stopped. To bring them back, recover again with ' +
-        `--voters ${all}, then start them one by one.`,
+        'can form a second ensemble. Keep Apache members stopped until you have recovered again ' +
+        `with --voters ${all}. Start zkcluster members before that second recovery.`,
     )
   }
   if (former.filter(id => !reached.includes(id)).length * 2 > former.length) {
@@ -220,6 +229,9 @@ export function votersText(
       'Members may run although their AdminServers do not answer here. Then they need no --voters.',
       `Too few of them answer for a quorum. To serve without the others: --voters ${there.join(',')}`,
     )
+    if (disks.some(isServing)) {
+      lines.push('The chosen member stops serving all clients until a quorum of these voters runs.')
+    }
   }
   return lines
 }

@@ -10,6 +10,7 @@ import { srvrMode } from '../../lib/wire/srvr.ts'
 import type { Given, Result } from '../command.ts'
 import {
   apacheRefusal,
+  backupText,
   clientsText,
   diskJson,
   disksText,
@@ -105,6 +106,7 @@ export async function recover(
     ...table,
     `The data of member ${member} becomes that of the ensemble.`,
     ...losses,
+    ...backupText(chosen.own),
     ...votersText(voters, chosen.voters, reached, disks),
     // Members of version 0.2.0 end no session.
     ...(chosen.token === undefined ? [] : clientsText(chosen.own, disks, chosen.voters, voters)),
