@@ -17,7 +17,8 @@ import { folderOf, type Plan, pathsWith, planOf, type Source, type State } from 
 /** A subtree as it was. */
 export interface Past {
   readonly top: string
-  readonly zxid: bigint
+  /** When a znode of `znodes` was created. */
+  readonly creation: (path: string) => { readonly czxid: bigint; readonly ctime: number }
   /** Describes the moment to the user. */
   readonly moment: string
   readonly source: string
@@ -56,10 +57,7 @@ export async function undo(
   const whole = await planOf(world, past.znodes)
   const { states } = whole
   const different = pathsWith(whole, 'otherData', 'otherAcl', 'otherBoth')
-  const reused = withDescendants(
-    whole,
-    await reusedNames(world, overwrites ? [] : different, past.zxid),
-  )
+  const reused = withDescendants(whole, await reusedNames(world, overwrites ? [] : different, past))
   const orphans = new Set([...reused].filter(path => reused.has(parentOf(path))))
   const znodes = without(past.znodes, orphans)
   const found = await withParentCounter(
@@ -141,15 +139,22 @@ async function withParentCounter({ zk }: Job, plan: Plan, past: Past): Promise<P
   return { ...plan, counters: new Map(plan.counters).set(parent, counter) }
 }
 
-/** Sequential znodes that were created after `zxid`. They share only their names with the past. */
+/**
+ * Sequential znodes that share only their names with the past. An ensemble that has lost writes may
+ * give out their zxids again, so the time counts too.
+ */
 async function reusedNames(
   { zk }: Job,
   paths: readonly string[],
-  zxid: bigint,
+  past: Past,
 ): Promise<ReadonlySet<string>> {
   const numbered = paths.filter(isNumbered)
   const stats = await mapMany(numbered, path => zk.exists(path))
-  return new Set(numbered.filter((_, i) => (stats[i]?.czxid ?? 0n) > zxid))
+  const isReused = (path: string, i: number): boolean => {
+    const [now, earlier] = [stats[i], past.creation(path)]
+    return now !== undefined && (now.czxid !== earlier.czxid || now.ctime !== earlier.ctime)
+  }
+  return new Set(numbered.filter(isReused))
 }
 
 /** The children of an earlier znode must not appear below a new one with its name. */

@@ -43,7 +43,7 @@ export async function undoSubtree(given: Given, world: ToolWorld): Promise<Resul
   const scope = scopeOf(full)
   const state = await stateAt(history, choice.target, scope, waitMs, job.note)
   choice.check?.(state)
-  const { tree, lastZxid } = state.database
+  const { tree } = state.database
   if (tree.stat(find(state, full)).ephemeralOwner !== 0n) {
     const advice = 'only its own session can create it again; `get --at` shows its data'
     throw new CommandError(`${shownName(path)} was an ephemeral znode`, advice)
@@ -60,7 +60,7 @@ export async function undoSubtree(given: Given, world: ToolWorld): Promise<Resul
   if (warning !== undefined) hints.push(warning)
   const past: Past = {
     top: path,
-    zxid: lastZxid,
+    creation: each => tree.stat(find(state, atTop(chroot, each))),
     moment: momentText(state),
     source: sourceText(locationOf(given), state),
     znodes: () => znodesOf(state, scope, atTop(chroot, highest), chroot),

@@ -198,6 +198,23 @@ test('a new sequential znode does not get the children of an earlier one', async
   equal((await live(`ls ${job}`)).out, '[]\n')
 })
 
+test('a sequential znode of a history that has reused the zxids is a new one', async () => {
+  await using stage = new Stage()
+  const { client, running, live, past } = await scene(stage)
+  const item = '/q/n0000000000'
+  await live('create /q', 'create -s /q/n lost')
+  const { mzxid } = await client.setData('/', '')
+  await running.reaches(mzxid)
+  const line = `undo /q --json --at 0x${mzxid.toString(16)}`
+  await client.setData(item, 'changed')
+  deepEqual(JSON.parse((await past(line)).out).keptChanged, [item])
+
+  const { connectString } = (await stage.serve()).ensemble
+  await typed(connectString, ['create /q', 'create -s /q/n new'])
+  const { out } = await typed(connectString, [`${line} --from ${stage.folder}`])
+  deepEqual(JSON.parse(out).taken, [item])
+})
+
 test('ephemeral znodes of then and of now are named, and stop nothing', async () => {
   await using stage = new Stage()
   const { client, live, past } = await scene(stage)
