@@ -247,7 +247,7 @@ void describe('live migration', () => {
       `old-from-${NAME}`,
       '--ignore-not-found',
     )
-    await kubectl('delete', 'service', 'clients', '--ignore-not-found')
+    await kubectl('delete', 'service/clients', 'zkuser/admin', '--ignore-not-found')
     await kubectl('delete', 'secret', `${NAME}-old-super-user`, '--ignore-not-found')
     if (running !== undefined) await removeApache(running)
     running = undefined
@@ -594,6 +594,13 @@ void describe('live migration', () => {
         migrateFrom: { stage: 'Shadow', accept: ['StaticServers'] },
       })
       await reached('Shadow')
+      await obstacles('ClientSasl')
+      await apply({
+        apiVersion: 'zkcluster.dev/v1alpha1',
+        kind: 'ZkUser',
+        metadata: { name: 'admin', namespace: 'default' },
+        spec: { cluster: NAME, password: { secretName } },
+      })
       await obstacles('')
     })
     await phases.run('Switch', async () => {
