@@ -19,6 +19,7 @@ const CLOSE_LIMIT_MS = 5_000
 /** Size of the buffer of send times. No load has more requests in flight. */
 const IN_FLIGHT_MAX = 1024
 const REPLY_HEADER_BYTES = 20
+const READ_BUFFER_BYTES = 64 << 10
 /**
  * Offsets of the fields in a ConnectResponse, including its length, and the size of its shortest
  * form.
@@ -190,7 +191,10 @@ export class Client {
       at = end
     }
     if (at < bytes.length) this.#rest = bytes.subarray(at)
-    this.flush()
+    // After a full buffer libuv reads the same socket again, up to 32 times. A fast server would
+    // keep it full with new replies, while those of the other sessions wait here.
+    if (chunk.length < READ_BUFFER_BYTES) this.flush()
+    else setImmediate(() => this.flush())
   }
 
   #onSession(bytes: Buffer, at: number, end: number): void {
