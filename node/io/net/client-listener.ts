@@ -8,10 +8,10 @@ import type { Server } from '../../server.ts'
 import { systemClock, systemTimers } from '../clock.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
 import { bind, bindHost } from './bind-host.ts'
-import { countRead } from './dead-buffers.ts'
 import { DESCRIPTORS, type Descriptors, LEFT_BY } from './descriptors.ts'
 import { peerSubject } from './peer-subject.ts'
 import { ReadTurn } from './read-turn.ts'
+import { countAccept, countRead } from './socket-garbage.ts'
 import { SocketTransport } from './socket-transport.ts'
 
 interface ClientListenerOptions {
@@ -56,6 +56,7 @@ export class ClientListener {
     const { descriptors = DESCRIPTORS } = options
     const warnings = new WarningLimiter(member.pipeline.ports.log, systemClock)
     server.on('connection', socket => {
+      countAccept()
       if (descriptors.take(socket, LEFT_BY.clients)) {
         receive(socket)
         return
