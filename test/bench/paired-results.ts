@@ -1,7 +1,7 @@
-/** The results of paired rounds: a JSON file and a page for each number of voters. */
+/** The results of paired rounds: a JSON file and a page for each configuration. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { digits, type NumberField, thisMachine } from './report.ts'
+import { type Configuration, digits, fileName, type NumberField, thisMachine } from './report.ts'
 import { type Estimate, median, pairedRatio } from './statistics.ts'
 
 type Figure = readonly [title: string, field: NumberField | 'rssBytes', divisor: number]
@@ -21,23 +21,29 @@ export interface PairedLoad {
   readonly rounds: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>>
 }
 
-function pathOf(folder: string, voters: number, ending: string): string {
-  return join(folder, 'paired', `${voters === 1 ? 'standalone' : `${voters}-voters`}.${ending}`)
+function pathOf(folder: string, configuration: Configuration, ending: string): string {
+  return join(folder, 'paired', `${fileName(configuration)}.${ending}`)
 }
 
-export function readPaired(folder: string, voters: number): readonly PairedLoad[] {
-  const path = pathOf(folder, voters, 'json')
+export function readPaired(folder: string, configuration: Configuration): readonly PairedLoad[] {
+  const path = pathOf(folder, configuration, 'json')
   return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as PairedLoad[]) : []
 }
 
 /** Replaces the stored loads of the same names. */
-export function storePaired(folder: string, voters: number, loads: readonly PairedLoad[]): void {
-  const byName = new Map([...readPaired(folder, voters), ...loads].map(load => [load.name, load]))
+export function storePaired(
+  folder: string,
+  configuration: Configuration,
+  loads: readonly PairedLoad[],
+): void {
+  const byName = new Map(
+    [...readPaired(folder, configuration), ...loads].map(load => [load.name, load]),
+  )
   const all = [...byName.values()]
-  const path = pathOf(folder, voters, 'json')
+  const path = pathOf(folder, configuration, 'json')
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, `[\n${all.map(load => JSON.stringify(load)).join(',\n')}\n]\n`)
-  writeFileSync(pathOf(folder, voters, 'md'), pairedPage(all))
+  writeFileSync(pathOf(folder, configuration, 'md'), pairedPage(all))
 }
 
 /** Ours ÷ the other contender. */

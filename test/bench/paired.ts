@@ -10,6 +10,7 @@ import type { LoadResult } from './load/measure.ts'
 import { prime, runLoad } from './load/run-load.ts'
 import { WORKLOADS, type Workload, workloadNamed } from './load/workloads.ts'
 import type { BenchOptions } from './options.ts'
+import { startOtherWork } from './other-work.ts'
 import { FIGURES, type PairedLoad, pairedPage, storePaired } from './paired-results.ts'
 import { build, type LoadedKind } from './servers.ts'
 import { writeSummaries } from './summary.ts'
@@ -33,7 +34,8 @@ interface Contender {
 }
 
 export async function benchPaired(options: BenchOptions, command: string): Promise<void> {
-  const { only, against, work, members, out } = options
+  const { only, against, beside, work, members, observers, out } = options
+  const configuration = { members, observers, isBusy: beside !== undefined }
   const workloads = [IDLE, ...WORKLOADS].filter(({ name, rate }) =>
     only.length === 0 ? rate > 0 : only.some(pattern => pattern.test(name)),
   )
@@ -46,11 +48,13 @@ export async function benchPaired(options: BenchOptions, command: string): Promi
       : [await start('other', 'ours', options, resolve(against))]
   const all = [ours, ...others]
   const loads: PairedLoad[] = []
+  const endOtherWork = beside === undefined ? undefined : startOtherWork(beside)
   for (const workload of workloads) {
     await measureRounds(workload, all, options)
     loads.push({ name: workload.name, command, rounds: roundsOf(workload, all) })
-    if (against === undefined) storePaired(out, members, loads)
+    if (against === undefined) storePaired(out, configuration, loads)
   }
+  endOtherWork?.()
   for (const { ensemble } of all) await ensemble.remove()
   process.stdout.write(pairedPage(loads))
   writeSummaries()

@@ -70,7 +70,14 @@ export function toMarkdown(results: Results): string {
   ].join('\n')
 }
 
-export function configurationOf({ members, observers, isBusy }: Results): string {
+export type Configuration = Pick<Results, 'members' | 'observers' | 'isBusy'>
+
+/** The name of its files in results/, without the ending. */
+export function fileName(configuration: Configuration): string {
+  return configurationOf(configuration).replaceAll(/\W+/g, '-')
+}
+
+export function configurationOf({ members, observers, isBusy }: Configuration): string {
   const words = [members === 1 ? 'standalone' : `${members} voters`]
   if (observers > 0) words.push(`${observers} observers`)
   if (isBusy === true) words.push('busy')

@@ -1,7 +1,7 @@
 /** The files in results/: for each configuration, the newest result of each load and scenario. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { configurationOf, type Results, toMarkdown } from './report.ts'
+import { configurationOf, fileName, type Results, toMarkdown } from './report.ts'
 
 export function readResults(file: string): readonly Results[] {
   return JSON.parse(readFileSync(file, 'utf8')) as Results[]
@@ -22,7 +22,7 @@ export function withRun(earlier: readonly Results[], run: Results): readonly Res
 /** Updates the page and the JSON file of the run's configuration, and returns the page's path. */
 export function storeResults(folder: string, run: Results): string {
   const configuration = configurationOf(run)
-  const name = join(folder, configuration.replaceAll(/\W+/g, '-'))
+  const name = join(folder, fileName(run))
   const runs = withRun(existsSync(`${name}.json`) ? readResults(`${name}.json`) : [], run)
   const head = [
     `# zkcluster ("ours") and Apache ZooKeeper 3.9.6: ${configuration}`,

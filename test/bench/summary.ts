@@ -12,8 +12,8 @@ import { readResults } from './stored-results.ts'
 
 const RESULTS = join(import.meta.dirname, 'results')
 
-/** The configurations that the README shows, with their numbers of voters. */
-const HEADLINES: Readonly<Record<string, number>> = { standalone: 1, '3 voters': 3 }
+/** The configurations that the README shows. */
+const HEADLINES: readonly string[] = ['standalone', '3 voters']
 
 export interface Run extends Results {
   /** The name of its page in results/. */
@@ -39,10 +39,11 @@ export function readRuns(): readonly Run[] {
   const files = globSync('*.json', { cwd: RESULTS }).sort()
   return files.flatMap(file => {
     const page = `${basename(file, '.json')}.md`
-    return readResults(join(RESULTS, file)).map(run => {
-      const voters = HEADLINES[configurationOf(run)]
-      return { ...run, page, paired: voters === undefined ? [] : readPaired(RESULTS, voters) }
-    })
+    return readResults(join(RESULTS, file)).map(run => ({
+      ...run,
+      page,
+      paired: readPaired(RESULTS, run),
+    }))
   })
 }
 
@@ -161,11 +162,10 @@ function rangeOf(loads: readonly Load[], field: NumberField): string {
 }
 
 export function headline(runs: readonly Run[]): string {
-  const sizes = Object.keys(HEADLINES)
   const loads = loadsOf(runs)
   const ranges = RANGES.map(([words, field, counts]) => [
     words,
-    ...sizes.map(size => {
+    ...HEADLINES.map(size => {
       const chosen = loads.filter(
         ({ run, workload }) => configurationOf(run) === size && counts(workload),
       )
@@ -174,23 +174,23 @@ export function headline(runs: readonly Run[]): string {
   ])
   const light = LIGHT.map(([name, field, words]) => [
     words,
-    ...sizes.map(size => {
+    ...HEADLINES.map(size => {
       const run = runs.find(each => configurationOf(each) === size)
       const paired = run && findPaired(run, name)
       return paired === undefined ? '-' : printEstimate(estimate(paired, field))
     }),
   ]).filter(([, ...cells]) => cells.some(cell => cell !== '-'))
-  const figures = figuresOf(runs).filter(({ run }) => sizes.includes(configurationOf(run)))
+  const figures = figuresOf(runs).filter(({ run }) => HEADLINES.includes(configurationOf(run)))
   const events = EVENTS.flatMap(([scenario, name, words]) =>
     figures
       .filter(figure => figure.scenario === scenario && figure.name === name)
       .map(({ ours, apache }) => [words, ...[ours, apache].map(n => Math.round(n).toString())]),
   )
   return [
-    tableOf(['zkcluster ÷ Apache, worst load to best', ...sizes], ranges),
+    tableOf(['zkcluster ÷ Apache, worst load to best', ...HEADLINES], ranges),
     ...(light.length === 0
       ? []
-      : [tableOf(['zkcluster ÷ Apache, with 95 % interval', ...sizes], light)]),
+      : [tableOf(['zkcluster ÷ Apache, with 95 % interval', ...HEADLINES], light)]),
     tableOf(['figure', 'zkcluster', 'Apache'], events),
   ].join('\n\n')
 }

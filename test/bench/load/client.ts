@@ -73,8 +73,10 @@ export class Client {
   readonly #socket: Socket
   readonly #events: ClientEvents
   readonly #faults: Faults
-  readonly #out = new Writer(16 << 10)
-  readonly #sentMs = new Float64Array(IN_FLIGHT_MAX)
+  // Both grow on demand. Large buffers for short sessions would cause full collections in the
+  // generator, and its pauses count as the server's latency.
+  readonly #out = new Writer(64)
+  readonly #sentMs: number[] = [0]
   #nextXid = 1
   #nextReply = 1
   #rest: Buffer | undefined = undefined
