@@ -1949,7 +1949,8 @@ spec:
               restore:
                 description: A new ensemble starts from a backup, by default from
                   its newest state. Clients are admitted afterwards. The field has
-                  no effect on an ensemble that exists, or whose claims do.
+                  no effect on an ensemble that exists. Existing claims are used,
+                  unless the field names another moment (`ClaimInTheWay`).
                 properties:
                   at:
                     description: The state at this time, or after the transaction

@@ -931,8 +931,9 @@ spec:
                         - rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                           message: expected a relative path such as nightly/zk.snapshot
                   description: A new ensemble starts from a backup, by default from its newest state. Clients are
-                    admitted afterwards. The field has no effect on an ensemble that exists, or
-                    whose claims do.
+                    admitted afterwards. The field has no effect on an ensemble that exists.
+                    Existing claims are used, unless the field names another moment
+                    (`ClaimInTheWay`).
                   x-kubernetes-validations:
                     - rule: "[has(self.at), has(self.before), has(self.snapshot)].filter(each, each).size() <= 1"
                       message: expected only one of at, before and snapshot

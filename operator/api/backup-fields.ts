@@ -178,7 +178,8 @@ export const RESTORE: Field = {
   name: 'Restore',
   description:
     'A new ensemble starts from a backup, by default from its newest state. Clients are admitted ' +
-    'afterwards. The field has no effect on an ensemble that exists, or whose claims do.',
+    'afterwards. The field has no effect on an ensemble that exists. Existing claims are used, ' +
+    'unless the field names another moment (`ClaimInTheWay`).',
   fields: {
     source: location(
       'RestoreSource',

@@ -168,7 +168,7 @@ export class StoreKeys {
   password: Key<Secret | undefined> = property('password', secret())
   /** File with the password of the store. It overrides the other key. */
   passwordPath: Key<string | undefined> = property('passwordPath', optional('path'))
-  /** Type of the store. Absent: according to the file name (.jks .pem .p12 .pfx .bcfks). */
+  /** Type of the store. Absent: by the file name (.jks .pem .p12 .pfx). BCFKS cannot be read. */
   type: Key<(typeof STORE_TYPES)[number]> = property('type', choice('', STORE_TYPES))
 }
 

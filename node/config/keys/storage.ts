@@ -80,7 +80,7 @@ export class StorageKeys {
   createDataDir: Key<boolean> = property('datadir.autocreate', booleanValue(true))
   /**
    * `false`: a member without data does not vote unless a file `initialize` is in `dataLogDir`
-   * (`dataDir` when there is none).
+   * (`dataDir` when there is none). With `true`, it still has no vote while others have data.
    */
   createDatabase: Key<boolean> = property('db.autocreate', booleanValue(true))
   /** Log a digest of the whole tree with every transaction. */
