@@ -116,6 +116,28 @@ async function oldLeader(old: ApacheEnsemble): Promise<string> {
   return leader
 }
 
+/**
+ * Restarts Bitnami's pods one at a time, the leader last. They are ready without a quorum, so a
+ * rolling update may stop the next one during an election.
+ */
+async function restartWith(old: ApacheEnsemble, changes: Partial<ApacheOptions>): Promise<void> {
+  const options = { ...old.options, ...changes }
+  const onDelete = '--set=updateStrategy.type=OnDelete,updateStrategy.rollingUpdate=null'
+  await withChart({ ...old, options }, chart =>
+    command('helm', 'upgrade', options.name, chart, onDelete),
+  )
+  const leader = await oldLeader(old)
+  const followers = old.pods.filter(pod => pod !== leader)
+  for (const pod of followers) await kill(old, pod)
+  await addressesAreKnown()
+  // If the pod returned during the election, it could win it under its former address.
+  await whileCordoned(async () => {
+    await kubectl('delete', 'pod', leader)
+    await poll('a follower leads', () => oldLeader(old).catch(() => undefined), WAIT_MS, 1000)
+  })
+  await poll(`${leader} serves again`, () => apacheMode(old, leader), WAIT_MS, 1000)
+}
+
 async function session(namespace: string, pod: string): ReturnType<typeof connect> {
   const { status } = await read<Pod>('-n', namespace, 'pod', pod)
   return await connect(`${status.podIP}:2181`)
@@ -257,8 +279,7 @@ void describe('live migration', () => {
   after(cleanUp)
 
   void test("from Bitnami's layout with 3.9, with kills at each stage", async () => {
-    const options = { layout: 'bitnami', name: 'old' } as const
-    const old = await start(options)
+    const old = await start({ layout: 'bitnami', name: 'old' })
     const oldPods = { matchLabels: { 'app.kubernetes.io/instance': 'old' } }
     const newPods = { matchLabels: { 'zkcluster.dev/cluster': NAME } }
     const leadClientsTo = ({ matchLabels: selector }: { matchLabels: object }): Promise<void> => {
@@ -312,9 +333,7 @@ void describe('live migration', () => {
       await kill(undefined, `${NAME}-1`)
     })
     await phases.run('Shadow: all old members restart with reconfig', async () => {
-      // Its pods are ready before they have joined, so a rolling restart would stop two at once.
-      await kubectl('patch', 'statefulset', 'old', '-p', '{"spec":{"minReadySeconds":20}}')
-      await start({ ...options, reconfig: true, superPassword: PASSWORD })
+      await restartWith(old, { reconfig: true, superPassword: PASSWORD })
       await storeSuperUser()
       await ask('Switch', {
         superUserSecret: 'old-super',
