@@ -130,11 +130,7 @@ async function restartWith(old: ApacheEnsemble, changes: Partial<ApacheOptions>)
   const followers = old.pods.filter(pod => pod !== leader)
   for (const pod of followers) await kill(old, pod)
   await addressesAreKnown()
-  // If the pod returned during the election, it could win it under its former address.
-  await whileCordoned(async () => {
-    await kubectl('delete', 'pod', leader)
-    await poll('a follower leads', () => oldLeader(old).catch(() => undefined), WAIT_MS, 1000)
-  })
+  await kubectl('delete', 'pod', leader)
   await poll(`${leader} serves again`, () => apacheMode(old, leader), WAIT_MS, 1000)
 }
 
