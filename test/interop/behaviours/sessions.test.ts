@@ -51,7 +51,11 @@ suite('sessions', {}, item => {
     )
     // Both requests go out in one write, so that the server has both when it reads the first.
     const both = Buffer.concat([requestFrame(OpCode.closeSession, () => {}, 1), create])
-    await client.raw.expect(1, both)
+    const closing = client.raw.expect(1, both)
+    // Apache sometimes answers the second request too, with SESSIONEXPIRED or UNKNOWNSESSION.
+    const [late] = await Promise.allSettled([client.raw.expect(2, new Uint8Array(0)), closing])
+    await closing
+    if (late.status === 'fulfilled') assert.notEqual(late.value.err, ErrorCode.ok)
     await client.raw.closed
     fails(await other.exists(root), ErrorCode.noNode)
   })
