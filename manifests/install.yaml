@@ -15,9 +15,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
 spec:
   podSelector:
     matchLabels:
@@ -40,9 +40,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
 ---
 # Source: zk-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -4522,9 +4522,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
 rules:
   # The objects that users write.
   - apiGroups: [zkcluster.dev]
@@ -4608,9 +4608,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -4632,9 +4632,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -4651,9 +4651,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -4672,9 +4672,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -4692,9 +4692,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -4714,9 +4714,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -4731,9 +4731,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -4752,9 +4752,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
 spec:
   selector:
     app.kubernetes.io/name: zkcluster-operator
@@ -4773,9 +4773,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.2.0
+    helm.sh/chart: zk-operator-0.3.0
 spec:
   replicas: 1
   selector:
@@ -4787,9 +4787,9 @@ spec:
       labels:
         app.kubernetes.io/name: zkcluster-operator
         app.kubernetes.io/instance: zk-operator
-        app.kubernetes.io/version: "0.2.0"
+        app.kubernetes.io/version: "0.3.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: zk-operator-0.2.0
+        helm.sh/chart: zk-operator-0.3.0
     spec:
       serviceAccountName: zk-operator
       securityContext:
@@ -4798,7 +4798,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "zkcluster-operator:0.2.0"
+          image: "zkcluster-operator:0.3.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -4812,7 +4812,7 @@ spec:
             - name: ZKCLUSTER_LEASE
               value: "zkcluster-operator"
             - name: ZKCLUSTER_NODE_IMAGE
-              value: "zkcluster-node:0.2.0"
+              value: "zkcluster-node:0.3.0"
             - name: ZKCLUSTER_CLUSTER_DOMAIN
               value: "cluster.local"
             # OpenShift assigns the users of pods.
