@@ -22,7 +22,7 @@ import {
 import { decodeUtf8 } from '../lib/wire/utf8.ts'
 import { follows } from '../node/storage/recovery.ts'
 import type { Database } from '../node/tree/database.ts'
-import { NO_ID, proposedId } from '../node/zab/ensemble-id.ts'
+import { NO_ID, proposedId } from '../node/zab/disks/ensemble-id.ts'
 import type { Cause } from './records.ts'
 import { Replay, txnAt } from './replay.ts'
 import { TXN_HEADER_BYTES, typeOf } from './segment-log.ts'

@@ -3,12 +3,12 @@
 import { shownName } from '../../lib/base/shown.ts'
 import type { DiskReport } from '../../lib/wire/disk-report.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
-import { lastWriteTime, named } from '../../node/zab/disk-text.ts'
-import { keepsSessions, stateToken } from '../../node/zab/recovery.ts'
-import { contains } from '../../node/zab/terms.ts'
+import { lastWriteTime, named } from '../../node/zab/disks/disk-text.ts'
+import { keepsSessions, stateToken } from '../../node/zab/disks/recovery.ts'
+import { contains } from '../../node/zab/disks/terms.ts'
 import { tableOf } from '../table.ts'
 
-export { apacheRefusal } from '../../node/zab/recovery.ts'
+export { apacheRefusal } from '../../node/zab/disks/recovery.ts'
 
 export interface MemberDisk {
   readonly member: PeerId

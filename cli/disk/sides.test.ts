@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { splitText } from '../../node/zab/disk-text.ts'
+import { splitText } from '../../node/zab/disks/disk-text.ts'
 import { diskOf } from '../../node/zab/testing/disks.ts'
 import { apacheRefusal, lossesOf, type MemberDisk, noticesOf, votersText } from './recovery-text.ts'
 import { noDiskAdvice, remainderOf, type Server, type Sides, splitOf, votersWith } from './sides.ts'

@@ -2,8 +2,8 @@
 
 import { shownName } from '../../lib/base/shown.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { named } from '../../node/zab/disk-text.ts'
-import { isForeign } from '../../node/zab/ensemble-id.ts'
+import { named } from '../../node/zab/disks/disk-text.ts'
+import { isForeign } from '../../node/zab/disks/ensemble-id.ts'
 import { standaloneText, twoLeadersText } from '../status.ts'
 import { isServing, type MemberDisk } from './recovery-text.ts'
 

@@ -10,7 +10,7 @@ import type { PeerId, SessionId, Zxid } from '../../lib/wire/ids.ts'
 import type { MemberTop } from '../../lib/wire/top.ts'
 import type { ObserverLink } from '../member/ports.ts'
 import type { VolumeSpace } from '../storage/space.ts'
-import type { Disks } from '../zab/verdict.ts'
+import type { Disks } from '../zab/disks/verdict.ts'
 import type { Growth } from './trend.ts'
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only'

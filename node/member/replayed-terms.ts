@@ -2,7 +2,7 @@ import type { Lineage } from '../../lib/wire/disk-report.ts'
 import { counterOf, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import type { Recovered } from '../storage/recovery.ts'
 import type { LogRecord } from '../storage/txn-log.ts'
-import { endingAt, type Terms, withPast, withTerm } from '../zab/terms.ts'
+import { endingAt, type Terms, withPast, withTerm } from '../zab/disks/terms.ts'
 
 /** The terms that recovery has replayed. They are newer and more certain than those on file. */
 export class ReplayedTerms {

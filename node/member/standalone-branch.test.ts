@@ -6,7 +6,7 @@ import { Writer } from '../../lib/wire/writer.ts'
 import { DiskRecords } from '../storage/disk-records.ts'
 import { DIR, member } from '../storage/testing/members.ts'
 import { createTxn, recoveryOptions, settle } from '../storage/testing/world.ts'
-import { checksumOf } from '../zab/terms.ts'
+import { checksumOf } from '../zab/disks/terms.ts'
 import { openStandaloneDisk } from './standalone-branch.ts'
 
 test("a standalone run on a member's data records how its epoch began", async () => {

@@ -9,8 +9,8 @@ import { Writer } from '../../lib/wire/writer.ts'
 import { DiskRecords } from '../storage/disk-records.ts'
 import { EPOCH_FILES, readEpoch, writeEpoch } from '../storage/epoch-files.ts'
 import { type Recovered, type RecoveryOptions, recover } from '../storage/recovery.ts'
-import { confirmedId } from '../zab/ensemble-id.ts'
-import { withTerm } from '../zab/terms.ts'
+import { confirmedId } from '../zab/disks/ensemble-id.ts'
+import { withTerm } from '../zab/disks/terms.ts'
 import { ReplayedTerms } from './replayed-terms.ts'
 
 export interface StandaloneDisk {

@@ -11,8 +11,8 @@ import { failInvariant, invariant } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
 import { counterOf, epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
 import { DeliveredEntries } from './delivered-entries.ts'
+import { endingAt, type Terms, withPast, withTerm } from './disks/terms.ts'
 import type { Entry } from './inputs.ts'
-import { endingAt, type Terms, withPast, withTerm } from './terms.ts'
 
 /** Whether `next` may follow `last` in a history without gaps. */
 export function isSuccessor(last: Zxid, next: Zxid): boolean {

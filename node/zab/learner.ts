@@ -20,10 +20,10 @@ import {
   readLeaderInfo,
 } from '../../lib/wire/records/quorum.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
-import { Admission } from './admission.ts'
 import { ackPacket, type Core, epochZxid, packet } from './core.ts'
 import { Delivery, isHistoryWhole } from './delivery.ts'
-import { duplicateIdText } from './disk-text.ts'
+import { Admission } from './disks/admission.ts'
+import { duplicateIdText } from './disks/disk-text.ts'
 import type { Step } from './effects.ts'
 import { answerEpoch } from './epochs.ts'
 import { Follower } from './follower.ts'

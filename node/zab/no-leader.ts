@@ -1,11 +1,11 @@
 /** Why an election finds no leader, for the administrator. */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
-import { duplicateIdText, named, otherVotersText, questionText } from './disk-text.ts'
+import { duplicateIdText, named, otherVotersText, questionText } from './disks/disk-text.ts'
+import type { Question } from './disks/survey.ts'
+import type { Verdict } from './disks/verdict.ts'
 import type { Facts } from './effects.ts'
 import { isQuorumOfAll } from './quorum.ts'
-import type { Question } from './survey.ts'
-import type { Verdict } from './verdict.ts'
 
 /** What a member does in an election. The names are facts of the log line `no leader yet`. */
 export type ElectionStatus =

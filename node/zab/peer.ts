@@ -13,10 +13,20 @@ import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { Core, type Departure } from './core.ts'
-import { foreignMemberText } from './disk-text.ts'
+import { foreignMemberText } from './disks/disk-text.ts'
+import { confirmedId } from './disks/ensemble-id.ts'
+import {
+  apacheRefusal,
+  mustEndSessions,
+  planRecovery,
+  recoveryRefusal,
+  type Situation,
+} from './disks/recovery.ts'
+import { SplitWatch } from './disks/split-watch.ts'
+import type { Question } from './disks/survey.ts'
+import { type Disks, replaces } from './disks/verdict.ts'
 import type { Effect, Role, Step } from './effects.ts'
 import { Election } from './election.ts'
-import { confirmedId } from './ensemble-id.ts'
 import {
   AlarmName,
   type DurableState,
@@ -33,16 +43,6 @@ import type { LearnerPhase } from './learner-phase.ts'
 import { parseConfig } from './members.ts'
 import type { ZabOptions } from './options.ts'
 import { isQuorumOfAll } from './quorum.ts'
-import {
-  apacheRefusal,
-  mustEndSessions,
-  planRecovery,
-  recoveryRefusal,
-  type Situation,
-} from './recovery.ts'
-import { SplitWatch } from './split-watch.ts'
-import type { Question } from './survey.ts'
-import { type Disks, replaces } from './verdict.ts'
 import { APPOINTED_ROUND, type Decision } from './vote.ts'
 
 /** What a member is, for transcripts, four-letter words, metrics and checkers. */

@@ -3,7 +3,7 @@
  * keep its identity, which an observer that was away meanwhile still has.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
-import { isConfirmed } from '../../../node/zab/ensemble-id.ts'
+import { isConfirmed } from '../../../node/zab/disks/ensemble-id.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { Scene } from './scene.ts'

@@ -6,10 +6,10 @@
  * 0. That version is above every reconfig that they have forgotten, so it proves nothing. The disk
  * reports of zkcluster's members show what following them would cost. Apache's members send none.
  */
-import { counterOf, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
-import type { Notification } from '../../lib/wire/notification.ts'
-import { hasSameVoters, type Members, parseConfig } from './members.ts'
-import { isQuorum, quorumRule } from './quorum.ts'
+import { counterOf, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
+import type { Notification } from '../../../lib/wire/notification.ts'
+import { hasSameVoters, type Members, parseConfig } from '../members.ts'
+import { isQuorum, quorumRule } from '../quorum.ts'
 
 /** Larger than any ensemble. */
 const CLAIMS_MAX = 1024

@@ -1,6 +1,6 @@
 /** What members tell an administrator who must decide which data is right. */
-import type { DiskReport } from '../../lib/wire/disk-report.ts'
-import { hex } from '../../lib/wire/ids.ts'
+import type { DiskReport } from '../../../lib/wire/disk-report.ts'
+import { hex } from '../../../lib/wire/ids.ts'
 import type { Disks } from './verdict.ts'
 
 const REMEDY =

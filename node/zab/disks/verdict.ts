@@ -5,10 +5,10 @@
  * person intervenes, the best vote of every quorum does, so the verdict changes no election. After
  * an intervention no disk may be left that does. Then the members wait for a person.
  */
-import type { DiskReport } from '../../lib/wire/disk-report.ts'
-import { epochOf, NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
+import type { DiskReport } from '../../../lib/wire/disk-report.ts'
+import { epochOf, NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
+import { isQuorumOfAll, type QuorumRule } from '../quorum.ts'
 import { isForeign, NO_ID, proposedId } from './ensemble-id.ts'
-import { isQuorumOfAll, type QuorumRule } from './quorum.ts'
 import { areDifferent, contains, haveCommonTerm, termOf } from './terms.ts'
 
 /** Members that serve during a recovery accept writes until they hear of it. */

@@ -2,12 +2,12 @@
  * What wrong and lost disks change in one election (consensus.md "Wrong disks"): which members may
  * lead, which have a vote, and how long to wait for those that are away.
  */
-import type { PeerId } from '../../lib/wire/ids.ts'
-import { NO_VOTE, type Notification, SenderState } from '../../lib/wire/notification.ts'
-import type { Core } from './core.ts'
+import type { PeerId } from '../../../lib/wire/ids.ts'
+import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
+import type { Core } from '../core.ts'
+import type { Decision, Vote } from '../vote.ts'
 import { isForeign } from './ensemble-id.ts'
 import { lacksAcknowledged, replaces, type Verdict } from './verdict.ts'
-import type { Decision, Vote } from './vote.ts'
 
 export class DiskRules {
   readonly #core: Core

@@ -1,9 +1,9 @@
 /** What a member records about its disk, and what it tells others of it. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { makeZxid } from '../../lib/wire/ids.ts'
-import { DEFAULT_ZAB_OPTIONS } from './options.ts'
-import { ScriptedEnsemble } from './testing/scripted-ensemble.ts'
+import { makeZxid } from '../../../lib/wire/ids.ts'
+import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
+import { ScriptedEnsemble } from '../testing/scripted-ensemble.ts'
 
 const SETTLE = ['settle-all', 'advance 200ms', 'settle-all', 'advance 10ms', 'settle-all']
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { makeZxid, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
-import { History } from './history.ts'
+import { makeZxid, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
+import { History } from '../history.ts'
+import { termsOf } from '../testing/disks.ts'
 import { contains, withPast } from './terms.ts'
-import { termsOf } from './testing/disks.ts'
 
 function historyOf(...zxids: Zxid[]): History {
   const history = new History({ count: 1, maxBytes: 0, mostBytes: 64 << 20 }, NO_ZXID)

@@ -5,9 +5,9 @@
  * Apache members send no checksum; with them the digest in the next transaction shows the
  * difference.
  */
-import type { Zxid } from '../../lib/wire/ids.ts'
-import { UNUSED_ZXID } from '../../lib/wire/records/quorum.ts'
-import type { History } from './history.ts'
+import type { Zxid } from '../../../lib/wire/ids.ts'
+import { UNUSED_ZXID } from '../../../lib/wire/records/quorum.ts'
+import type { History } from '../history.ts'
 import { checksumOf } from './terms.ts'
 
 /** The newest transaction of a leader that its learner may also have. */

@@ -3,12 +3,16 @@
  * snapshot, or stays out and leaves it alone (consensus.md "Wrong disks"). The terms of the two
  * disks decide. Where they do not tell, one checksum and the leader's snapshot do.
  */
-import type { DiskReport, Recovery } from '../../lib/wire/disk-report.ts'
-import { counterOf, epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
-import { type QuorumPacket, readAncestry, UNUSED_ZXID } from '../../lib/wire/records/quorum.ts'
+import type { DiskReport, Recovery } from '../../../lib/wire/disk-report.ts'
+import { counterOf, epochOf, hex, type Zxid } from '../../../lib/wire/ids.ts'
+import { type QuorumPacket, readAncestry, UNUSED_ZXID } from '../../../lib/wire/records/quorum.ts'
+import type { Core } from '../core.ts'
+import type { Step } from '../effects.ts'
+import { EPOCH_MAX, isAhead } from '../epochs.ts'
+import type { Input } from '../inputs.ts'
+import type { SyncKind } from '../sync-buffer.ts'
+import type { Decision } from '../vote.ts'
 import { checksumAt } from './ancestry.ts'
-import type { Core } from './core.ts'
-import type { Step } from './effects.ts'
 import {
   areDifferentIds,
   isConfirmed,
@@ -17,12 +21,8 @@ import {
   NO_ID,
   proposedId,
 } from './ensemble-id.ts'
-import { EPOCH_MAX, isAhead } from './epochs.ts'
-import type { Input } from './inputs.ts'
-import type { SyncKind } from './sync-buffer.ts'
 import { contains } from './terms.ts'
 import { acknowledgedOf, lacksAcknowledged, replaces } from './verdict.ts'
-import type { Decision } from './vote.ts'
 
 const LACKS = 'the leader lacks acknowledged changes that this member holds'
 const DIFFERS = 'the leader has another history'

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { DiskReport } from '../../lib/wire/disk-report.ts'
-import { makeZxid, NO_ZXID } from '../../lib/wire/ids.ts'
-import { quorumRule } from './quorum.ts'
-import { membership } from './testing/configs.ts'
-import { diskOf } from './testing/disks.ts'
+import type { DiskReport } from '../../../lib/wire/disk-report.ts'
+import { makeZxid, NO_ZXID } from '../../../lib/wire/ids.ts'
+import { quorumRule } from '../quorum.ts'
+import { membership } from '../testing/configs.ts'
+import { diskOf } from '../testing/disks.ts'
 import { judgeDisks } from './verdict.ts'
 
 const OTHER = { ensembleId: 0xcdn }

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { printMembership } from '../../lib/wire/config-string.ts'
-import { makeZxid, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
-import { type Notification, SenderState } from '../../lib/wire/notification.ts'
-import { Members } from './members.ts'
+import { printMembership } from '../../../lib/wire/config-string.ts'
+import { makeZxid, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
+import { type Notification, SenderState } from '../../../lib/wire/notification.ts'
+import { Members } from '../members.ts'
+import { membership } from '../testing/configs.ts'
+import { diskOf } from '../testing/disks.ts'
 import { OtherVoters } from './other-voters.ts'
-import { membership } from './testing/configs.ts'
-import { diskOf } from './testing/disks.ts'
 
 const STATIC = makeZxid(2, 0)
 const RECONFIG = makeZxid(2, 7)

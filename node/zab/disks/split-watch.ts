@@ -2,9 +2,9 @@
  * Finds members that serve under another leader (consensus.md "Two ensembles"). Members that have a
  * leader send no votes, so two ensembles would not meet by themselves. A watch lasts for one role.
  */
-import { NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
-import { NO_VOTE, type Notification, SenderState } from '../../lib/wire/notification.ts'
-import type { Core } from './core.ts'
+import { NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
+import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
+import type { Core } from '../core.ts'
 import { splitText } from './disk-text.ts'
 import { isForeign } from './ensemble-id.ts'
 

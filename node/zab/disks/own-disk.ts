@@ -2,12 +2,12 @@
  * What this member knows about its own disk beside the log: epochs, identity, the last commit, and
  * whether the data can be trusted. Each change is a transition that asserts what it expects.
  */
-import { invariant } from '../../lib/base/invariant.ts'
-import type { DiskReport, Lineage, Recovery } from '../../lib/wire/disk-report.ts'
-import { epochOf, NO_ZXID, type Zxid, zxid } from '../../lib/wire/ids.ts'
+import { invariant } from '../../../lib/base/invariant.ts'
+import type { DiskReport, Lineage, Recovery } from '../../../lib/wire/disk-report.ts'
+import { epochOf, NO_ZXID, type Zxid, zxid } from '../../../lib/wire/ids.ts'
+import type { History } from '../history.ts'
+import type { DurableState, TreeFacts } from '../inputs.ts'
 import { confirmedId, NO_ID } from './ensemble-id.ts'
-import type { History } from './history.ts'
-import type { DurableState, TreeFacts } from './inputs.ts'
 import { endingAt } from './terms.ts'
 
 /** The next synchronisation must be a snapshot. */

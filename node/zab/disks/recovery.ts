@@ -1,6 +1,6 @@
 /** What follows from a person's decision that the data of this member is right (`zk recover`). */
-import { type Membership, memberOf, votersOf } from '../../lib/wire/config-string.ts'
-import type { DiskReport, Lineage, Recovery } from '../../lib/wire/disk-report.ts'
+import { type Membership, memberOf, votersOf } from '../../../lib/wire/config-string.ts'
+import type { DiskReport, Lineage, Recovery } from '../../../lib/wire/disk-report.ts'
 import {
   counterOf,
   epochOf,
@@ -10,11 +10,11 @@ import {
   type PeerId,
   unseenEpoch,
   zxid,
-} from '../../lib/wire/ids.ts'
+} from '../../../lib/wire/ids.ts'
+import type { RecoveryOrder } from '../inputs.ts'
+import type { Members } from '../members.ts'
 import { giveUpText, named } from './disk-text.ts'
 import { NO_ID, proposedId } from './ensemble-id.ts'
-import type { RecoveryOrder } from './inputs.ts'
-import type { Members } from './members.ts'
 import type { Disks } from './verdict.ts'
 
 /** Identities that a recovery names. Those of older recoveries are forgotten first. */

@@ -2,15 +2,15 @@
  * What this member knows about the disks of the others, and the question that it has for an
  * administrator. `verdict.ts` draws the conclusions.
  */
-import { isAnyHost, type Membership, memberOf } from '../../lib/wire/config-string.ts'
-import type { DiskReport } from '../../lib/wire/disk-report.ts'
-import type { PeerId } from '../../lib/wire/ids.ts'
-import type { Notification } from '../../lib/wire/notification.ts'
+import { isAnyHost, type Membership, memberOf } from '../../../lib/wire/config-string.ts'
+import type { DiskReport } from '../../../lib/wire/disk-report.ts'
+import type { PeerId } from '../../../lib/wire/ids.ts'
+import type { Notification } from '../../../lib/wire/notification.ts'
+import { type Members, parseConfig } from '../members.ts'
+import type { Decision, Vote } from '../vote.ts'
 import { isForeign } from './ensemble-id.ts'
-import { type Members, parseConfig } from './members.ts'
 import { haveCommonTerm } from './terms.ts'
 import { type Disks, replaces } from './verdict.ts'
-import type { Decision, Vote } from './vote.ts'
 
 /** Limit of members whose reports are kept; larger than any ensemble. */
 const REPORTS_MAX = 1024

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NO_ZXID } from '../../lib/wire/ids.ts'
-import { type Notification, SenderState } from '../../lib/wire/notification.ts'
-import { Core } from './core.ts'
-import { DEFAULT_ZAB_OPTIONS } from './options.ts'
+import { NO_ZXID } from '../../../lib/wire/ids.ts'
+import { type Notification, SenderState } from '../../../lib/wire/notification.ts'
+import { Core } from '../core.ts'
+import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
+import { membership } from '../testing/configs.ts'
+import { emptyState } from '../testing/state.ts'
 import { SplitWatch } from './split-watch.ts'
-import { membership } from './testing/configs.ts'
-import { emptyState } from './testing/state.ts'
 
 const [OURS, FOREIGN] = [0xabn, 0xcdn]
 const OPTIONS = { ...DEFAULT_ZAB_OPTIONS, me: 1, initLimitTicks: 10, syncLimitTicks: 5 }

@@ -2,11 +2,11 @@
  * The terms of a history: for each epoch its first and its last transaction. They outlive the log,
  * so two members can tell where their histories diverge without reading a file.
  */
-import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
-import type { Term } from '../../lib/wire/disk-report.ts'
-import { counterOf, epochOf, type Zxid } from '../../lib/wire/ids.ts'
-import { Reader } from '../../lib/wire/reader.ts'
-import type { Entry } from './inputs.ts'
+import { ADLER_START, adler32 } from '../../../lib/base/adler32.ts'
+import type { Term } from '../../../lib/wire/disk-report.ts'
+import { counterOf, epochOf, type Zxid } from '../../../lib/wire/ids.ts'
+import { Reader } from '../../../lib/wire/reader.ts'
+import type { Entry } from '../inputs.ts'
 
 /** Every vote carries the terms. Older ones are forgotten. */
 const TERMS_MAX = 64
