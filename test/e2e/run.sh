@@ -3,7 +3,7 @@
 #
 # Starts a throw-away Kubernetes of three nodes in namespaces of this machine (Linux, root), with our
 # images and the add-ons that the tests name, and removes it afterwards. E2E_KEEP=1 leaves it
-# running. Kubernetes is built from Go modules once, into the cache folder. Several clusters can run
+# running. Kubernetes is installed once, into the cache folder (cluster/tools.sh). Several clusters can run
 # at the same time if each has its own E2E_NAME and E2E_STATE (a folder).
 # With --up instead of names it only starts the cluster (for npm run quickstart).
 #

@@ -22,5 +22,5 @@ remove() {
   rm -rf "$E2E_STATE" || true
 }
 trap remove EXIT
-# Helm 3 is built with Kubernetes, and the other scenarios test Helm 4.
+# Helm 3 is installed with Kubernetes, and the other scenarios test Helm 4.
 E2E_HELM="${E2E_HELM:-3}" test/e2e/run.sh basics

@@ -15,8 +15,8 @@ unshare --net --mount --fork sh -c 'ip link add slice0 type veth peer name slice
   ! command -v ip > /dev/null || { echo "no virtual network cables can be created (veth)"; exit; }
 command -v apt-get > /dev/null || command -v containerd > /dev/null ||
   { echo "containerd is missing, and there is no apt-get to install it"; exit; }
-[ -x "$BIN/kubelet" ] || command -v go > /dev/null ||
-  { echo "Kubernetes is not built in $BIN yet, and Go is missing"; exit; }
+[ -x "$BIN/kubelet" ] || command -v micromamba > /dev/null || command -v go > /dev/null ||
+  { echo "Kubernetes is not in $BIN yet, and installing it needs micromamba or Go"; exit; }
 # Nodes get a subtree of each hierarchy of control groups (lib.sh).
 memory=/sys/fs/cgroup/memory
 if [ -e /sys/fs/cgroup/cgroup.controllers ]; then

@@ -1,9 +1,13 @@
 #!/usr/bin/env bash
-# tools.sh [k8s] [coredns] [helm]: builds the cluster's missing programs from Go modules into E2E_BIN (default: k8s coredns helm).
-# tools.sh metrics csi netpol crds prometheus: the same for the add-ons (addons.sh), with their manifests in E2E_BIN/addons.
+# tools.sh [k8s] [coredns] [helm]: installs the cluster's missing programs into E2E_BIN (default: k8s coredns helm).
+# With micromamba, they come from conda-forge in about a minute. Without it, or with E2E_TOOLS_FROM=source, they are
+# compiled from their Go modules, which takes ten to twenty minutes and gives a newer Kubernetes.
+# tools.sh metrics csi netpol crds prometheus: compiles the add-ons (addons.sh), and puts their manifests in E2E_BIN/addons.
 # Programs from Debian's packages (etcd, containerd, runc, CNI plugins, iptables, conntrack) are not built here.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 : "${K8S_VERSION:=1.36.3}" "${COREDNS_VERSION:=v1.13.1}" "${HELM_VERSION:=v3.22.0}"
+: "${CONDA_K8S_VERSION:=1.34.3}" "${CONDA_COREDNS_VERSION:=1.8.4}" "${CONDA_HELM_VERSION:=3.19.0}"
+: "${E2E_TOOLS_FROM:=$(command -v micromamba > /dev/null && echo conda-forge || echo source)}"
 : "${K8S_COMMANDS:=kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl}"
 : "${METRICS_SERVER_VERSION:=v0.9.0}" "${CSI_PROVISIONER_VERSION:=v6.4.0}" "${CSI_RESIZER_VERSION:=v2.3.0}"
 : "${CSI_SNAPSHOTTER_VERSION:=v8.7.0}" "${NETPOL_VERSION:=v0.8.0}"
@@ -48,6 +52,22 @@ coredns_main() {
   for p in $plugins metrics; do echo "	_ \"github.com/coredns/coredns/plugin/$p\""; done; echo ')'; echo
   echo 'func init() {'; printf '	dnsserver.Directives = []string{"prometheus"'; for p in $plugins; do printf ', "%s"' "$p"; done; echo '}'; echo '}'; echo
   echo 'func main() { coremain.Run() }'
+}
+# download PROGRAM...: installs the same programs from conda-forge
+download() {
+  local d="$E2E_TOOLS/conda" p specs=()
+  for p in "$@"; do
+    case "$p" in
+      coredns) specs+=("coredns=$CONDA_COREDNS_VERSION") ;;
+      helm) specs+=("kubernetes-helm=$CONDA_HELM_VERSION") ;;
+      *) specs+=(kubernetes-{client,node,server}"=$CONDA_K8S_VERSION") ;;
+    esac
+  done
+  need micromamba; log "installing $* from conda-forge"; rm -rf "$d"
+  MAMBA_ROOT_PREFIX="$d/mamba" micromamba create -y -q --no-deps -p "$d/env" --override-channels -c conda-forge "${specs[@]}" >&2 ||
+    die "could not install $* from conda-forge; set E2E_TOOLS_FROM=source to compile them with Go"
+  for p in "$@"; do mv "$d/env/bin/$p" "$E2E_BIN/$p"; done
+  rm -rf "$d"
 }
 # --- add-ons
 # addons: one module for all of them, for the same reason; recreated when the driver has changed; changes to its folder
@@ -106,5 +126,9 @@ for t in "$@"; do
     helm) want helm.sh/helm/v3/cmd/helm ;;
   esac
 done
-[ ${#packages[@]} -eq 0 ] || base "${packages[@]}"
+[ ${#packages[@]} -eq 0 ] || case "$E2E_TOOLS_FROM" in
+  conda-forge) download "${packages[@]##*/}" ;;
+  source) base "${packages[@]}" ;;
+  *) die "E2E_TOOLS_FROM=$E2E_TOOLS_FROM: expected conda-forge or source" ;;
+esac
 for t in "$@"; do case "$t" in k8s | coredns | helm) ;; *) "build_$t" ;; esac; done

@@ -1,13 +1,13 @@
-/** Helm: from the PATH, or the one that the end-to-end tests build from its Go module. */
+/** Helm: from the PATH, or the one that the end-to-end tests install. */
 import { join } from 'node:path'
 import { cacheRoot } from './cache.ts'
 import { capture, run } from './command.ts'
 
 const BUILD = join(import.meta.dirname, '..', '..', 'e2e', 'cluster', 'tools.sh')
-/** A build of all of Kubernetes may be ahead of this one. */
+/** Without micromamba, a build of all of Kubernetes may be ahead of this one. */
 const BUILD_MS = 1_800_000
 
-/** Returns the path of a helm binary. Building it takes a few minutes, once. */
+/** Returns the path of a helm binary, and installs it on the first call. */
 export async function installHelm(): Promise<string> {
   const found = await capture('which', ['helm'])
   if (found.code === 0) return found.stdout.trim()
