@@ -15,10 +15,15 @@ const SLOW_MS = 3000
 /** Gives every member its own disk. */
 export class SmallDisks implements Disks {
   readonly #disks = new Map<number, SmallDisk>()
+  readonly #sizeBytes: number | undefined
+
+  constructor(sizeBytes?: number) {
+    this.#sizeBytes = sizeBytes
+  }
 
   async prepare(places: readonly Place[]): Promise<void> {
     for (const { id, dataDir } of places) {
-      this.#disks.set(id, await SmallDisk.mount(dataDir))
+      this.#disks.set(id, await SmallDisk.mount(dataDir, this.#sizeBytes))
       writeFileSync(join(dataDir, 'myid'), `${id}\n`)
     }
   }

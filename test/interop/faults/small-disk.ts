@@ -49,12 +49,12 @@ export class SmallDisk {
   }
 
   /** The files in `folder` are hidden until `unmount`. */
-  static async mount(folder: string): Promise<SmallDisk> {
+  static async mount(folder: string, sizeBytes: number = SIZE_BYTES): Promise<SmallDisk> {
     await needProgram('mkfs.ext4', ['e2fsprogs'])
     await needProgram('mount', ['mount'])
     const image = `${folder}.image`
     closeSync(openSync(image, 'w'))
-    truncateSync(image, SIZE_BYTES)
+    truncateSync(image, sizeBytes)
     // Without a journal, only the member writes to the disk.
     await run('mkfs.ext4', ['-q', '-F', '-m', '0', '-O', '^has_journal', image])
     await run('mount', ['-o', 'loop', image, folder])
