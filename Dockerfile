@@ -1,5 +1,5 @@
 # `docker build .` gives the member, `--target operator` the operator, and `--target kerberos` a
-# member with Kerberos. `as-bitnami` and `as-official` stand in for other images (docs/user/charts.md).
+# member with Kerberos. `as-bitnami` and `as-official` stand in for other images (docs/migrate/image.md).
 # BASE is any image with Node.js 24.9 or newer as `node`. BUILDER also needs npm and the network,
 # unless `npm run build && npm run stage:images` has prepared build/images/ from the same sources.
 ARG BASE=node:24-bookworm-slim
@@ -43,7 +43,7 @@ LABEL org.opencontainers.image.title="zkcluster" \
 # zk, zkCli.sh and zkServer.sh are in /app/bin. Without `env` in the image, use: node /app/bin/zk
 ENV NODE_ENV=production \
     PATH="${PATH:-/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin}:/app/bin"
-# Otherwise the C library keeps the memory of deleted znodes (docs/operations/memory.md).
+# Otherwise the C library keeps the memory of deleted znodes (docs/troubleshooting/memory.md).
 ENV GLIBC_TUNABLES=glibc.malloc.mmap_threshold=393216:glibc.malloc.trim_threshold=8388608
 # /data, /datalog, /conf and /logs. Their group may write, and is root's: OpenShift runs containers
 # as any user of that group.

@@ -6,7 +6,7 @@ import { reportedRole, reportedZxid } from './admin-answers.ts'
 import { behindOf } from './status.ts'
 import { tableOf } from './table.ts'
 
-/** The part of the object's status that is printed (docs/operations/api.md). */
+/** The part of the object's status that is printed (docs/reference/custom-resources.md). */
 export interface ClusterReport {
   readonly summary?: string
   readonly conditions?: readonly ClusterCondition[]

@@ -206,14 +206,14 @@ function splitOf(answers: readonly MemberAnswer[]): string | undefined {
 export function twoLeadersText(who: string): string {
   return (
     `${who} each lead. A leader that is cut off steps down within syncLimit. If this lasts longer, ` +
-    'the members are split into two ensembles, and `zk recover` decides (docs/operations/two-ensembles.md).'
+    'the members are split into two ensembles, and `zk recover` decides (docs/troubleshooting/split-brain.md).'
   )
 }
 
 export function standaloneText(server: string): string {
   return (
     `The members are split into two ensembles: ${server} runs standalone, and accepts writes of ` +
-    'its own. Stop it. Then see docs/operations/two-ensembles.md#a-standalone-server.'
+    'its own. Stop it. Then see docs/troubleshooting/split-brain.md#a-standalone-server.'
   )
 }
 

@@ -123,7 +123,7 @@ spec:
                 minimum: 0
                 type: integer
               conditions:
-                description: Conditions; docs/operations/conditions.md explains them.
+                description: Conditions; docs/reference/conditions.md explains them.
                 items:
                   description: A condition.
                   properties:
@@ -271,7 +271,7 @@ spec:
             properties:
               adoptFrom:
                 description: Take over the claims of an Apache ZooKeeper of this name,
-                  from Bitnami's or Pinot's chart or from pravega's operator (docs/operations/adopt.md).
+                  from Bitnami's or Pinot's chart or from pravega's operator (docs/migrate/volumes.md).
                   The cluster keeps their folders and the names of their claims and
                   Services, so the field cannot be changed or removed.
                 enum:
@@ -2488,7 +2488,7 @@ spec:
                 maxLength: 512
                 type: string
               conditions:
-                description: Conditions; docs/operations/conditions.md explains them.
+                description: Conditions; docs/reference/conditions.md explains them.
                 items:
                   description: A condition.
                   properties:
@@ -3630,7 +3630,7 @@ spec:
                 minimum: 0
                 type: integer
               conditions:
-                description: Conditions; docs/operations/conditions.md explains them.
+                description: Conditions; docs/reference/conditions.md explains them.
                 items:
                   description: A condition.
                   properties:
@@ -4144,7 +4144,7 @@ spec:
                 - connections
                 type: object
               conditions:
-                description: Conditions; docs/operations/conditions.md explains them.
+                description: Conditions; docs/reference/conditions.md explains them.
                 items:
                   description: A condition.
                   properties:
@@ -4438,7 +4438,7 @@ spec:
             description: The log-in.
             properties:
               conditions:
-                description: Conditions; docs/operations/conditions.md explains them.
+                description: Conditions; docs/reference/conditions.md explains them.
                 items:
                   description: A condition.
                   properties:

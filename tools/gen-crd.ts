@@ -28,7 +28,7 @@ export function generatedFiles(): ReadonlyMap<string, string> {
   }
   files.set('manifests/argocd/argocd-cm.yaml', HEAD + healthChecks())
   files.set('operator/api/types.ts', renderTypes(RESOURCES))
-  files.set('docs/operations/api.md', renderApiDocs(RESOURCES, API_VERSION))
+  files.set('docs/reference/custom-resources.md', renderApiDocs(RESOURCES, API_VERSION))
   return files
 }
 

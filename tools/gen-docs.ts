@@ -1,4 +1,4 @@
-/** Writes docs/user/configuration.md from the tables of keys: `npm run docs`. */
+/** Writes docs/reference/configuration.md from the tables of keys: `npm run docs`. */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { BITNAMI_GROUPS } from '../node/config/image/bitnami-zoo-cfg.ts'
@@ -8,7 +8,7 @@ import { UNUSED_KEYS } from '../node/config/keys/unused.ts'
 import { DOCUMENTED_NAMES, KEYS, TABLES } from '../node/config/keys.ts'
 
 export const CONFIGURATION_PATH: string = fileURLToPath(
-  new URL('../docs/user/configuration.md', import.meta.url),
+  new URL('../docs/reference/configuration.md', import.meta.url),
 )
 
 /** Sections of the page, each with its tables. */
@@ -42,7 +42,7 @@ and does not start.
 \`-Dname=value\` sets a property in \`JAVA_TOOL_OPTIONS\`, \`JDK_JAVA_OPTIONS\`,
 \`SERVER_JVMFLAGS\`, \`JVMFLAGS\` and \`_JAVA_OPTIONS\`. As in a JVM, the last variable in this order
 overrides the others. A warning names other variables with such flags, like \`JAVA_OPTS\`. Only the
-[stand-in images](charts.md) run \`java.env\` beside zoo.cfg.
+[stand-in images](../migrate/image.md) run \`java.env\` beside zoo.cfg.
 
 **Where a key may be set**
 
@@ -100,12 +100,12 @@ function renderVariables(): string {
     '## Variables of the official image\n',
     'Without a path a member reads `$ZOO_CONF_DIR/zoo.cfg` (`/conf`). If that file is missing, the',
     'member writes it from these variables. If it exists, they are ignored with a warning. Variables of',
-    'other images have no effect, and a warning names them. Some [stop the start](charts.md#if-a-member-does-not-start).\n',
+    'other images have no effect, and a warning names them. Some [stop the start](../migrate/image.md#if-a-member-does-not-start).\n',
     'The official image starts as root and gives its directories to user 1000. This image starts as',
     'user 1000, so a mounted folder of the host must belong to that user (`chown 1000:1000`).',
     'In both images `/conf` is lost with the container. After a `reconfig`, a member therefore keeps the',
     'list of members in the file `membership` of `dataDir`, which overrides an older list in zoo.cfg',
-    '([more](machines.md#members-since-a-reconfig)).\n',
+    '([more](../servers/compose.md#members-since-a-reconfig)).\n',
     '| variable | default | key |',
     '|---|---|---|',
     ...rows,
@@ -128,14 +128,14 @@ function renderBitnami(): string {
   })
   return [
     "## Variables of Bitnami's image\n",
-    'Only [`zkcluster-as-bitnami`](charts.md) reads these. `NAME_FILE` names a file with the value of `NAME`.\n',
+    'Only [`zkcluster-as-bitnami`](../migrate/image.md) reads these. `NAME_FILE` names a file with the value of `NAME`.\n',
     '| variable | default | key |',
     '|---|---|---|',
     ...rows,
     '| `ZOO_SERVERS` | - | `host:2888:3888[:observer][::id]` for each server; one entry means standalone |',
     '| `ZOO_SERVER_ID` | `1` | the file `myid`, unless it exists |',
     '| `ZOO_CFG_a_b` | - | the key `a.b` |',
-    '| `ZOO_ENABLE_ADMIN_SERVER`, `ZOO_ADMIN_SERVER_ADDRESS` | [depends on other variables](charts.md#access) | `admin.enableServer`, `admin.serverAddress` |',
+    '| `ZOO_ENABLE_ADMIN_SERVER`, `ZOO_ADMIN_SERVER_ADDRESS` | [depends on other variables](../migrate/image.md#access) | `admin.enableServer`, `admin.serverAddress` |',
     '| `ALLOW_ANONYMOUS_LOGIN` or `ALLOW_EMPTY_PASSWORD` | `no` | must be `yes` without `ZOO_ENABLE_AUTH` |',
     '| `ZOO_SERVER_USERS`, `ZOO_SERVER_PASSWORDS` | - | the SASL users of clients, and `sasl.rootUsers` |',
     '| `ZOO_CLIENT_USER`, `ZOO_CLIENT_PASSWORD` | - | the login of `zkCli.sh` and `zk` in the container |',

@@ -86,8 +86,8 @@ test('alert names are unique, and begin with the subject', () => {
   equal(rules.groups.flatMap(group => group.rules).length, alerts.length)
 })
 
-test('monitoring.md has a runbook row for each alert, and for no other', () => {
-  const page = readFileSync(inRepository('docs/operations/monitoring.md'), 'utf8')
+test('alerts.md has a runbook row for each alert, and for no other', () => {
+  const page = readFileSync(inRepository('docs/troubleshooting/alerts.md'), 'utf8')
   const rows = [...page.matchAll(/^\| (Zk[\w, ]+) \| .+ \| .+ \|$/gm)]
   deepEqual(
     rows.flatMap(([, names = '']) => names.split(', ')).sort(),

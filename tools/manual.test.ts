@@ -11,7 +11,10 @@ test('a test names each section with commands of the pages on operations', () =>
   const tests = globSync(join(ROOT, 'test/{e2e,interop}/**/*.ts')).map(file =>
     readFileSync(file, 'utf8').replaceAll('"', "'"),
   )
-  const pages = globSync('operations/*.md', { cwd: join(ROOT, 'docs') })
+  const pages = globSync('kubernetes/*.md', {
+    cwd: join(ROOT, 'docs'),
+    exclude: ['*/{install,upgrade}.md'],
+  })
   const sections = pages.flatMap(page => [...commandsByHeading(page).keys()].map(h => [page, h]))
   assert.ok(sections.length > 0)
   const untested = sections.filter(

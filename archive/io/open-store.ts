@@ -14,7 +14,7 @@ export async function openStore(location: string, env: Environment): Promise<Sto
   const [, bucket, path = ''] = /^s3:\/\/([^/]+)(\/.*)?$/i.exec(location) ?? []
   if (bucket === undefined) {
     const expected =
-      'expected s3://bucket/path or a folder; docs/user/stores.md has GCS, Azure and others'
+      'expected s3://bucket/path or a folder; docs/operate/stores.md has GCS, Azure and others'
     throw new ArchiveError('target', `${JSON.stringify(location)} is no archive; ${expected}`)
   }
   const { S3Store } = await import('./s3-store.ts')

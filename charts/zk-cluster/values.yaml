@@ -17,13 +17,13 @@ commonAnnotations: {}
 # Additional objects, as templates.
 extraDeploy: []
 
-# Number of voters. With null, `kubectl scale` sets it: docs/operations/gitops.md.
+# Number of voters. With null, `kubectl scale` sets it: docs/kubernetes/gitops.md.
 replicaCount: 3
 # Allow an even number, which survives no more failures than one voter less.
 allowEvenReplicaCount: false
 # Stop all pods, and keep the data.
 stopped: false
-# Spread clients evenly after restarts and new observers. Read docs/operations/rebalance.md first.
+# Spread clients evenly after restarts and new observers. Read docs/operate/rebalance.md first.
 rebalanceClients: false
 
 image:
@@ -80,7 +80,7 @@ persistence:
   whenDeleted: Retain
   whenScaled: Retain
 
-# Bitnami, Pinot or Pravega: take over the claims of an Apache ZooKeeper with the same full name (docs/operations/adopt.md).
+# Bitnami, Pinot or Pravega: take over the claims of an Apache ZooKeeper with the same full name (docs/migrate/volumes.md).
 # Keep the value afterwards. With Bitnami, `minServerId` and `dataLogDir` count, and members run as its user.
 adoptFrom: ""
 
@@ -113,7 +113,7 @@ restore:
   snapshot: ""
 
 migrateFrom:
-  # Connect string of a running ensemble that this new one takes over: docs/operations/migrate.md.
+  # Connect string of a running ensemble that this new one takes over: docs/migrate/live.md.
   servers: ""
   # Check, Shadow, Switch or Finish. From Switch, Shadow is the way back.
   stage: Check
@@ -287,7 +287,7 @@ networkPolicy:
   ingressNSPodMatchLabels: {}
   # Additional peers for the AdminServer.
   adminFrom: []
-  # `IstioAmbient` admits the tunnel and the probes of that mesh: docs/operations/clients.md.
+  # `IstioAmbient` admits the tunnel and the probes of that mesh: docs/kubernetes/connect.md.
   mesh: ""
 
 tls:
@@ -346,7 +346,7 @@ pdb:
 
 recover:
   # The voter whose data is right, after a quorum of disks was lost or when disks hold different
-  # histories: docs/operations/wrong-disk.md.
+  # histories: docs/troubleshooting/quorum-lost.md.
   member: ""
   # status.recovery.token of the ZkCluster. It has effect once, so both values may stay.
   token: ""

@@ -40,7 +40,7 @@ export function noticesOf(disks: readonly MemberDisk[]): readonly string[] {
   const wayBack =
     'That data is not in the table, and --member does not bring it back. To return to it: stop ' +
     'that member, replace its version-2 by the one in the folder, write the ids of the voters ' +
-    '(such as 1,2,3) into a file `recover` beside it, and start it (docs/operations/wrong-disk.md#set-aside-data).'
+    '(such as 1,2,3) into a file `recover` beside it, and start it (docs/troubleshooting/quorum-lost.md#set-aside-data).'
   return [
     waiting.map(({ member }) => standingText(member)),
     folders.length === 0 ? [] : [...folders, wayBack],
@@ -192,7 +192,7 @@ export function backupText(chosen: MemberDisk): readonly string[] {
   if (isServing(chosen) || chosen.report.last < 0n) return []
   return [
     `If \`zk backups\` shows a later zxid than ${hex(chosen.report.last)}, a restore keeps more ` +
-      'writes (docs/operations/wrong-disk.md#what-a-recovery-does).',
+      'writes (docs/troubleshooting/quorum-lost.md#what-a-recovery-does).',
   ]
 }
 

@@ -22,7 +22,7 @@ export interface Sides {
   readonly servers: readonly Server[]
 }
 
-const PAGE = '(docs/operations/two-ensembles.md)'
+const PAGE = '(docs/troubleshooting/split-brain.md)'
 
 /** Undefined unless these members serve as two ensembles. */
 export function splitOf(sides: Sides): string | undefined {
@@ -108,7 +108,7 @@ export function noDiskAdvice(member: PeerId, servers: readonly Server[]): string
   if (server?.isApache === true) {
     return (
       `member ${member} runs Apache ZooKeeper, which takes no decision. To keep its data, give ` +
-      'up that of the members that differ (docs/operations/wrong-disk.md#give-up-one-member)'
+      'up that of the members that differ (docs/troubleshooting/quorum-lost.md#give-up-one-member)'
     )
   }
   if (server?.mode === 'standalone') {

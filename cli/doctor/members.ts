@@ -127,7 +127,7 @@ export function checkEnsemble({
     ]
     const remedy =
       remedies.join(' ') ||
-      'Remove that cause, or give the members more memory (docs/operations/memory.md).'
+      'Remove that cause, or give the members more memory (docs/troubleshooting/memory.md).'
     findings.push({ level: 'problem', check: 'memory', text: `${text}.`, remedy })
   }
   if (voters === 2 && margin !== undefined) {
@@ -151,7 +151,7 @@ export function checkBalance({ members, hasQuorum, split }: EnsembleStatus): Rep
   if (text === undefined || !hasQuorum || split !== undefined)
     return { findings: [], unchecked: [] }
   const remedy =
-    'Unless that is intended, `zk rebalance` moves clients. Read docs/operations/rebalance.md first.'
+    'Unless that is intended, `zk rebalance` moves clients. Read docs/operate/rebalance.md first.'
   return { findings: [{ level: 'warning', check: 'balance', text, remedy }], unchecked: [] }
 }
 

@@ -7,7 +7,7 @@ import { COMMAND_NAMES, FORMS, PROGRAM } from './catalog.ts'
 import { typed } from './testing/run.ts'
 
 test('the documentation lists every command', () => {
-  const page = join(import.meta.dirname, '..', '..', 'docs', 'user', 'zk.md')
+  const page = join(import.meta.dirname, '..', '..', 'docs', 'reference', 'cli.md')
   const [, list = ''] = readFileSync(page, 'utf8').split('## All commands\n')
   const named = [...list.matchAll(/`([\w-]+)`/g)].map(([, name = '']) => name)
   assert.deepEqual(named, COMMAND_NAMES)

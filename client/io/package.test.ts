@@ -33,7 +33,7 @@ interface Packed {
 
 /** The first example of the client's page, for a server on this port. */
 function example(port: number): string {
-  const page = readFileSync(join(ROOT, 'docs', 'user', 'client.md'), 'utf8')
+  const page = readFileSync(join(ROOT, 'docs', 'develop', 'client.md'), 'utf8')
   const [, code = ''] = /```js\n([^]*?)```/.exec(page) ?? []
   assert.match(code, /127\.0\.0\.1:2181,127\.0\.0\.1:2182/)
   return code.replace('127.0.0.1:2181,127.0.0.1:2182', `127.0.0.1:${port}`)
@@ -181,7 +181,7 @@ export const wrong = (zk: ZkClient) => zk.getData(1)
 export const isMissing = (error: unknown) => error instanceof ZkError && error.code === 'noNode'
 `
     writeFileSync(join(folder, 'use.ts'), code)
-    const page = readFileSync(join(ROOT, 'docs', 'user', 'client.md'), 'utf8')
+    const page = readFileSync(join(ROOT, 'docs', 'develop', 'client.md'), 'utf8')
     const examples = [...page.matchAll(/^```[jt]s\n(.*?)^```/gms)].map(([, example = ''], i) => {
       writeFileSync(join(folder, `example-${i}.mts`), example)
       return `example-${i}.mts`

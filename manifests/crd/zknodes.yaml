@@ -218,7 +218,7 @@ spec:
                         maximum: 9007199254740991
                         description: The generation of the spec that was observed.
                     description: A condition.
-                  description: Conditions; docs/operations/conditions.md explains them.
+                  description: Conditions; docs/reference/conditions.md explains them.
                 path:
                   type: string
                   maxLength: 512

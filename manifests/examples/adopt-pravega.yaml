@@ -1,4 +1,4 @@
-# Takes over the claims of pravega's operator: docs/operations/adopt.md.
+# Takes over the claims of pravega's operator: docs/migrate/volumes.md.
 apiVersion: zkcluster.dev/v1alpha1
 kind: ZkCluster
 metadata:

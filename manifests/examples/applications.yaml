@@ -1,5 +1,5 @@
 # An application with its own user, subtree and quota. Its pods get the connect string from the ConfigMap
-# `orders`, and the log-in from the Secret `orders`. See docs/operations/applications.md.
+# `orders`, and the log-in from the Secret `orders`. See docs/kubernetes/authentication.md.
 apiVersion: zkcluster.dev/v1alpha1
 kind: ZkCluster
 metadata:

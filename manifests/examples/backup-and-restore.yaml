@@ -1,4 +1,4 @@
-# A backup of a voter's volume, and a new ensemble that starts from it: docs/operations/restore.md.
+# A backup of a voter's volume, and a new ensemble that starts from it: docs/kubernetes/backup-restore.md.
 apiVersion: snapshot.storage.k8s.io/v1
 kind: VolumeSnapshot
 metadata:

@@ -1,6 +1,6 @@
 # Continuous backups in a bucket. If the ZkCluster and its claims are lost, this same manifest
 # brings the newest state back. The first time, the archive is empty, and so is the ensemble.
-# See docs/operations/backup.md.
+# See docs/kubernetes/backup-restore.md.
 apiVersion: zkcluster.dev/v1alpha1
 kind: ZkCluster
 metadata:

@@ -1,4 +1,4 @@
-# Clients and members authenticate with Kerberos (docs/user/kerberos.md). First create the Secret:
+# Clients and members authenticate with Kerberos (docs/servers/kerberos.md). First create the Secret:
 #   kubectl create secret generic zk-keytab --from-file=keytab=zk.keytab
 # The keytab has zookeeper/zk.default.svc.cluster.local for clients, and zkquorum/zk.default for members.
 apiVersion: zkcluster.dev/v1alpha1

@@ -1,5 +1,5 @@
 # Takes over a running ensemble, here a release "old" of Bitnami's chart in the same namespace.
-# status.migration.next names each further step: docs/operations/migrate.md.
+# status.migration.next names each further step: docs/migrate/live.md.
 apiVersion: zkcluster.dev/v1alpha1
 kind: ZkCluster
 metadata:

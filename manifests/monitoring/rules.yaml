@@ -18,7 +18,8 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.zk_cluster }} has no leader"
-          description: No writes are possible. Read docs/operations/wrong-disk.md before you change anything.
+          description: No writes are possible. Read docs/troubleshooting/quorum-lost.md before you change
+            anything.
       - alert: ZkTwoLeaders
         expr: count by (namespace, zk_cluster) (leader_uptime{zk_cluster!=""}) > 1
         for: 1m
@@ -34,7 +35,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.zk_cluster }} is split into two ensembles, and both accept writes"
-          description: "The writes of one side will be lost. Decide now: docs/operations/two-ensembles.md."
+          description: "The writes of one side will be lost. Decide now: docs/troubleshooting/split-brain.md."
       - alert: ZkWrongDisk
         expr: zkcluster_refused{zk_cluster!=""} == 1
         for: 1m
@@ -42,7 +43,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.pod }} stays out: its disk and those of the others hold different data"
-          description: The status shows the disks. Read docs/operations/wrong-disk.md before you delete
+          description: The status shows the disks. Read docs/troubleshooting/quorum-lost.md before you delete
             anything.
       - alert: ZkDataSetAside
         expr: zkcluster_set_aside_folders{zk_cluster!=""} > 0
@@ -52,7 +53,7 @@ groups:
         annotations:
           summary: "{{ $labels.pod }} keeps data that the ensemble does not serve"
           description: "Save what you need, then remove the folder: see
-            docs/operations/wrong-disk.md#set-aside-data."
+            docs/troubleshooting/quorum-lost.md#set-aside-data."
       - alert: ZkDiskHangs
         expr: zkcluster_log_write_stalled_seconds{zk_cluster!=""} > 10
         for: 0m
@@ -69,7 +70,8 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.pod }} has no memory for more znodes or watches"
-          description: "Clients get errors. zk du and zk top show the cause: see docs/operations/memory.md."
+          description: "Clients get errors. zk du and zk top show the cause: see
+            docs/troubleshooting/memory.md."
       - alert: ZkMemoryFillsUp
         expr: zkcluster_tree_bytes{zk_cluster!=""} / zkcluster_tree_max_bytes{zk_cluster!=""} > 0.8 or
           zkcluster_watches_bytes{zk_cluster!=""} / zkcluster_watches_max_bytes{zk_cluster!=""} > 0.8
@@ -79,7 +81,7 @@ groups:
         annotations:
           summary: "{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its memory for znodes or
             watches"
-          description: "At the limit clients get errors: see docs/operations/memory.md."
+          description: "At the limit clients get errors: see docs/troubleshooting/memory.md."
       - alert: ZkNoMargin
         expr: synced_followers{zk_cluster!=""} - floor(quorum_size{zk_cluster!=""} / 2) < 1 and quorum_size{zk_cluster!=""} > 2
         for: 10m
@@ -201,7 +203,8 @@ groups:
         annotations:
           summary: "{{ $labels.pod }} had different data from its leader"
           description: "It asks the leader for a snapshot, and sets its old data aside: see
-            docs/operations/wrong-disk.md#set-aside-data. The alert ends when the member restarts."
+            docs/troubleshooting/quorum-lost.md#set-aside-data. The alert ends when the member
+            restarts."
       - alert: ZkEnsembleAuthFailed
         expr: increase(ensemble_auth_fail{zk_cluster!=""}[5m]) > 0
         for: 0m
@@ -276,7 +279,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.pod }} has {{ $value }} connections"
-          description: "Add observers to relieve the voters: see docs/operations/observers.md."
+          description: "Add observers to relieve the voters: see docs/kubernetes/observers.md."
       - alert: ZkMemberBehind
         expr: zkcluster_last_zxid{zk_cluster!=""} < on (namespace, zk_cluster) group_left max by (namespace,
           zk_cluster) (zkcluster_last_zxid{zk_cluster!=""} offset 2m)
@@ -393,7 +396,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.cluster }}: a voter has lost its disk, or will when it stops"
-          description: The operator repairs one lost disk. See docs/operations/wrong-disk.md#one-lost-disk.
+          description: The operator repairs one lost disk. See docs/troubleshooting/lost-disk.md#one-lost-disk.
       - alert: ZkBackupFails
         expr: zkcluster_backup_healthy == 0
         for: 10m
@@ -401,7 +404,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.cluster }} is not being backed up, or its backup is damaged"
-          description: The condition BackupHealthy has the reason. See docs/operations/backup.md.
+          description: The condition BackupHealthy has the reason. See docs/kubernetes/backup-restore.md.
       - alert: ZkBackupGap
         expr: time() - zkcluster_backup_last_gap_timestamp_seconds < 3600
         for: 0m

@@ -1,7 +1,7 @@
 /**
  * Data that the ensemble does not have is kept before it is truncated or replaced.
  * `set-aside/<time>` beside `version-2` is a data directory of its own, on which a standalone
- * member can start (wrong-disk.md#set-aside-data). If logs have a volume of their own, they stay
+ * member can start (quorum-lost.md#set-aside-data). If logs have a volume of their own, they stay
  * there, in a folder of the same name. Only an administrator removes a complete folder: it may be
  * the only copy of acknowledged writes.
  */

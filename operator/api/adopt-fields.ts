@@ -6,7 +6,7 @@ export const ADOPT_FROM: Field = {
   enum: ['Bitnami', 'Pravega', 'Pinot'],
   description:
     "Take over the claims of an Apache ZooKeeper of this name, from Bitnami's or Pinot's chart or from " +
-    "pravega's operator (docs/operations/adopt.md). The cluster keeps their folders and the " +
+    "pravega's operator (docs/migrate/volumes.md). The cluster keeps their folders and the " +
     'names of their claims and Services, so the field cannot be changed or removed.',
 }
 

@@ -145,7 +145,7 @@ export const CONDITIONS: ListSchema = {
   listType: 'map',
   keys: ['type'],
   maxItems: 32,
-  description: 'Conditions; docs/operations/conditions.md explains them.',
+  description: 'Conditions; docs/reference/conditions.md explains them.',
   items: {
     kind: 'object',
     name: 'Condition',

@@ -1,5 +1,5 @@
 /**
- * The stages to Kerberos between members (docs/user/sasl.md). Members of adjacent stages understand
+ * The stages to Kerberos between members (docs/servers/sasl.md). Members of adjacent stages understand
  * each other, others do not.
  */
 export const KERBEROS_STAGES = ['accepted', 'spoken', 'required'] as const

@@ -1,5 +1,5 @@
 /**
- * The stages from plaintext to TLS between members (docs/user/tls.md). Members of adjacent stages
+ * The stages from plaintext to TLS between members (docs/servers/tls.md). Members of adjacent stages
  * understand each other, others do not.
  */
 export const MEMBER_TLS_STAGES = ['accepted', 'spoken', 'required'] as const

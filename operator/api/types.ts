@@ -553,7 +553,7 @@ export interface ZkClusterSpec {
   readonly storage: Storage
   /**
    * Take over the claims of an Apache ZooKeeper of this name, from Bitnami's or Pinot's
-   * chart or from pravega's operator (docs/operations/adopt.md).
+   * chart or from pravega's operator (docs/migrate/volumes.md).
    */
   readonly adoptFrom?: 'Bitnami' | 'Pravega' | 'Pinot'
   /** Continuous backups, from which a new ZkCluster can start at any moment. */
@@ -860,7 +860,7 @@ export interface MigrationStatus {
 export interface ZkClusterStatus {
   /** The generation of the spec that this status describes. */
   readonly observedGeneration?: number
-  /** Conditions; docs/operations/conditions.md explains them. */
+  /** Conditions; docs/reference/conditions.md explains them. */
   readonly conditions?: readonly Condition[]
   /** The current state in one sentence. */
   readonly summary?: string
@@ -958,7 +958,7 @@ export interface AutoscalingStatus {
 export interface ZkObserversStatus {
   /** The generation of the spec that this status describes. */
   readonly observedGeneration?: number
-  /** Conditions; docs/operations/conditions.md explains them. */
+  /** Conditions; docs/reference/conditions.md explains them. */
   readonly conditions?: readonly Condition[]
   /** Number of observers with a pod. */
   readonly replicas?: number
@@ -986,7 +986,7 @@ export interface ZkBackupSpec {
 export interface ZkBackupStatus {
   /** The generation of the spec that this status describes. */
   readonly observedGeneration?: number
-  /** Conditions; docs/operations/conditions.md explains them. */
+  /** Conditions; docs/reference/conditions.md explains them. */
   readonly conditions?: readonly Condition[]
   /** Its timeline in the archive. */
   readonly timeline?: string
@@ -1024,7 +1024,7 @@ export interface ZkUserSpec {
 export interface ZkUserStatus {
   /** The generation of the spec that this status describes. */
   readonly observedGeneration?: number
-  /** Conditions; docs/operations/conditions.md explains them. */
+  /** Conditions; docs/reference/conditions.md explains them. */
   readonly conditions?: readonly Condition[]
   /** The name for log-ins and ACLs. */
   readonly username?: string
@@ -1074,7 +1074,7 @@ export interface ZkNodeSpec {
 export interface ZkNodeStatus {
   /** The generation of the spec that this status describes. */
   readonly observedGeneration?: number
-  /** Conditions; docs/operations/conditions.md explains them. */
+  /** Conditions; docs/reference/conditions.md explains them. */
   readonly conditions?: readonly Condition[]
   /** The path, while this object holds it. */
   readonly path?: string

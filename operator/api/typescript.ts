@@ -71,7 +71,7 @@ function typeOf(schema: Schema): string {
   }
 }
 
-/** The rest is in docs/operations/api.md. */
+/** The rest is in docs/reference/custom-resources.md. */
 function firstSentence(text: string): string {
   return /^.*?[.](?= [A-Z`$])/s.exec(text)?.[0] ?? text
 }
@@ -93,7 +93,7 @@ function comment(text: string, indent: string): string[] {
   return [`${indent}/**`, ...[...lines, line].map(each => `${indent} * ${each}`), `${indent} */`]
 }
 
-/** The schema as docs/operations/api.md. */
+/** The schema as docs/reference/custom-resources.md. */
 export function renderApiDocs(resources: readonly Resource[], apiVersion: string): string {
   const parts = [
     '# API',

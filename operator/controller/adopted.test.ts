@@ -5,7 +5,7 @@ import { textAt } from '../api/read.ts'
 import { assertHealthy, settled, steps, voters } from './testing/story.ts'
 import type { TestWorld } from './testing/world.ts'
 
-/** Claims that a user has labelled, as docs/operations/adopt.md describes. */
+/** Claims that a user has labelled, as docs/migrate/volumes.md describes. */
 function forget(world: TestWorld): void {
   for (const { metadata } of world.kube.all('PersistentVolumeClaim')) {
     metadata.labels = { 'zkcluster.dev/cluster': 'zk' }

@@ -290,7 +290,7 @@ test('a lost quorum is distinguished from an unavailable one, and nothing is rep
   const message = said(world, 'QuorumAvailable', 'message')
   equal(said(world, 'QuorumAvailable', 'reason'), 'QuorumLost')
   match(message, /zk-0 and zk-1 lost their disks, which leaves no quorum/)
-  match(message, /docs\/operations\/wrong-disk\.md/)
+  match(message, /docs\/troubleshooting\/quorum-lost\.md/)
   ok(warnings(world).includes('QuorumLost'), warnings(world).join())
   deepEqual(
     world.log.filter(line => /restartPod|reconfig|deleteClaim|markInitialized/.test(line)),

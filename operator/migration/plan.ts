@@ -1,5 +1,5 @@
 /**
- * The live migration (docs/operations/migrate.md). The committed configuration shows how far it is,
+ * The live migration (docs/migrate/live.md). The committed configuration shows how far it is,
  * and each step is one conditional reconfiguration. So the operator may crash at any time.
  */
 

@@ -20,5 +20,5 @@ export function oldMembersRemedy(observed: Observed): string | undefined {
     ...(hasOldVoters(observed) ? ['decide with spec.recover if no quorum is left'] : []),
   ]
   const loss = 'What the old members wrote on their own is lost'
-  return `To keep the data of the new members, ${listed(steps)}. ${loss}: see docs/operations/migrate.md.`
+  return `To keep the data of the new members, ${listed(steps)}. ${loss}: see docs/migrate/live.md.`
 }

@@ -78,7 +78,7 @@ function permissionProblem({
   const hasInit = (cluster.spec.pod.initContainers ?? []).length > 0
   if (typeof own !== 'number' || own === 0 || own === predecessor.user || hasInit) return undefined
   const what = `the volume of claim ${claim} ignores fsGroup, and its files belong to user ${predecessor.user}`
-  return `${what}, not ${own}: see docs/operations/adopt.md#files-of-another-user`
+  return `${what}, not ${own}: see docs/migrate/volumes.md#files-of-another-user`
 }
 
 function settingsMismatch({ cluster: { spec }, predecessor }: Observed): string | undefined {

@@ -203,7 +203,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
       ? no('NoFolders', 'no member reports data that it has set aside')
       : yes(
           'FoldersExist',
-          `${all.sort().join('; ')}; see docs/operations/wrong-disk.md#set-aside-data`,
+          `${all.sort().join('; ')}; see docs/troubleshooting/quorum-lost.md#set-aside-data`,
         )
   },
   MemoryShort: ({ pods }) => {
@@ -212,7 +212,10 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     const pod = short.find(({ answer }) => answer?.role === 'leader') ?? short[0]
     return pod === undefined
       ? no('EnoughMemory', 'no member refuses data or watches for lack of memory')
-      : yes('AtLimit', `${pod.name}: ${pod.answer?.memoryProblem}; see docs/operations/memory.md`)
+      : yes(
+          'AtLimit',
+          `${pod.name}: ${pod.answer?.memoryProblem}; see docs/troubleshooting/memory.md`,
+        )
   },
   Degraded: (observed, { step, desired, gate }) => {
     const split = splitDecision(observed)
@@ -303,7 +306,7 @@ const ELECTION_MS = 30_000
 /**
  * Separates an unavailable quorum from a lost one. If a quorum of disks exists, starting the pods
  * brings the ensemble back. If not, acknowledged writes may be lost, and an administrator must
- * decide (docs/operations/wrong-disk.md).
+ * decide (docs/troubleshooting/quorum-lost.md).
  */
 function noLeader(observed: Observed): Finding {
   const text = `there is no leader: ${membersText(observed)}`

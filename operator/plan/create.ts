@@ -105,7 +105,7 @@ export const refuseMovedLog: Rule = ({ observed }) => {
   if (data === undefined) {
     if (log === undefined) return undefined
     const what = `claim ${log.name} holds the transaction log of an earlier cluster`
-    const way = 'see docs/operations/adopt.md, or delete all its claims and start again'
+    const way = 'see docs/migrate/volumes.md, or delete all its claims and start again'
     return refused('ClaimInTheWay', `${what}, and no claim holds its snapshots: ${way}`)
   }
   if ((log !== undefined) === hasLog) return undefined

@@ -21,8 +21,8 @@ test('conditions.md explains every reason', () => {
     .filter(name => name !== 'Wait' && name !== 'Refused')
   const reasons = new Set([...steps, ...[...source.matchAll(REASON)].map(([, reason]) => reason)])
   ok(reasons.size > 60, 'the check found nothing to check')
-  const page = ['conditions', 'applications']
-    .map(name => read(`../../docs/operations/${name}.md`))
+  const page = ['reference/conditions', 'kubernetes/authentication']
+    .map(name => read(`../../docs/${name}.md`))
     .join()
   deepEqual(
     [...reasons].filter(reason => !page.includes(`\`${reason}\``)),

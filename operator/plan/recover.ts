@@ -134,7 +134,7 @@ function choiceText(observed: Observed): string {
   const choices = all
     .filter(pod => all.find(each => hasSameHistory(pod, each)) === pod)
     .map(pod => `to keep the data of ${diskText(pod)}: ${commandFor(observed, pod)}`)
-  return [ignoreReason(observed) ?? [], choices, 'see docs/operations/wrong-disk.md']
+  return [ignoreReason(observed) ?? [], choices, 'see docs/troubleshooting/quorum-lost.md']
     .flat()
     .join('; ')
 }

@@ -13,6 +13,6 @@ export const awaitRestoredPods: Rule = ({ observed }) => awaitRestore(observed.p
 function awaitRestore(pods: readonly ObservedPod[]): ReturnType<Rule> {
   const names = pods.filter(pod => pod.isBeingRestored === true).map(pod => pod.name)
   if (names.length === 0) return undefined
-  const remedy = 'if that has failed, see docs/operations/gitops.md#velero'
+  const remedy = 'if that has failed, see docs/kubernetes/gitops.md#velero'
   return wait('VolumeRestoring', `Velero restores the volumes of ${listed(names)}; ${remedy}`)
 }

@@ -1,4 +1,4 @@
-/** A ZkCluster takes over the volumes of a StatefulSet, as docs/operations/adopt.md describes. */
+/** A ZkCluster takes over the volumes of a StatefulSet, as docs/migrate/volumes.md describes. */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { commandBlocks } from '../../tools/manual.ts'
@@ -47,7 +47,7 @@ const LEGACY = {
 }
 
 function commands(heading: string): string {
-  const [block = ''] = commandBlocks('operations/adopt.md', heading)
+  const [block = ''] = commandBlocks('migrate/volumes.md', heading)
   return block.replaceAll(/\bzk\b/g, NAME)
 }
 

@@ -1,5 +1,5 @@
 /**
- * Real Apache ensembles are adopted and come back, by the commands of docs/operations/adopt.md.
+ * Real Apache ensembles are adopted and come back, by the commands of docs/migrate/volumes.md.
  * Each scenario has its own namespace, and they run at the same time.
  *
  * Add-ons: apache, csi.
@@ -33,7 +33,7 @@ import { Terminal } from './terminal.ts'
 
 const CHANGE_MS: number = 4 * STEP_MS
 
-const blocks = (heading: string): readonly string[] => commandBlocks('operations/adopt.md', heading)
+const blocks = (heading: string): readonly string[] => commandBlocks('migrate/volumes.md', heading)
 
 const [LABEL, BY_CHART, BY_MANIFEST, CHECK, REMOVE, BACK] = blocks("From Bitnami's chart")
 const [PROTECT, CREATE, CHECK_PRAVEGA, DELETE, LEAVE] = blocks("From pravega's operator")

@@ -81,7 +81,7 @@ void describe('one ensemble', () => {
 
   void test('three voters become five and three again', async () => {
     const report = await underLoad('scale', async () => {
-      await follow('operations/lifecycle.md', 'Scale the voters')
+      await follow('kubernetes/scale.md', 'Scale the voters')
       await ready(5)
       await patch({ voters: 3 })
       await ready(3)

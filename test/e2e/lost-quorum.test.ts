@@ -1,6 +1,6 @@
 /**
  * A quorum of the disks is lost. The operator must repair nothing by itself, and the recovery of
- * docs/operations/wrong-disk.md must work.
+ * docs/troubleshooting/quorum-lost.md must work.
  */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
@@ -60,7 +60,7 @@ void describe('a lost quorum', () => {
   })
 
   void test('the command of the status brings the cluster back with the data of the remaining disk', async () => {
-    assert.match(await follow('operations/wrong-disk.md', 'Decide on Kubernetes'), /demo-2/)
+    assert.match(await follow('troubleshooting/quorum-lost.md', 'Decide on Kubernetes'), /demo-2/)
     await decideFor(`${NAME}-2`)
     await killOperator()
     await ready(3)

@@ -1,5 +1,5 @@
 /**
- * One ensemble goes through the commands of docs/operations, as they are typed, while clients
+ * One ensemble goes through the commands of docs/kubernetes, as they are typed, while clients
  * write. Commands that take long run in the scenarios of their own topics.
  *
  * Add-ons: crds, csi, kerberos, nodes.
@@ -16,10 +16,10 @@ import { STEP_MS, zkIn } from './members.ts'
 import { assertUnnoticed, installOperator, OPERATOR_NAMESPACE, underLoad } from './scene.ts'
 import { Terminal } from './terminal.ts'
 
-const LIFE = 'operations/lifecycle.md'
-const BACKUP = 'operations/backup.md'
-const DRAIN = 'operations/drain.md'
-const APPLICATIONS = 'operations/applications.md'
+const LIFE = 'kubernetes/scale.md'
+const BACKUP = 'kubernetes/backup-restore.md'
+const DRAIN = 'kubernetes/maintenance.md'
+const APPLICATIONS = 'kubernetes/authentication.md'
 const MEMBERS = 'zkcluster.dev/cluster=zk'
 const VOTERS = `${MEMBERS},zkcluster.dev/role=voter`
 const CHANGE_MS = 5 * STEP_MS
@@ -79,7 +79,7 @@ void describe('the manual', () => {
   void test('creates an ensemble, and finds its address', async () => {
     await terminal.follow(LIFE, 'Create')
     const address = await terminal.follow(
-      'operations/clients.md',
+      'kubernetes/connect.md',
       'Connecting clients on Kubernetes',
     )
     assert.match(address, /^zk\.default\.svc\.cluster\.local:2181$/m)
@@ -91,7 +91,7 @@ void describe('the manual', () => {
     unnoticed('restart', async () => {
       for (const block of [0, 1]) {
         const old = await uids()
-        await terminal.follow('operations/restart.md', 'Rolling restarts', block)
+        await terminal.follow('kubernetes/maintenance.md', 'Rolling restarts', block)
         // The first block waits by itself.
         if (block === 1) await ready()
         assert.ok(
@@ -99,12 +99,12 @@ void describe('the manual', () => {
           'all pods are new',
         )
       }
-      await terminal.follow('operations/rebalance.md', 'On Kubernetes')
+      await terminal.follow('operate/rebalance.md', 'On Kubernetes')
     }))
 
   void test('adds observers', async t => {
     t.after(() => kubectl('delete', '-f', 'manifests/examples/observers-hpa.yaml'))
-    await terminal.follow('operations/observers.md', 'Observers')
+    await terminal.follow('kubernetes/observers.md', 'Observers')
     const three = '--for=jsonpath={.status.readyReplicas}=3'
     await kubectl('wait', 'zkobservers/readers', three, '--timeout=3m')
   })
@@ -129,7 +129,7 @@ void describe('the manual', () => {
     }))
 
   void test('enlarges the volumes', async () => {
-    await terminal.follow('operations/volumes.md', 'Larger volumes')
+    await terminal.follow('kubernetes/storage.md', 'Larger volumes')
     const sizes = '-o=jsonpath={.items[*].status.capacity.storage}'
     assert.equal(await kubectl('get', 'pvc', '-l', VOTERS, sizes), '20Gi 20Gi 20Gi')
   })
@@ -158,7 +158,7 @@ void describe('the manual', () => {
     await awaitStatus('zk', isArchiving)
     t.after(() => kubectl('delete', 'zkbackup/before-upgrade', '--ignore-not-found'))
     await terminal.follow(BACKUP, 'Backups on Kubernetes')
-    await terminal.follow('operations/restore.md', 'Under the same name')
+    await terminal.follow('kubernetes/backup-restore.md', 'Under the same name')
     await create('zk', { backup: ARCHIVE, restore: {}, update: { minReadySeconds: 1 } })
     await ready()
     assert.match(await zk('get', '/kept'), /^value$/m)
@@ -193,7 +193,7 @@ void describe('the manual', () => {
   })
 
   void test('turns monitoring on', async t => {
-    const [commands = ''] = commandBlocks('operations/monitoring.md', 'Monitoring')
+    const [commands = ''] = commandBlocks('operate/monitoring.md', 'Monitoring')
     t.after(() => kubectl('delete', 'podmonitors,prometheusrules', '--all'))
     await terminal.type(
       commands.replace('oci://registry.example/team/', '').replace('zk-system', OPERATOR_NAMESPACE),
@@ -207,14 +207,14 @@ void describe('the manual', () => {
     await kubectl('create', 'namespace', 'argocd')
     t.after(() => kubectl('delete', 'namespace', 'argocd', '--wait=false'))
     await kubectl('-n', 'argocd', 'create', 'configmap', 'argocd-cm', '--from-literal=url=kept')
-    await terminal.follow('operations/gitops.md', 'Argo CD')
+    await terminal.follow('kubernetes/gitops.md', 'Argo CD')
     const data = await kubectl('-n', 'argocd', 'get', 'configmap/argocd-cm', '-o=jsonpath={.data}')
     assert.match(data, /health\.zkcluster\.dev_ZkCluster.*"url":"kept"/)
   })
 
   void test('begins a migration with a check that creates nothing', async t => {
     t.after(removeEnsemble)
-    await terminal.follow('operations/migrate.md', 'Live migration from Apache ZooKeeper')
+    await terminal.follow('migrate/live.md', 'Live migration from Apache ZooKeeper')
     await awaitStatus('zk', ({ migration }) => migration?.obstacles?.[0]?.name === 'NoAnswer')
     assert.deepEqual(await pods(MEMBERS), [])
   })

@@ -1,5 +1,5 @@
 /**
- * `spec.rebalanceClients`, with clients behind the Service (docs/operations/rebalance.md).
+ * `spec.rebalanceClients`, with clients behind the Service (docs/operate/rebalance.md).
  *
  * Add-ons: nodes.
  */

@@ -61,7 +61,7 @@ void describe('unusual situations', () => {
   })
 
   void test('a paused cluster without pods', async () => {
-    await follow('operations/lifecycle.md', 'Pause the operator')
+    await follow('kubernetes/scale.md', 'Pause the operator')
     await awaitCondition('Paused', 'True', /./)
     await kubectl('scale', 'statefulset', NAME, '--replicas=0')
     await gone()

@@ -1,6 +1,6 @@
 /**
  * Only the image of a StatefulSet changes, from Apache to zkcluster and back, while clients write
- * (docs/user/charts.md).
+ * (docs/migrate/image.md).
  *
  * Add-ons: stand-ins.
  */
@@ -74,7 +74,7 @@ test("a ZkCluster adopts the claims of Pinot's chart", async t => {
   await kubectl('exec', `${name}-0`, '--', ...create)
   await kubectl('label', 'pvc', '-l', `app=${name}`, 'release=pinot', 'component=zookeeper')
   t.after(() => command('helm', 'uninstall', 'zookeeper'))
-  await follow('operations/adopt.md', "From Pinot's chart")
+  await follow('migrate/volumes.md', "From Pinot's chart")
   await kubectl('delete', 'statefulset,service', '-l', `app=${name}`)
   await awaitSettled(name, 1, ROLL_MS)
   assert.match(await zkIn('default', `${name}-0`, 'get', '/kept'), /by-apache/)

@@ -53,7 +53,7 @@ void describe('a stopped cluster', () => {
     await startLoad('weekend')
     writes = (await stopLoad('weekend')).writes
     const beganMs = performance.now()
-    await follow('operations/lifecycle.md', 'Stop and start')
+    await follow('kubernetes/scale.md', 'Stop and start')
     await awaitCondition('Stopped', 'True', /keeps its data/)
     process.stdout.write(`# stopped after ${Math.round(performance.now() - beganMs)} ms\n`)
     assert.deepEqual(await pods(VOTERS), [])

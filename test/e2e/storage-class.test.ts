@@ -52,7 +52,7 @@ void describe('another StorageClass', () => {
 
   void test('no voter moves to a class that does not exist', async () => {
     const old = await ofClaims('.metadata.uid')
-    await follow('operations/volumes.md', 'Another StorageClass')
+    await follow('kubernetes/storage.md', 'Another StorageClass')
     await patch({ storage: { data: { size: '2Gi' } } })
     await awaitCondition('Degraded', 'True', /StorageClass fast does not exist/)
     assert.equal(await ofClaims('.metadata.uid'), old)

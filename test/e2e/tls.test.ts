@@ -142,7 +142,7 @@ void describe('TLS', () => {
     await createEnsemble({ voters: 3, networkPolicy: { enabled: false } })
     await awaitSettled(NAME, 3, READY_MS)
     const old = await uids()
-    await follow('operations/tls.md', 'Members')
+    await follow('kubernetes/tls.md', 'Members')
     await awaitCondition('Degraded', 'True', new RegExp(`Secret ${MEMBERS} does not exist`))
     assert.deepEqual(await uids(), old)
   })
@@ -159,7 +159,7 @@ void describe('TLS', () => {
 
   void test('only clients with a certificate are served', async () => {
     await issue(SERVER, clients, 'first')
-    await follow('operations/tls.md', 'Clients')
+    await follow('kubernetes/tls.md', 'Clients')
     await poll('the port is open', () => shownAt(SERVICE, 2281), ROUNDS_MS, 1000)
     await ready(3)
     assert.match(await write('/by-alice', '{ key, cert }'), /x509:CN=alice/)
@@ -209,7 +209,7 @@ void describe('TLS', () => {
 
   void test('only the operator is still served in plaintext', async () => {
     assert.match(await write('/plain', undefined, 2181), /^ip:/)
-    await follow('operations/tls.md', 'Clients', 1)
+    await follow('kubernetes/tls.md', 'Clients', 1)
     await awaitSettled(NAME, 3, ROUNDS_MS)
     assert.equal(await write('/plain-again', undefined, 2181), '')
     assert.match(await write('/by-tls', '{ key, cert }'), /x509:CN=alice/)

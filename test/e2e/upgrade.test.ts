@@ -1,5 +1,5 @@
 /**
- * The upgrade from the previous release, as docs/upgrade.md describes it, under client writes.
+ * The upgrade from the previous release, as docs/kubernetes/upgrade.md describes it, under client writes.
  * Add-ons: previous.
  */
 import assert from 'node:assert/strict'

@@ -192,7 +192,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     for: '1m',
     summary: '{{ $labels.zk_cluster }} has no leader',
     description:
-      'No writes are possible. Read docs/operations/wrong-disk.md before you change anything.',
+      'No writes are possible. Read docs/troubleshooting/quorum-lost.md before you change anything.',
     fires: { [`up${M}`]: '1x20' },
   },
   {
@@ -214,7 +214,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     for: '0m',
     summary: '{{ $labels.zk_cluster }} is split into two ensembles, and both accept writes',
     description:
-      'The writes of one side will be lost. Decide now: docs/operations/two-ensembles.md.',
+      'The writes of one side will be lost. Decide now: docs/troubleshooting/split-brain.md.',
     fires: { [`zkcluster_split${M}`]: '1x20' },
   },
   {
@@ -224,7 +224,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     for: '1m',
     summary: '{{ $labels.pod }} stays out: its disk and those of the others hold different data',
     description:
-      'The status shows the disks. Read docs/operations/wrong-disk.md before you delete anything.',
+      'The status shows the disks. Read docs/troubleshooting/quorum-lost.md before you delete anything.',
     fires: { [`zkcluster_refused${M}`]: '1x20' },
   },
   {
@@ -234,7 +234,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     for: '0m',
     summary: '{{ $labels.pod }} keeps data that the ensemble does not serve',
     description:
-      'Save what you need, then remove the folder: see docs/operations/wrong-disk.md#set-aside-data.',
+      'Save what you need, then remove the folder: see docs/troubleshooting/quorum-lost.md#set-aside-data.',
     fires: { [`zkcluster_set_aside_folders${M}`]: '1x20' },
   },
   {
@@ -255,7 +255,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     for: '0m',
     summary: '{{ $labels.pod }} has no memory for more znodes or watches',
     description:
-      'Clients get errors. zk du and zk top show the cause: see docs/operations/memory.md.',
+      'Clients get errors. zk du and zk top show the cause: see docs/troubleshooting/memory.md.',
     fires: { [`zkcluster_tree_bytes${M}`]: '100x20', [`zkcluster_tree_max_bytes${M}`]: '100x20' },
   },
   {
@@ -265,7 +265,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     for: '5m',
     summary:
       '{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its memory for znodes or watches',
-    description: 'At the limit clients get errors: see docs/operations/memory.md.',
+    description: 'At the limit clients get errors: see docs/troubleshooting/memory.md.',
     fires: { [`zkcluster_tree_bytes${M}`]: '90x20', [`zkcluster_tree_max_bytes${M}`]: '100x20' },
   },
   {
@@ -380,7 +380,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     summary: '{{ $labels.pod }} had different data from its leader',
     description:
       'It asks the leader for a snapshot, and sets its old data aside: see ' +
-      'docs/operations/wrong-disk.md#set-aside-data. The alert ends when the member restarts.',
+      'docs/troubleshooting/quorum-lost.md#set-aside-data. The alert ends when the member restarts.',
     fires: { [`digest_mismatches_count${M}`]: '1x20' },
   },
   counted(
@@ -465,7 +465,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'connections',
     '5m',
     '{{ $labels.pod }} has {{ $value }} connections',
-    'Add observers to relieve the voters: see docs/operations/observers.md.',
+    'Add observers to relieve the voters: see docs/kubernetes/observers.md.',
   ),
   {
     name: 'ZkMemberBehind',

@@ -63,7 +63,7 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     for: '0m',
     summary: '{{ $labels.cluster }}: a voter has lost its disk, or will when it stops',
     description:
-      'The operator repairs one lost disk. See docs/operations/wrong-disk.md#one-lost-disk.',
+      'The operator repairs one lost disk. See docs/troubleshooting/lost-disk.md#one-lost-disk.',
     fires: { [`zkcluster_condition${OP},type="DataAtRisk"}`]: '1x20' },
   },
   {
@@ -72,7 +72,8 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     expr: 'zkcluster_backup_healthy == 0',
     for: '10m',
     summary: '{{ $labels.cluster }} is not being backed up, or its backup is damaged',
-    description: 'The condition BackupHealthy has the reason. See docs/operations/backup.md.',
+    description:
+      'The condition BackupHealthy has the reason. See docs/kubernetes/backup-restore.md.',
     fires: { [`zkcluster_backup_healthy${OP}}`]: '0x30' },
   },
   {

@@ -1,4 +1,4 @@
-/** `npm run quickstart`: from the sources to an ensemble on Kubernetes (docs/quickstart.md). */
+/** `npm run quickstart`: from the sources to an ensemble on Kubernetes (docs/start/quickstart.md). */
 import { parseArgs } from 'node:util'
 import { IMAGE_OPTIONS, IMAGE_USAGE } from '../release/images.ts'
 import {

@@ -1,4 +1,4 @@
-/** `npm run release`: everything that a version ships (docs/release.md). */
+/** `npm run release`: everything that a version ships (docs/internals/releasing.md). */
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

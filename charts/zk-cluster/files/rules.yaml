@@ -17,7 +17,7 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.zk_cluster }} has no leader"
-      description: No writes are possible. Read docs/operations/wrong-disk.md before you change anything.
+      description: No writes are possible. Read docs/troubleshooting/quorum-lost.md before you change anything.
   - alert: ZkTwoLeaders
     expr: count by (namespace, zk_cluster) (leader_uptime{%own%}) > 1
     for: 1m
@@ -33,7 +33,7 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.zk_cluster }} is split into two ensembles, and both accept writes"
-      description: "The writes of one side will be lost. Decide now: docs/operations/two-ensembles.md."
+      description: "The writes of one side will be lost. Decide now: docs/troubleshooting/split-brain.md."
   - alert: ZkWrongDisk
     expr: zkcluster_refused{%own%} == 1
     for: 1m
@@ -41,7 +41,8 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.pod }} stays out: its disk and those of the others hold different data"
-      description: The status shows the disks. Read docs/operations/wrong-disk.md before you delete anything.
+      description: The status shows the disks. Read docs/troubleshooting/quorum-lost.md before you delete
+        anything.
   - alert: ZkDataSetAside
     expr: zkcluster_set_aside_folders{%own%} > 0
     for: 0m
@@ -50,7 +51,7 @@ rules:
     annotations:
       summary: "{{ $labels.pod }} keeps data that the ensemble does not serve"
       description: "Save what you need, then remove the folder: see
-        docs/operations/wrong-disk.md#set-aside-data."
+        docs/troubleshooting/quorum-lost.md#set-aside-data."
   - alert: ZkDiskHangs
     expr: zkcluster_log_write_stalled_seconds{%own%} > %hangSeconds%
     for: 0m
@@ -67,7 +68,7 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.pod }} has no memory for more znodes or watches"
-      description: "Clients get errors. zk du and zk top show the cause: see docs/operations/memory.md."
+      description: "Clients get errors. zk du and zk top show the cause: see docs/troubleshooting/memory.md."
   - alert: ZkMemoryFillsUp
     expr: zkcluster_tree_bytes{%own%} / zkcluster_tree_max_bytes{%own%} > %memoryRatio% or
       zkcluster_watches_bytes{%own%} / zkcluster_watches_max_bytes{%own%} > %memoryRatio%
@@ -77,7 +78,7 @@ rules:
     annotations:
       summary: "{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its memory for znodes or
         watches"
-      description: "At the limit clients get errors: see docs/operations/memory.md."
+      description: "At the limit clients get errors: see docs/troubleshooting/memory.md."
   - alert: ZkNoMargin
     expr: synced_followers{%own%} - floor(quorum_size{%own%} / 2) < 1 and quorum_size{%own%} > 2
     for: 10m
@@ -199,7 +200,8 @@ rules:
     annotations:
       summary: "{{ $labels.pod }} had different data from its leader"
       description: "It asks the leader for a snapshot, and sets its old data aside: see
-        docs/operations/wrong-disk.md#set-aside-data. The alert ends when the member restarts."
+        docs/troubleshooting/quorum-lost.md#set-aside-data. The alert ends when the member
+        restarts."
   - alert: ZkEnsembleAuthFailed
     expr: increase(ensemble_auth_fail{%own%}[5m]) > 0
     for: 0m
@@ -274,7 +276,7 @@ rules:
       severity: warning
     annotations:
       summary: "{{ $labels.pod }} has {{ $value }} connections"
-      description: "Add observers to relieve the voters: see docs/operations/observers.md."
+      description: "Add observers to relieve the voters: see docs/kubernetes/observers.md."
   - alert: ZkMemberBehind
     expr: zkcluster_last_zxid{%own%} < on (namespace, zk_cluster) group_left max by (namespace,
       zk_cluster) (zkcluster_last_zxid{%own%} offset 2m)

@@ -56,7 +56,7 @@ Otherwise it would begin a new ensemble, so the chart checks that they exist, if
 {{- $name := printf "%s-%s-0" $volume (include "zk-cluster.name" $) -}}
 {{- $namespace := $.Release.Namespace -}}
 {{- if ne (tpl . $) $name -}}
-{{- fail (printf "%s: expected %s, because voters find their claims by name. Rename the claim: docs/operations/adopt.md#claims-with-other-names" $key $name) -}}
+{{- fail (printf "%s: expected %s, because voters find their claims by name. Rename the claim: docs/migrate/volumes.md#claims-with-other-names" $key $name) -}}
 {{- else if and $.Release.IsInstall (not $.Values.adoptFrom) -}}
 {{- $claim := lookup "v1" "PersistentVolumeClaim" $namespace $name -}}
 {{- if $claim -}}

@@ -49,7 +49,7 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.cluster }}: a voter has lost its disk, or will when it stops"
-      description: The operator repairs one lost disk. See docs/operations/wrong-disk.md#one-lost-disk.
+      description: The operator repairs one lost disk. See docs/troubleshooting/lost-disk.md#one-lost-disk.
   - alert: ZkBackupFails
     expr: zkcluster_backup_healthy == 0
     for: 10m
@@ -57,7 +57,7 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.cluster }} is not being backed up, or its backup is damaged"
-      description: The condition BackupHealthy has the reason. See docs/operations/backup.md.
+      description: The condition BackupHealthy has the reason. See docs/kubernetes/backup-restore.md.
   - alert: ZkBackupGap
     expr: time() - zkcluster_backup_last_gap_timestamp_seconds < 3600
     for: 0m

@@ -50,7 +50,7 @@ export function checkKnownPlaces(
   const lack = lacksAll ? `empty in ${dataDir}` : `without a transaction log in ${dataLogDir}`
   findings.problem(
     `${found}/version-2 holds data of ZooKeeper, and this member would start ${lack}: expected ` +
-      'the image, mount and variables for that folder (docs/user/charts.md). If the data is obsolete, ' +
+      'the image, mount and variables for that folder (docs/migrate/image.md). If the data is obsolete, ' +
       'rename that version-2',
   )
 }

@@ -46,7 +46,7 @@ export class AdminKeys {
   )
 }
 
-/** Pages and WebSockets on the AdminServer's port (docs/user/dashboard.md). */
+/** Pages and WebSockets on the AdminServer's port (docs/operate/dashboard.md). */
 export class DashboardKeys {
   /** The dashboard, WebSockets for it and REST for znodes, on the AdminServer's port. */
   isEnabled: Key<boolean> = property('dashboard.enabled', booleanValue(false))

@@ -1,5 +1,5 @@
 /**
- * A transaction log that is being written (docs/decisions/0004-o-dsync.md).
+ * A transaction log that is being written (docs/internals/decisions/0004-o-dsync.md).
  *
  * Its preallocated part has no blocks, and a write that needs a new block also waits for the file
  * system's metadata. So such a write carries zeros after its bytes, and the following writes

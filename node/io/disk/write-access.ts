@@ -37,7 +37,7 @@ function describe(path: string): string {
   const me = process.getuid?.()
   const ways = [
     ...(uid === 0 || uid === me ? [] : [`pod.securityContext.runAsUser: ${uid}`]),
-    `files that user ${me} may write (docs/operations/adopt.md#files-of-another-user)`,
+    `files that user ${me} may write (docs/migrate/volumes.md#files-of-another-user)`,
   ]
   return `${path} belongs to user ${uid}, and user ${me} may not write it; expected ${ways.join(', or ')}`
 }

@@ -1,5 +1,5 @@
 /**
- * Serves browsers on the AdminServer's port (docs/user/dashboard.md): the files of the dashboard,
+ * Serves browsers on the AdminServer's port (docs/operate/dashboard.md): the files of the dashboard,
  * REST for znodes, and two WebSockets. `/zk` carries the client protocol, `/live` the state that
  * the dashboard shows.
  */

@@ -1,4 +1,4 @@
-/** load.md "Limits" */
+/** slow-requests.md "Limits" */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Log } from '../../../lib/base/ports.ts'

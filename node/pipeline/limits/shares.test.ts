@@ -1,4 +1,4 @@
-/** load.md "Floods" */
+/** slow-requests.md "Floods" */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'

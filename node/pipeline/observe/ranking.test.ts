@@ -1,4 +1,4 @@
-/** load.md "top" */
+/** slow-requests.md "top" */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AddWatchMode, OpCode } from '../../../lib/wire/opcodes.ts'

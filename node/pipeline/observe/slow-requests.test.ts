@@ -1,4 +1,4 @@
-/** load.md "Slow requests" */
+/** slow-requests.md "Slow requests" */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Log, LogValue } from '../../../lib/base/ports.ts'

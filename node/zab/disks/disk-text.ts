@@ -5,7 +5,7 @@ import type { Disks } from './verdict.ts'
 
 const REMEDY =
   'To decide: `zk recover` shows the disks, and `zk recover --member N` keeps the data of member N ' +
-  '(docs/operations/wrong-disk.md)'
+  '(docs/troubleshooting/quorum-lost.md)'
 
 /** The last millisecond that a Date can hold. */
 const TIME_MAX_MS = 8.64e15
@@ -41,7 +41,7 @@ export function foreignMemberText(id: number, theirs: bigint, own: bigint): stri
   return (
     `member ${id} is of ensemble ${hex(theirs)}, the data here is of ensemble ${hex(own)}. ` +
     'Correct the server line if the address of that member is wrong, or else see ' +
-    'docs/operations/wrong-disk.md'
+    'docs/troubleshooting/quorum-lost.md'
   )
 }
 
@@ -49,7 +49,7 @@ export function otherVotersText(ids: readonly number[], voters: readonly number[
   return (
     `a second ensemble was formed by ${named(ids)}, with voters that no reconfig of this history ` +
     `has chosen. The voters here are ${voters.join(', ')}: start them, and stop ${named(ids)} ` +
-    '(docs/operations/two-ensembles.md)'
+    '(docs/troubleshooting/split-brain.md)'
   )
 }
 
@@ -57,7 +57,7 @@ export function otherVotersText(ids: readonly number[], voters: readonly number[
 export function giveUpText(whom: string): string {
   return (
     `To give it up, stop ${whom}, and reset both its data and its list of members as ` +
-    'docs/operations/wrong-disk.md#give-up-one-member says'
+    'docs/troubleshooting/quorum-lost.md#give-up-one-member says'
   )
 }
 
@@ -67,7 +67,7 @@ export function splitText(
   rivals: readonly number[],
   areApache: boolean,
 ): string {
-  const page = '(docs/operations/two-ensembles.md)'
+  const page = '(docs/troubleshooting/split-brain.md)'
   const remedy = areApache
     ? `To keep the data here, stop ${named(rivals)} and all others of that side. Prepare their ` +
       `return before you start them ${page}. ` +

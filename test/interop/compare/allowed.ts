@@ -1,6 +1,6 @@
 /**
  * The accepted differences from Apache, with their reasons. Any other difference is a failure.
- * docs/compatibility.md has the same list for users.
+ * docs/reference/differences.md has the same list for users.
  */
 import type { Entry } from './transcript.ts'
 

@@ -26,7 +26,7 @@ const COMMANDS = `
 /**
  * Metrics that change in a standalone Apache and stay 0 here. They measure queues between Apache's
  * threads, its response caches and the snapshot that it takes at every start
- * (docs/compatibility.md).
+ * (docs/reference/differences.md).
  */
 const WITHOUT_MEANING = new RegExp(
   '^zk_(cnt_)?(outstanding_changes_|prep_process|proposal_process_time|request_throttle_|' +
@@ -39,7 +39,7 @@ const SAME_VALUE = new RegExp(
     'approximate_data_size)$',
 )
 
-/** Keys that only zkcluster has in `monitor` and `mntr` (docs/operations/memory.md). */
+/** Keys that only zkcluster has in `monitor` and `mntr` (docs/troubleshooting/memory.md). */
 const OWN = /^memory_\w+_bytes$/
 const OWN_LINES = /^zk_memory_\w+_bytes\t.*\n/gm
 

@@ -43,7 +43,7 @@ export function idsOf(scene: Scene): readonly number[] {
   return Array.from({ length }, (_, i) => i + 1)
 }
 
-/** Whether docs/user/locks.md promises that this session is told before it expires. */
+/** Whether docs/develop/locks.md promises that this session is told before it expires. */
 export function isPromised(scene: Scene, { library, traffic, home }: SessionPlan): boolean {
   const missesSilence = library === 'node' || (library === 'kazoo' && traffic === 'reads')
   return !missesSilence || scene.silent?.includes(home) !== true

@@ -16,9 +16,8 @@ import { poll, until } from '../harness/wait.ts'
 import { ADMIN_SERVER } from '../wrong-disks/stage.ts'
 import { type Replacements, Shell } from './shell.ts'
 
-const BACKUPS = 'user/backups.md'
-const DISKS = 'operations/wrong-disk.md'
-const RESTORE = 'operations/restore.md'
+const BACKUPS = 'servers/backup-restore.md'
+const DISKS = 'troubleshooting/quorum-lost.md'
 const MEMBER: MemberPlan = { kind: 'ours', cfg: ADMIN_SERVER }
 /** Each attempt starts `zk`. */
 const POLL_MS = 1000
@@ -39,7 +38,7 @@ function machineOf(ensemble: Ensemble, { dataDir, ports, server }: Member): Repl
 
 /** Deletes /app while an archiver runs, and follows the example of `zk undo`. */
 async function undoDeletion(shell: Shell, member: Member): Promise<void> {
-  const [transcript = ''] = commandBlocks('user/undo.md', 'Undo and history', 'console')
+  const [transcript = ''] = commandBlocks('operate/undo.md', 'Undo and history', 'console')
   const [blame, get, save, undo] = transcript.match(/(?<=^\$ ).*/gm) ?? []
   const client = await member.connect()
   ok(await client.create('/app/config', { data: 'v2' }))
@@ -144,7 +143,7 @@ void test('the commands of the manual repair an ensemble', async t => {
       backup: ['saved'],
       'zk.snapshot': ['saved'],
     }
-    const restores = commandBlocks(RESTORE, 'On machines').join('').split('\n')
+    const restores = commandBlocks(BACKUPS, 'On machines').join('').split('\n')
     for (const [source, names] of Object.entries(sources)) {
       await t.test(`all members are restored from ${source}`, async () => {
         await create(one, '/unsaved')
@@ -165,7 +164,7 @@ void test('the commands of the manual repair an ensemble', async t => {
       for (const member of [two, three]) await member.server.kill()
       await ensemble.awaitServing()
       await create(one, '/unsaved')
-      await type(one, commandBlocks(RESTORE, 'Into a running server')[0])
+      await type(one, commandBlocks(BACKUPS, 'Into a running server')[0])
       await allServe(ensemble, ['saved'])
     })
   })

@@ -7,11 +7,11 @@ import { fourLetter } from '../harness/four-letter.ts'
 import { until } from '../harness/wait.ts'
 import { type Replacements, Shell } from './shell.ts'
 
-const DISKS = 'operations/wrong-disk.md'
-const ENSEMBLE = 'user/ensemble.md'
-const RECONFIG = 'user/reconfig.md'
-const SASL = 'user/sasl.md'
-const TLS = 'user/tls.md'
+const DISKS = 'troubleshooting/quorum-lost.md'
+const ENSEMBLE = 'servers/systemd.md'
+const RECONFIG = 'servers/reconfig.md'
+const SASL = 'servers/sasl.md'
+const TLS = 'servers/tls.md'
 const START_MS = 40_000
 
 /** A free port for each port of the pages. Their last digit is the id of the member. */

@@ -1,5 +1,5 @@
 /**
- * Measures the figures of docs/operations/rebalance.md: `node test/interop/rebalance/main.ts`.
+ * Measures the figures of docs/operate/rebalance.md: `node test/interop/rebalance/main.ts`.
  * With `--service`, clients have one address, which chooses a serving member at random.
  */
 import { randomInt } from 'node:crypto'

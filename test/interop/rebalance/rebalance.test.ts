@@ -7,7 +7,7 @@ import { OUR_OBSERVER, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { Shell } from '../manual/shell.ts'
 import { HOST, OPTIONS, operatorOf, Scene } from './scene.ts'
 
-const PAGE = 'operations/rebalance.md'
+const PAGE = 'operate/rebalance.md'
 const CLIENTS = 81
 
 test('clients spread to an observer that has no server line, and keep their sessions', async t => {

@@ -112,7 +112,7 @@ void test('a member is recovered while the others serve', async t => {
     const leader = await ensemble.awaitServing([two, three])
     const moved = await leader.connect({ ...holder.credentials, timeOut: 120_000 })
     ok(await moved.create('/lock', { flags: CreateMode.ephemeral }))
-    const [list, decide] = commandBlocks('operations/two-ensembles.md', 'Decide')
+    const [list, decide] = commandBlocks('troubleshooting/split-brain.md', 'Decide')
       .join('')
       .split('\n')
     const adminPorts = ensemble.members.map(({ ports }) => ports.admin).join(',')

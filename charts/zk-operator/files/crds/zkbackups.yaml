@@ -126,7 +126,7 @@ spec:
                         maximum: 9007199254740991
                         description: The generation of the spec that was observed.
                     description: A condition.
-                  description: Conditions; docs/operations/conditions.md explains them.
+                  description: Conditions; docs/reference/conditions.md explains them.
                 timeline:
                   type: string
                   maxLength: 32

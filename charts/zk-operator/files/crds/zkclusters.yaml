@@ -626,7 +626,7 @@ spec:
                     - Pravega
                     - Pinot
                   description: Take over the claims of an Apache ZooKeeper of this name, from Bitnami's or Pinot's
-                    chart or from pravega's operator (docs/operations/adopt.md). The cluster keeps
+                    chart or from pravega's operator (docs/migrate/volumes.md). The cluster keeps
                     their folders and the names of their claims and Services, so the field cannot be
                     changed or removed.
                 backup:
@@ -2153,7 +2153,7 @@ spec:
                         maximum: 9007199254740991
                         description: The generation of the spec that was observed.
                     description: A condition.
-                  description: Conditions; docs/operations/conditions.md explains them.
+                  description: Conditions; docs/reference/conditions.md explains them.
                 summary:
                   type: string
                   maxLength: 4096

@@ -197,7 +197,7 @@ spec:
                         maximum: 9007199254740991
                         description: The generation of the spec that was observed.
                     description: A condition.
-                  description: Conditions; docs/operations/conditions.md explains them.
+                  description: Conditions; docs/reference/conditions.md explains them.
                 username:
                   type: string
                   maxLength: 127
