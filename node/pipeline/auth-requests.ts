@@ -11,6 +11,7 @@ import type { ClientSasl } from '../auth/sasl.ts'
 import type { AuthOutcome } from '../auth/schemes.ts'
 import type { Connection } from './connection.ts'
 import { endTrial } from './local-sessions.ts'
+import { Pause } from './pause.ts'
 import type { Pipeline } from './pipeline.ts'
 import { countReply, sendHeader } from './replies.ts'
 
@@ -147,20 +148,22 @@ function inSlice(pipeline: Pipeline, connection: Connection, answer: () => boole
   let hasRun = false
   pipeline.ports.slices.run(() => {
     hasRun = true
-    if (!connection.awaitsLogin) continues = answer()
+    if (!connection.isPausedFor(Pause.login)) continues = answer()
     else pipeline.turn(() => answerLate(pipeline, connection, answer))
     return false
   })
-  if (!hasRun) connection.beginLoginWait()
+  if (!hasRun) connection.pause(Pause.login)
   return continues
 }
 
 function answerLate(pipeline: Pipeline, connection: Connection, answer: () => boolean): void {
-  connection.endLoginWait()
-  if (connection.isSuspended) connection.close('the member has lost its role during a log-in')
-  if (connection.isOpen && answer() && pipeline.limits.mayRead(connection)) {
-    connection.resumeFrames()
+  if (connection.isPausedFor(Pause.noRole)) {
+    connection.close('the member has lost its role during a log-in')
   }
+  if (connection.isOpen && answer() && pipeline.limits.mustHold(connection)) {
+    pipeline.limits.hold(connection)
+  }
+  connection.resume(Pause.login)
 }
 
 function answerToken(

@@ -20,6 +20,7 @@ import type { MemoryBudget } from './memory/budget.ts'
 import type { Holder } from './memory/holdings.ts'
 import { LARGE_OUTPUT_BYTES } from './memory/large-reads.ts'
 import type { Ranking } from './observe/ranking.ts'
+import type { Pause } from './pause.ts'
 import type { Waiting } from './request.ts'
 import { type Outputs, type TurnTime, takenBytes } from './turn.ts'
 import { WaitingOutput } from './waiting-output.ts'
@@ -91,6 +92,7 @@ export interface ConnectionOwner {
   closed(connection: Connection, reason: string, isRefused: boolean): void
   readonly time: Pick<TurnTime, 'nowMs' | 'wallMs'>
   readonly config: Config
+  turn(work: () => void): void
   /** As FrameHandler, with the connection. */
   onFrame(connection: Connection, bytes: Uint8Array, start: number, end: number): boolean
   onBadLength(connection: Connection, length: number, bytes: Uint8Array): boolean
@@ -170,17 +172,12 @@ export class Connection implements Watcher, FrameHandler, Holder {
   #long: LongReplies | undefined = undefined
   /** Set by `drop`. */
   isDropped = false
-  /** Above 0: it has used its share or its rate, and no request is taken for now. */
-  throttleCount = 0
   readonly share: Share = new Share()
-  /** Monotonic: its requests so far have used the session's rate up to this time. */
-  rateDueMs: number = Number.NEGATIVE_INFINITY
   /** The weight of its heavy requests in flight (`Limits.weigh`). */
   weight = 0
+  /** A set of `Pause` bits. */
   #pauses = 0
-  #isSuspended = false
   #isHungUp = false
-  #awaitsLogin = false
   readonly #cutter: FrameCutter
   readonly #owner: ConnectionOwner
 
@@ -243,9 +240,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.#cutter.pause()
   }
 
-  /** Takes frames again after `onFrame` returned false. */
+  /** Takes frames again after `onFrame` returned false, unless the connection is paused. */
   resumeFrames(): void {
-    if (!this.isOpen || this.#awaitsLogin) return
+    if (!this.isOpen || this.isPaused || this.phase === Phase.attaching) return
     this.#cutter.resume()
     if (this.#isHungUp) this.hangUp()
   }
@@ -263,48 +260,32 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.#isHungUp
   }
 
-  /** Stops reading from the socket, until `resumeSocket` has been called as often. */
-  pauseSocket(): void {
-    if (this.#pauses++ === 0) this.transport.pause()
-  }
-
-  resumeSocket(): void {
-    if (--this.#pauses === 0 && this.isOpen) this.transport.resume()
-  }
-
-  /** A SASL token waits for its turn: no later frame is taken. */
-  get awaitsLogin(): boolean {
-    return this.#awaitsLogin
-  }
-
-  beginLoginWait(): void {
-    this.#awaitsLogin = true
-    this.pauseSocket()
-  }
-
-  endLoginWait(): void {
-    this.#awaitsLogin = false
-    this.resumeSocket()
-  }
-
-  /** The member has no role at the moment: nothing is read from this connection. */
-  get isSuspended(): boolean {
-    return this.#isSuspended
-  }
-
-  suspend(): void {
-    if (this.#isSuspended) return
-    this.#isSuspended = true
+  /** Takes no further request and stops reading from the socket. Repeating a reason is harmless. */
+  pause(reason: Pause): void {
+    if (!this.isPaused && this.isOpen) this.transport.pause()
+    this.#pauses |= reason
     this.#cutter.pause()
-    this.pauseSocket()
   }
 
-  /** `isHeldBack`: the connection is also held back for another reason, and stays so. */
-  resumeReading(isHeldBack: boolean): void {
-    if (!this.#isSuspended) return
-    this.#isSuspended = false
-    this.resumeSocket()
-    if (!isHeldBack) this.resumeFrames()
+  /** If this was the last reason, the requests that have arrived meanwhile are taken at once. */
+  resume(reason: Pause): void {
+    if (!this.isPausedFor(reason)) return
+    this.#pauses &= ~reason
+    if (this.isPaused || !this.isOpen) return
+    this.transport.resume()
+    this.#owner.turn(() => this.resumeFrames())
+  }
+
+  get isPaused(): boolean {
+    return this.#pauses !== 0
+  }
+
+  isPausedFor(reason: Pause): boolean {
+    return (this.#pauses & reason) !== 0
+  }
+
+  isPausedExceptFor(reason: Pause): boolean {
+    return (this.#pauses & ~reason) !== 0
   }
 
   /** The output for the next reply. */

@@ -4,6 +4,7 @@
  * is least likely to be sending a request.
  */
 import { type Connection, Phase } from './connection.ts'
+import { Pause } from './pause.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /** A client that was silent for this long is unlikely to send a request right now. */
@@ -117,7 +118,7 @@ export class IdleCloser {
   stopReading(): void {
     if (!this.#isReading) return
     this.#isReading = false
-    for (const connection of this.#connections) connection.pauseSocket()
+    for (const connection of this.#connections) connection.pause(Pause.drain)
   }
 
   /** Leaves the remaining connections open. */
@@ -135,10 +136,9 @@ export class IdleCloser {
   }
 
   #hasNothingPending(connection: Connection): boolean {
-    const { phase, waiting, isSuspended } = connection
-    if (phase === Phase.attaching || waiting.length > 0 || isSuspended) return false
-    if (connection.hasLongReply || connection.awaitsLogin) return false
-    return !connection.withholdsReply && !this.#pipeline.limits.heldBack.has(connection)
+    if (connection.phase === Phase.attaching || connection.waiting.length > 0) return false
+    if (connection.hasLongReply || connection.withholdsReply) return false
+    return !connection.isPausedExceptFor(Pause.drain)
   }
 
   /** The connection's pending replies have left. This may be the moment to end it. */

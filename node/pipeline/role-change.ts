@@ -16,6 +16,7 @@ import { LOCAL_OWNER, type Session } from '../sessions/tracker.ts'
 import type { Database } from '../tree/database.ts'
 import { type Connection, Phase } from './connection.ts'
 import { claimSession } from './learner.ts'
+import { Pause } from './pause.ts'
 import type { Pipeline, RoleName } from './pipeline.ts'
 import { executeFrame } from './receive.ts'
 import { answerInTurn } from './replies.ts'
@@ -35,7 +36,7 @@ export function suspend(pipeline: Pipeline): void {
   pipeline.isServing = false
   for (const connection of pipeline.connections) {
     // A fresh connection may be a probe that asks whether this member serves.
-    if (connection.phase !== Phase.fresh) connection.suspend()
+    if (connection.phase !== Phase.fresh) connection.pause(Pause.noRole)
   }
 }
 
@@ -118,8 +119,7 @@ export function startServing(pipeline: Pipeline): void {
   pipeline.turn(() => {
     for (const connection of pipeline.connections) {
       askAgain(pipeline, connection)
-      const isAttaching = connection.phase === Phase.attaching
-      connection.resumeReading(isAttaching || pipeline.limits.heldBack.has(connection))
+      connection.resume(Pause.noRole)
     }
   })
 }

@@ -1,3 +1,4 @@
+import { invariant } from '../../../lib/base/invariant.ts'
 import type { Metrics } from '../../../lib/base/metrics.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
@@ -72,7 +73,9 @@ export class ConnectionLimits {
   }
 
   left({ listener, remote }: Connection): void {
-    this.#total.set(listener, (this.#total.get(listener) ?? 1) - 1)
+    const total = this.#total.get(listener) ?? 0
+    invariant(total > 0, 'no connection leaves its port twice')
+    this.#total.set(listener, total - 1)
     this.leftFrom(listener, remote.address)
   }
 
@@ -84,6 +87,7 @@ export class ConnectionLimits {
 
   leftFrom(listener: Listener, address: string): void {
     const own = this.#ofAddress(listener, address)
+    invariant(own > 0, 'no connection leaves its address twice')
     if (own > 1) this.#byAddress.get(listener)?.set(address, own - 1)
     else this.#byAddress.get(listener)?.delete(address)
   }

@@ -2,6 +2,7 @@
  * Limits the memory of the writes in flight. A write is weighed before it is parsed, and waits if
  * its lane is full. Heavy writes have a lane of their own, so that the others never wait for them.
  */
+import { invariant } from '../../../lib/base/invariant.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { intAt } from '../../../lib/wire/reader.ts'
 import type { TxnBody } from '../../../lib/wire/records/txn.ts'
@@ -70,6 +71,7 @@ export class Lanes {
 
   leave(weight: number): void {
     this.#add(weight, -weight)
+    invariant(this.#lightBytes >= 0 && this.#heavyBytes >= 0, 'no write leaves its lane twice')
   }
 
   #add(weight: number, bytes: number): void {

@@ -7,6 +7,7 @@ import type { Config } from '../../config/config.ts'
 import { type Connection, Phase } from '../connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 import type { Operation } from '../ops/operation.ts'
+import { Pause } from '../pause.ts'
 import type { PipelinePorts } from '../ports.ts'
 import type { ForwardedWrite, Waiting, WriteRequest } from '../request.ts'
 import { ConnectionLimits } from './connection-limits.ts'
@@ -120,8 +121,8 @@ export class Limits {
     this.connectRequests = new ConnectionThrottle(throttle.connections, random, clock.monotonicMs())
     const ports = { clock, log, timers }
     this.sessions = new SessionLimits(limits.perSession, memory, metrics, ports, onNextRound)
-    this.pace = new WritePace(clock, timers, onNextRound)
-    this.shares = new Shares(clock, timers, onNextRound)
+    this.pace = new WritePace(clock, timers)
+    this.shares = new Shares(clock, timers)
   }
 
   get forwardedBytes(): number {
@@ -144,10 +145,14 @@ export class Limits {
     this.outstanding--
     invariant(this.outstanding >= 0, 'no request is answered twice')
     if (this.#large.size > 0) this.endLarge(request)
-    if (request.heavy !== undefined) request.heavy.connection.weight -= request.heavy.weight
+    if (request.heavy !== undefined) {
+      request.heavy.connection.weight -= request.heavy.weight
+      invariant(request.heavy.connection.weight >= 0, 'the weight of a connection is not negative')
+    }
     if (request.heavy?.isInLane === true) this.lanes.leave(request.heavy.weight)
     request.heavy = undefined
     if (request.waits === 'forwarded') this.#forwardedBytes -= request.sizeBytes
+    invariant(this.#forwardedBytes >= 0, 'no more bytes are answered than were forwarded')
     if (request.waits === 'commit' || request.waits === 'forwarded') this.lastWrite = request
   }
 
@@ -269,6 +274,7 @@ export class Limits {
   endLarge(request: object): void {
     this.#largeBytes -= this.#large.get(request) ?? 0
     this.#large.delete(request)
+    invariant(this.#largeBytes >= 0, 'no large request ends twice')
   }
 
   // ------------------------------------------------------------------------------ long requests
@@ -307,16 +313,15 @@ export class Limits {
   /** Whether to take the next frame of this connection at once. If not, it is held back. */
   mayRead(connection: Connection): boolean {
     if (!connection.isOpen) return false
-    if (!this.mustHold(connection)) return true
+    if (this.mustHold(connection)) this.hold(connection)
+    if (!connection.isPaused) return true
     this.#metrics.request_throttle_wait_count.value++
-    this.hold(connection)
     return false
   }
 
   /** Whether to take nothing more of this connection for now. */
   mustHold(connection: Connection): boolean {
     const { phase, waiting } = connection
-    if (connection.throttleCount > 0) return true
     // Requests that wait for nothing else are answered only when the connection is released.
     if (connection.weight > WEIGHT_MAX && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true
@@ -328,9 +333,8 @@ export class Limits {
 
   /** Reads nothing more from this connection until `release` resumes it. */
   hold(connection: Connection): void {
-    if (this.heldBack.has(connection)) return
     this.heldBack.add(connection)
-    connection.pauseSocket()
+    connection.pause(Pause.backPressure)
   }
 
   /** Limits what piles up on a connection while its session is being created. */

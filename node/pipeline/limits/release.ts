@@ -5,6 +5,7 @@ import { intAt } from '../../../lib/wire/reader.ts'
 import { serveWaiting } from '../commit.ts'
 import type { Connection } from '../connection.ts'
 import { beginSession } from '../handshake.ts'
+import { Pause } from '../pause.ts'
 import type { Pipeline } from '../pipeline.ts'
 import { executeFrame } from '../receive.ts'
 import { answerInTurn } from '../replies.ts'
@@ -25,12 +26,11 @@ export function release(pipeline: Pipeline): void {
   limits.heldBackSeenAtMs = pipeline.time.nowMs
   for (const connection of limits.heldBack) {
     // Without a role no request is taken. The connection is checked again when there is one.
-    if (connection.isSuspended || limits.mustHold(connection)) continue
+    if (connection.isPausedFor(Pause.noRole) || limits.mustHold(connection)) continue
     limits.heldBack.delete(connection)
-    connection.resumeSocket()
     // Requests that waited for a slow reader come first, and may hold the connection back again.
     serveWaiting(pipeline, connection)
-    if (!limits.heldBack.has(connection)) connection.resumeFrames()
+    if (!limits.heldBack.has(connection)) connection.resume(Pause.backPressure)
   }
 }
 
@@ -49,7 +49,7 @@ function releaseThrottled(pipeline: Pipeline): void {
   const { limits } = pipeline
   for (const [connection, request] of limits.throttled) {
     if (limits.isFull || limits.isRoundOver) return
-    if (connection.isSuspended) continue
+    if (connection.isPausedFor(Pause.noRole)) continue
     if ('bytes' in request && limits.isLaneFull(request.weight)) continue
     limits.unthrottle(connection)
     proceed(pipeline, connection, request)

@@ -11,7 +11,9 @@ import { WATCH_BYTES } from '../../tree/watch-table.ts'
 import type { Watches } from '../../tree/watches.ts'
 import type { Connection, WantedWatch } from '../connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
+import { Pause } from '../pause.ts'
 import type { WriteChecks } from '../write-checks.ts'
+import { BURST_MS, RateLimiter } from './rate-limiter.ts'
 
 interface Ports {
   readonly clock: Clock
@@ -19,8 +21,6 @@ interface Ports {
   readonly timers: Pick<Timers, 'after'>
 }
 
-/** A session may send the requests of this time at once. */
-const BURST_MS = 1000
 /** Sums of fractions must not cost a session the last request of its burst. */
 const ROUNDING_MS = 1e-3
 
@@ -39,17 +39,18 @@ export class SessionLimits {
   readonly #metrics: Metrics
   readonly #ports: Ports
   readonly #warnings: WarningLimiter
-  readonly #onResume: () => void
+  readonly #onClosed: () => void
+  readonly #rate = new RateLimiter()
   /** The ephemerals of the session whose transaction is being prepared, its own included. */
   readonly #owned = { zxid: NO_ZXID, count: 0, before: 0, isExact: false }
 
-  /** `onResume`: a connection that waited for its rate may go on. */
+  /** `onClosed`: a connection was closed between two turns, which may let others go on. */
   constructor(
     keys: Config['limits']['perSession'],
     memory: MemoryBudget,
     metrics: Metrics,
     ports: Ports,
-    onResume: () => void,
+    onClosed: () => void,
   ) {
     this.hasRate = keys.maxRequestsPerSecond > 0
     this.#keys = keys
@@ -57,7 +58,7 @@ export class SessionLimits {
     this.#metrics = metrics
     this.#ports = ports
     this.#warnings = new WarningLimiter(ports.log, ports.clock)
-    this.#onResume = onResume
+    this.#onClosed = onClosed
   }
 
   /** A role begins, which has no pending changes. */
@@ -127,9 +128,9 @@ export class SessionLimits {
   rateRefusal(connection: Connection, type: number, nowMs: number): ErrorCode {
     if (FREE.has(type)) return ErrorCode.ok
     const { maxRequestsPerSecond, refuseAboveRate } = this.#keys
-    const dueMs = Math.max(connection.rateDueMs, nowMs - BURST_MS) + 1000 / maxRequestsPerSecond
-    const isAbove = dueMs > nowMs + ROUNDING_MS
-    if (!isAbove || !refuseAboveRate) connection.rateDueMs = dueMs
+    const waitMs = this.#rate.waitMs(connection, 1000 / maxRequestsPerSecond, nowMs)
+    const isAbove = waitMs > ROUNDING_MS
+    if (!isAbove || !refuseAboveRate) this.#rate.take(connection, waitMs, nowMs)
     if (!isAbove) return ErrorCode.ok
     const limit = `session.maxRequestsPerSecond=${maxRequestsPerSecond}`
     this.#warn(limit, connection.sessionId, connection)
@@ -137,8 +138,8 @@ export class SessionLimits {
       this.#metrics.throttled_ops.value++
       return ErrorCode.throttledOp
     }
-    connection.throttleCount++
-    this.#ports.timers.after(Math.ceil(dueMs - nowMs), () => this.#wake(connection, limit))
+    connection.pause(Pause.requestRate)
+    this.#ports.timers.after(Math.ceil(waitMs), () => this.#wake(connection, limit))
     return ErrorCode.ok
   }
 
@@ -160,14 +161,14 @@ export class SessionLimits {
 
   #wake(connection: Connection, limit: string): void {
     const nowMs = this.#ports.clock.monotonicMs()
-    connection.throttleCount--
     // This wait is the client's own, so it does not count as latency of the member.
     connection.cameAtMs = nowMs
     // Requests that wait would otherwise keep the session of a dead client alive.
     if (nowMs - connection.heardAtMs > (connection.session?.timeoutMs ?? 0) + BURST_MS) {
       connection.refuse(`its requests have waited longer than its session timeout for ${limit}`)
+      this.#onClosed()
     }
-    this.#onResume()
+    connection.resume(Pause.requestRate)
   }
 
   #warn(limit: string, session: SessionId, connection: Connection | undefined): void {

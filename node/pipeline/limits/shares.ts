@@ -5,6 +5,7 @@
  */
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
 import type { Connection } from '../connection.ts'
+import { Pause } from '../pause.ts'
 import type { TurnTime } from '../turn.ts'
 
 export const SHARE_MS = 2
@@ -18,16 +19,13 @@ const MUCH_OUTPUT_BYTES: number = 64 << 10
 export class Shares {
   readonly #clock: Clock
   readonly #timers: Pick<Timers, 'after' | 'nextRound'>
-  readonly #onResume: () => void
   /** Oldest first. */
   readonly #waiting: Connection[] = []
   #willWake = false
 
-  /** `onResume`: connections that paused may go on. */
-  constructor(clock: Clock, timers: Pick<Timers, 'after' | 'nextRound'>, onResume: () => void) {
+  constructor(clock: Clock, timers: Pick<Timers, 'after' | 'nextRound'>) {
     this.#clock = clock
     this.#timers = timers
-    this.#onResume = onResume
   }
 
   /** A request of the connection was executed in this turn. */
@@ -50,7 +48,7 @@ export class Shares {
     if (nowMs - share.beganMs < SHARE_MS) return
     share.turnMs = Number.NaN
     share.cameAtMs = Number.NaN
-    connection.throttleCount++
+    connection.pause(Pause.share)
     this.#waiting.push(connection)
     this.#wakeNextRound()
   }
@@ -64,8 +62,8 @@ export class Shares {
 
   readonly #wake = (): void => {
     this.#willWake = false
-    for (const connection of this.#waiting.splice(0, WOKEN_PER_ROUND)) connection.throttleCount--
+    const woken = this.#waiting.splice(0, WOKEN_PER_ROUND)
     if (this.#waiting.length > 0) this.#wakeNextRound()
-    this.#onResume()
+    for (const connection of woken) connection.resume(Pause.share)
   }
 }

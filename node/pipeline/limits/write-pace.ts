@@ -4,6 +4,8 @@
  */
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
 import type { Connection } from '../connection.ts'
+import { Pause } from '../pause.ts'
+import { RateLimiter } from './rate-limiter.ts'
 
 /** The first rate lets one connection fill the backlog in this time. */
 const FILL_SECONDS = 20
@@ -11,23 +13,17 @@ const FILL_SECONDS = 20
 const LEAST_BYTES_PER_SECOND: number = 32 << 10
 /** A rate ends by itself, because the voter may never return. */
 const LASTS_MS = 10_000
-/** A connection may write the bytes of this time at once. */
-const BURST_MS = 1000
 
 export class WritePace {
   readonly #clock: Clock
   readonly #timers: Pick<Timers, 'after'>
-  readonly #onResume: () => void
-  /** Monotonic: the writes of each connection have used the rate up to this time. */
-  readonly #dueMs = new WeakMap<Connection, number>()
+  readonly #rate = new RateLimiter()
   #bytesPerSecond = 0
   #untilMs = 0
 
-  /** `onResume`: a connection that waited may go on. */
-  constructor(clock: Clock, timers: Pick<Timers, 'after'>, onResume: () => void) {
+  constructor(clock: Clock, timers: Pick<Timers, 'after'>) {
     this.#clock = clock
     this.#timers = timers
-    this.#onResume = onResume
   }
 
   /** For each connection; 0: no limit. */
@@ -56,19 +52,14 @@ export class WritePace {
   charge(connection: Connection, sizeBytes: number, nowMs: number): void {
     const { bytesPerSecond } = this
     if (bytesPerSecond === 0) return
-    const fromMs = Math.max(
-      this.#dueMs.get(connection) ?? Number.NEGATIVE_INFINITY,
-      nowMs - BURST_MS,
+    const waitMs = Math.min(
+      this.#rate.waitMs(connection, (sizeBytes * 1000) / bytesPerSecond, nowMs),
+      // Its pings wait too, and the client must not take that for silence.
+      (connection.session?.timeoutMs ?? 0) / 4,
     )
-    // Its pings wait too, and the client must not take that for silence.
-    const latestMs = nowMs + (connection.session?.timeoutMs ?? 0) / 4
-    const dueMs = Math.min(latestMs, fromMs + (sizeBytes * 1000) / bytesPerSecond)
-    this.#dueMs.set(connection, dueMs)
-    if (dueMs <= nowMs) return
-    connection.throttleCount++
-    this.#timers.after(Math.ceil(dueMs - nowMs), () => {
-      connection.throttleCount--
-      this.#onResume()
-    })
+    this.#rate.take(connection, waitMs, nowMs)
+    if (waitMs <= 0) return
+    connection.pause(Pause.writePace)
+    this.#timers.after(Math.ceil(waitMs), () => connection.resume(Pause.writePace))
   }
 }

@@ -1,0 +1,21 @@
+/**
+ * The reasons to take no requests from a connection. Each reason has one owner, which calls
+ * `Connection.pause` and `Connection.resume`. The connection continues when no reason is left.
+ */
+export const Pause = {
+  /** See `Limits.mustHold`. */
+  backPressure: 1,
+  /** It has used its share of this round of the event loop. */
+  share: 2,
+  /** Its session is above `session.maxRequestsPerSecond`. */
+  requestRate: 4,
+  /** It writes too fast for a voter that is catching up. */
+  writePace: 8,
+  /** Its SASL token waits to be checked. */
+  login: 16,
+  /** The member has no role at the moment. */
+  noRole: 32,
+  /** The member is about to close it. */
+  drain: 64,
+} as const
+export type Pause = (typeof Pause)[keyof typeof Pause]
