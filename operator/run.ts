@@ -68,7 +68,9 @@ const controller: Controller = {
     for (const { type, status } of conditions) {
       metrics.condition.set({ namespace, cluster, type }, status === 'True' ? 1 : 0)
     }
-    const isStopped = desired.input.facts.isStopped === true
+    // Observers start only when a migration has finished.
+    const { isStopped, migration } = desired.input.facts
+    const expectsNone = isStopped === true || migration !== undefined
     metrics.setPools(
       namespace,
       cluster,
@@ -76,7 +78,9 @@ const controller: Controller = {
         pool: resource.meta.name,
         // The status as the previous reconciliation wrote it.
         ready: resource.status.readyReplicas ?? 0,
-        minimum: isStopped ? 0 : (resource.spec.autoscaling?.minReplicas ?? resource.spec.replicas),
+        minimum: expectsNone
+          ? 0
+          : (resource.spec.autoscaling?.minReplicas ?? resource.spec.replicas),
       })),
     )
   },

@@ -11,7 +11,7 @@ import { MEMBER_ALERTS, THRESHOLDS } from './monitoring/alerts.ts'
 import { ROWS } from './monitoring/dashboard.ts'
 import { usedMetrics } from './monitoring/expressions.ts'
 import { OPERATOR_ALERTS } from './monitoring/operator-alerts.ts'
-import { filledIn, monitoringFiles } from './monitoring/rules.ts'
+import { filledIn, monitoringFiles, RUNBOOK } from './monitoring/rules.ts'
 
 test('rules, tests and dashboard match the tables; run node tools/gen-monitoring.ts', () => {
   const files = monitoringFiles()
@@ -86,12 +86,14 @@ test('alert names are unique, and begin with the subject', () => {
   equal(rules.groups.flatMap(group => group.rules).length, alerts.length)
 })
 
-test('alerts.md has a runbook row for each alert, and for no other', () => {
-  const page = readFileSync(inRepository('docs/troubleshooting/alerts.md'), 'utf8')
-  const rows = [...page.matchAll(/^\| (Zk[\w, ]+) \| .+ \| .+ \|$/gm)]
+test('each alert links to its own section of the runbook, which has no others', () => {
+  const page = readFileSync(inRepository(RUNBOOK), 'utf8')
+  const sections = page.match(/(?<=^### )Zk\w+$/gm) ?? []
+  const rules = monitoringFiles().get('manifests/monitoring/rules.yaml') ?? ''
+  equal(sections.length, MEMBER_ALERTS.length + OPERATOR_ALERTS.length)
   deepEqual(
-    rows.flatMap(([, names = '']) => names.split(', ')).sort(),
-    [...MEMBER_ALERTS, ...OPERATOR_ALERTS].map(alert => alert.name).sort(),
+    rules.match(/(?<=runbook_url: ")[^"]+/g)?.sort(),
+    sections.map(name => `${RUNBOOK}#${name.toLowerCase()}`).sort(),
   )
 })
 

@@ -390,6 +390,8 @@ metrics:
     additionalLabels: {}
   prometheusRule:
     enabled: false
+    # The page that each alert's `runbook_url` links to. The alert's name is added as an anchor.
+    runbookUrl: docs/troubleshooting/alerts.md
     namespace: ""
     additionalLabels: {}
     thresholds:

@@ -129,6 +129,8 @@ metrics:
     labels: {}
   prometheusRule:
     enabled: false
+    # The page that each alert's `runbook_url` links to. The alert's name is added as an anchor.
+    runbookUrl: docs/troubleshooting/alerts.md
     labels: {}
     # Minutes until a cluster that is not Ready causes an alert.
     notReadyMinutes: 30

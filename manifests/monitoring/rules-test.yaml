@@ -19,6 +19,8 @@ tests:
     input_series:
       - series: up{zk_cluster="zk",namespace="apps",pod="zk-0"}
         values: 1x20
+      - series: zkcluster_has_leader{zk_cluster="zk",namespace="apps",pod="zk-0"}
+        values: "0x20"
     promql_expr_test:
       - expr: count(ALERTS{alertname="ZkNoLeader",alertstate="firing"}) > bool 0
         eval_time: 6m
@@ -601,53 +603,53 @@ tests:
   - interval: 1m
     name: a healthy ensemble is quiet
     input_series:
-      - series: up{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 1x150
-      - series: up{zk_cluster="zk",namespace="apps",pod="zk-1"}
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
         values: 1x150
-      - series: up{zk_cluster="zk",namespace="apps",pod="zk-2"}
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
         values: 1x150
-      - series: zkcluster_last_zxid{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0+60x150
-      - series: zkcluster_last_zxid{zk_cluster="zk",namespace="apps",pod="zk-1"}
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
         values: 30+60x150
-      - series: zkcluster_last_zxid{zk_cluster="zk",namespace="apps",pod="zk-2"}
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
         values: 60+60x150
-      - series: zkcluster_config_version{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 100x150
-      - series: zkcluster_config_version{zk_cluster="zk",namespace="apps",pod="zk-1"}
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
         values: 100x150
-      - series: zkcluster_config_version{zk_cluster="zk",namespace="apps",pod="zk-2"}
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
         values: 100x150
-      - series: leader_uptime{zk_cluster="zk",namespace="apps",pod="zk-1"}
+      - series: leader_uptime{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
         values: 60000+60000x150
-      - series: quorum_size{zk_cluster="zk",namespace="apps",pod="zk-1"}
+      - series: quorum_size{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
         values: 3x150
-      - series: synced_followers{zk_cluster="zk",namespace="apps",pod="zk-1"}
+      - series: synced_followers{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
         values: 2x150
-      - series: pending_syncs{zk_cluster="zk",namespace="apps",pod="zk-1"}
+      - series: pending_syncs{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
         values: "0x150"
-      - series: outstanding_requests{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: outstanding_requests{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 1x150
-      - series: znode_count{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: znode_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 1000x150
-      - series: election_time_count{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: election_time_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 1x150
-      - series: fsynctime_sum{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: fsynctime_sum{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0+60x150
-      - series: fsynctime_count{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0+60x150
-      - series: zkcluster_set_aside_folders{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: "0x150"
-      - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0.2x150
-      - series: zkcluster_tree_bytes{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 50x150
-      - series: zkcluster_tree_max_bytes{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: zkcluster_tree_max_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 100x150
-      - series: connection_rejected{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: connection_rejected{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: "0x150"
-      - series: digest_mismatches_count{zk_cluster="zk",namespace="apps",pod="zk-0"}
+      - series: digest_mismatches_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: "0x150"
       - series: readlatency{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}
         values: 2x150
@@ -674,6 +676,259 @@ tests:
       - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
         values: 10x150
     promql_expr_test:
-      - expr: ALERTS
+      - expr: group by (alertname) (ALERTS)
         eval_time: 2h
         exp_samples: []
+  - interval: 1m
+    name: a healthy Shadow stage is quiet
+    input_series:
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 1x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 30+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 60+60x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 100x150
+      - series: quorum_size{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 3x150
+      - series: outstanding_requests{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: znode_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1000x150
+      - series: election_time_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: fsynctime_sum{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0.2x150
+      - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50x150
+      - series: zkcluster_tree_max_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: connection_rejected{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: digest_mismatches_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: readlatency{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}
+        values: 2x150
+      - series: zkcluster_operator_leading{pod="operator-0"}
+        values: 1x150
+      - series: zkcluster_operator_last_reconcile_timestamp_seconds{namespace="apps",cluster="zk"}
+        values: 0+60x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Ready"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="QuorumAvailable"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Degraded"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="QuorumAvailable"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="Stopped"}
+        values: 1x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 9x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 10x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 1x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 10x150
+      - series: zkcluster_has_leader{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: zkcluster_has_leader{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 1x150
+      - series: zkcluster_has_leader{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 1x150
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS)
+        eval_time: 2h
+        exp_samples: []
+  - interval: 1m
+    name: the old ensemble loses its leader in the Shadow stage
+    input_series:
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 1x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 30+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 60+60x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 100x150
+      - series: quorum_size{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 3x150
+      - series: outstanding_requests{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: znode_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1000x150
+      - series: election_time_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: fsynctime_sum{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0.2x150
+      - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50x150
+      - series: zkcluster_tree_max_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: connection_rejected{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: digest_mismatches_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: readlatency{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}
+        values: 2x150
+      - series: zkcluster_operator_leading{pod="operator-0"}
+        values: 1x150
+      - series: zkcluster_operator_last_reconcile_timestamp_seconds{namespace="apps",cluster="zk"}
+        values: 0+60x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Ready"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="QuorumAvailable"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Degraded"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="QuorumAvailable"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="Stopped"}
+        values: 1x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 9x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 10x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 1x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 10x150
+      - series: zkcluster_has_leader{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x100 0x50
+      - series: zkcluster_has_leader{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 1x100 0x50
+      - series: zkcluster_has_leader{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 1x100 0x50
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS)
+        eval_time: 2h
+        exp_samples:
+          - labels: '{alertname="ZkNoLeader"}'
+            value: 1
+  - interval: 1m
+    name: a standalone server outside Kubernetes is quiet
+    input_series:
+      - series: up{zk_cluster="zk",instance="zk1:7000"}
+        values: 1x150
+      - series: zkcluster_has_leader{zk_cluster="zk",instance="zk1:7000"}
+        values: 1x150
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS)
+        eval_time: 2h
+        exp_samples: []
+  - interval: 1m
+    name: members of a ZkCluster run without an operator
+    input_series:
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 1x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 30+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 60+60x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 100x150
+      - series: leader_uptime{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 60000+60000x150
+      - series: quorum_size{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 3x150
+      - series: synced_followers{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 2x150
+      - series: pending_syncs{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: "0x150"
+      - series: outstanding_requests{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: znode_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1000x150
+      - series: election_time_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: fsynctime_sum{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0.2x150
+      - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50x150
+      - series: zkcluster_tree_max_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: connection_rejected{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: digest_mismatches_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: readlatency{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}
+        values: 2x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 9x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 10x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 1x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 10x150
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS)
+        eval_time: 2h
+        exp_samples:
+          - labels: '{alertname="ZkOperatorAbsent"}'
+            value: 1
+  - interval: 1m
+    name: the operator disappears, and members have no zk_role
+    input_series:
+      - series: up{zk_cluster="zk",instance="zk1:7000"}
+        values: 1x150
+      - series: zkcluster_has_leader{zk_cluster="zk",instance="zk1:7000"}
+        values: 1x150
+      - series: zkcluster_operator_leading{pod="operator-0"}
+        values: 1x30
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS)
+        eval_time: 2h
+        exp_samples:
+          - labels: '{alertname="ZkOperatorAbsent"}'
+            value: 1

@@ -8,18 +8,19 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.pod }} cannot be scraped"
-          description: kubectl describe pod and kubectl get zk show the reason.
+          summary: "{{ or $labels.pod $labels.instance }} cannot be scraped"
+          description: Check whether the process or pod is running, and read its log.
+          runbook_url: "docs/troubleshooting/alerts.md#zkmemberdown"
       - alert: ZkNoLeader
         expr: count by (namespace, zk_cluster) (up{zk_cluster!=""}) unless count by (namespace, zk_cluster)
-          (leader_uptime{zk_cluster!=""})
+          (leader_uptime{zk_cluster!=""} or zkcluster_has_leader{zk_cluster!=""} == 1)
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.zk_cluster }} has no leader"
-          description: No writes are possible. Read docs/troubleshooting/quorum-lost.md before you change
-            anything.
+          description: Clients cannot write. Run zk status to find the cause, and do not delete any data.
+          runbook_url: "docs/troubleshooting/alerts.md#zknoleader"
       - alert: ZkTwoLeaders
         expr: count by (namespace, zk_cluster) (leader_uptime{zk_cluster!=""}) > 1
         for: 1m
@@ -28,6 +29,7 @@ groups:
         annotations:
           summary: "{{ $value }} members of {{ $labels.zk_cluster }} claim to be the leader"
           description: A former leader is cut off, or two ensembles have the same name.
+          runbook_url: "docs/troubleshooting/alerts.md#zktwoleaders"
       - alert: ZkSplit
         expr: max by (namespace, zk_cluster) (zkcluster_split{zk_cluster!=""}) == 1
         for: 0m
@@ -35,33 +37,37 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.zk_cluster }} is split into two ensembles, and both accept writes"
-          description: "The writes of one side will be lost. Decide now: docs/troubleshooting/split-brain.md."
+          description: The writes of one side will be lost. Choose which side to keep as soon as possible.
+          runbook_url: "docs/troubleshooting/alerts.md#zksplit"
       - alert: ZkWrongDisk
         expr: zkcluster_refused{zk_cluster!=""} == 1
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.pod }} stays out: its disk and those of the others hold different data"
-          description: The status shows the disks. Read docs/troubleshooting/quorum-lost.md before you delete
-            anything.
+          summary: "{{ or $labels.pod $labels.instance }} cannot join, because its data differs from that of
+            the other members"
+          description: Compare the disks with zk recover before you delete anything.
+          runbook_url: "docs/troubleshooting/alerts.md#zkwrongdisk"
       - alert: ZkDataSetAside
         expr: zkcluster_set_aside_folders{zk_cluster!=""} > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} keeps data that the ensemble does not serve"
-          description: "Save what you need, then remove the folder: see
-            docs/troubleshooting/quorum-lost.md#set-aside-data."
+          summary: "{{ or $labels.pod $labels.instance }} keeps data that the ensemble does not serve"
+          description: Save the znodes that you still need, then remove the set-aside folder.
+          runbook_url: "docs/troubleshooting/alerts.md#zkdatasetaside"
       - alert: ZkDiskHangs
         expr: zkcluster_log_write_stalled_seconds{zk_cluster!=""} > 10
         for: 0m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.pod }}: a write of its log has hung for {{ $value | humanizeDuration }}"
-          description: The member acknowledges nothing. Check its volume and its node.
+          summary: "{{ or $labels.pod $labels.instance }}: a write of its log has hung for {{ $value |
+            humanizeDuration }}"
+          description: The member cannot acknowledge writes. Check its disk and its host.
+          runbook_url: "docs/troubleshooting/alerts.md#zkdiskhangs"
       - alert: ZkMemoryFull
         expr: zkcluster_tree_bytes{zk_cluster!=""} >= zkcluster_tree_max_bytes{zk_cluster!=""} or
           zkcluster_watches_bytes{zk_cluster!=""} >= zkcluster_watches_max_bytes{zk_cluster!=""}
@@ -69,9 +75,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.pod }} has no memory for more znodes or watches"
-          description: "Clients get errors. zk du and zk top show the cause: see
-            docs/troubleshooting/memory.md."
+          summary: "{{ or $labels.pod $labels.instance }} has no memory for more znodes or watches"
+          description: Clients get errors. Run zk du and zk top to see what uses the memory.
+          runbook_url: "docs/troubleshooting/alerts.md#zkmemoryfull"
       - alert: ZkMemoryFillsUp
         expr: zkcluster_tree_bytes{zk_cluster!=""} / zkcluster_tree_max_bytes{zk_cluster!=""} > 0.8 or
           zkcluster_watches_bytes{zk_cluster!=""} / zkcluster_watches_max_bytes{zk_cluster!=""} > 0.8
@@ -79,9 +85,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its memory for znodes or
-            watches"
-          description: "At the limit clients get errors: see docs/troubleshooting/memory.md."
+          summary: "{{ or $labels.pod $labels.instance }} uses {{ $value | humanizePercentage }} of its memory
+            for znodes or watches"
+          description: At the limit, clients get errors. Delete data or raise the memory limit.
+          runbook_url: "docs/troubleshooting/alerts.md#zkmemoryfillsup"
       - alert: ZkNoMargin
         expr: synced_followers{zk_cluster!=""} - floor(quorum_size{zk_cluster!=""} / 2) < 1 and quorum_size{zk_cluster!=""} > 2
         for: 10m
@@ -89,7 +96,8 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.zk_cluster }}: the loss of one more voter stops the ensemble"
-          description: A voter is missing. kubectl get zk -o yaml lists all members.
+          description: A voter is missing. Find it with zk status, and postpone any maintenance.
+          runbook_url: "docs/troubleshooting/alerts.md#zknomargin"
       - alert: ZkVoterNotSynced
         expr: synced_followers{zk_cluster!=""} < quorum_size{zk_cluster!=""} - 1
         for: 5m
@@ -98,129 +106,145 @@ groups:
         annotations:
           summary: "{{ $labels.zk_cluster }}: only {{ $value }} followers are synced"
           description: A voter is down or too slow.
+          runbook_url: "docs/troubleshooting/alerts.md#zkvoternotsynced"
       - alert: ZkReadsSlow
         expr: readlatency{zk_cluster!="",quantile="0.99"} > 500
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }}: reads take {{ $value }} ms"
+          summary: "{{ or $labels.pod $labels.instance }}: reads take {{ $value }} ms"
           description: Check the disk (fsynctime), pauses of the process and the load.
+          runbook_url: "docs/troubleshooting/alerts.md#zkreadsslow"
       - alert: ZkWritesSlow
         expr: updatelatency{zk_cluster!="",quantile="0.99"} > 1000
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }}: writes take {{ $value }} ms"
+          summary: "{{ or $labels.pod $labels.instance }}: writes take {{ $value }} ms"
           description: Check the disk (fsynctime), pauses of the process and the load.
+          runbook_url: "docs/troubleshooting/alerts.md#zkwritesslow"
       - alert: ZkDiskSlow
         expr: rate(fsynctime_sum{zk_cluster!=""}[5m]) / rate(fsynctime_count{zk_cluster!=""}[5m]) > 100
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }}: syncing its log takes {{ $value }} ms"
-          description: Use a separate log volume with a faster StorageClass.
+          summary: "{{ or $labels.pod $labels.instance }}: syncing its log takes {{ $value }} ms"
+          description: Put the transaction log on a faster disk of its own.
+          runbook_url: "docs/troubleshooting/alerts.md#zkdiskslow"
       - alert: ZkOutstandingRequests
         expr: outstanding_requests{zk_cluster!=""} > 100
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }}: {{ $value }} requests wait"
+          summary: "{{ or $labels.pod $labels.instance }}: {{ $value }} requests are waiting"
           description: The member gets more requests than it can answer.
+          runbook_url: "docs/troubleshooting/alerts.md#zkoutstandingrequests"
       - alert: ZkFileDescriptors
         expr: open_file_descriptor_count{zk_cluster!=""} / max_file_descriptor_count{zk_cluster!=""} > 0.7
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} uses most of its file descriptors"
-          description: Check the number of connections, or raise the limit on the nodes.
+          summary: "{{ or $labels.pod $labels.instance }} uses most of its file descriptors"
+          description: Check the number of connections, or raise the limit of open files.
+          runbook_url: "docs/troubleshooting/alerts.md#zkfiledescriptors"
       - alert: ZkPendingSyncs
         expr: pending_syncs{zk_cluster!=""} > 10
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }}: {{ $value }} syncs are pending"
+          summary: "{{ or $labels.pod $labels.instance }}: {{ $value }} syncs are pending"
           description: Followers do not answer the leader in time.
+          runbook_url: "docs/troubleshooting/alerts.md#zkpendingsyncs"
       - alert: ZkElections
         expr: increase(election_time_count{zk_cluster!=""}[30m]) > 3
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} took part in {{ $value }} elections within half an hour"
+          summary: "{{ or $labels.pod $labels.instance }} took part in {{ $value }} elections within half an
+            hour"
           description: "The leader changes repeatedly: check the network and pauses of the process."
+          runbook_url: "docs/troubleshooting/alerts.md#zkelections"
       - alert: ZkRestarts
         expr: changes(process_start_time_seconds{zk_cluster!=""}[1h]) > 3
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} started {{ $value }} times within an hour"
-          description: kubectl logs --previous shows how it ended.
+          summary: "{{ or $labels.pod $labels.instance }} started {{ $value }} times within an hour"
+          description: The log of the previous run shows why the member stopped.
+          runbook_url: "docs/troubleshooting/alerts.md#zkrestarts"
       - alert: ZkConnectionsRejected
         expr: increase(connection_rejected{zk_cluster!=""}[5m]) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} rejects connections"
+          summary: "{{ or $labels.pod $labels.instance }} rejects connections"
           description: A client address has reached maxClientCnxns, all clients together maxCnxns, or file
             descriptors have run out.
+          runbook_url: "docs/troubleshooting/alerts.md#zkconnectionsrejected"
       - alert: ZkRequestsThrottled
         expr: increase(request_throttle_wait_count{zk_cluster!=""}[5m]) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} delays requests"
+          summary: "{{ or $labels.pod $labels.instance }} delays requests"
           description: The request throttle has reached its limit.
+          runbook_url: "docs/troubleshooting/alerts.md#zkrequeststhrottled"
       - alert: ZkStaleRequestsDropped
         expr: increase(stale_requests_dropped{zk_cluster!=""}[5m]) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} drops stale requests"
+          summary: "{{ or $labels.pod $labels.instance }} drops stale requests"
           description: Requests waited longer than their clients.
+          runbook_url: "docs/troubleshooting/alerts.md#zkstalerequestsdropped"
       - alert: ZkLargeRequestsRejected
         expr: increase(large_requests_rejected{zk_cluster!=""}[5m]) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} rejects large requests"
+          summary: "{{ or $labels.pod $labels.instance }} rejects large requests"
           description: The limit largeRequestMaxBytes is reached.
+          runbook_url: "docs/troubleshooting/alerts.md#zklargerequestsrejected"
       - alert: ZkDigestMismatch
         expr: digest_mismatches_count{zk_cluster!=""} > 0
         for: 0m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.pod }} had different data from its leader"
-          description: "It asks the leader for a snapshot, and sets its old data aside: see
-            docs/troubleshooting/quorum-lost.md#set-aside-data. The alert ends when the member
-            restarts."
+          summary: "{{ or $labels.pod $labels.instance }} had different data from its leader"
+          description: The member sets its data aside and gets a snapshot from the leader. The alert ends when
+            the member restarts.
+          runbook_url: "docs/troubleshooting/alerts.md#zkdigestmismatch"
       - alert: ZkEnsembleAuthFailed
         expr: increase(ensemble_auth_fail{zk_cluster!=""}[5m]) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} gets connections for another ensemble"
+          summary: "{{ or $labels.pod $labels.instance }} gets connections for another ensemble"
           description: A client has the wrong address.
+          runbook_url: "docs/troubleshooting/alerts.md#zkensembleauthfailed"
       - alert: ZkHandshakesFailed
         expr: increase(unsuccessful_handshake{zk_cluster!=""}[5m]) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }}: TLS handshakes fail"
+          summary: "{{ or $labels.pod $labels.instance }}: TLS handshakes fail"
           description: Clients have a wrong or expired certificate, or a probe checks the port without TLS.
+          runbook_url: "docs/troubleshooting/alerts.md#zkhandshakesfailed"
       - alert: ZkCertificateEnds
         expr: zkcluster_certificate_not_after_timestamp_seconds{zk_cluster!=""} - time() < 14 * 86400
           and (zkcluster_certificate_not_after_timestamp_seconds{zk_cluster!=""} - time()) /
@@ -230,56 +254,64 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }}: its certificate expires in {{ $value | humanizeDuration }}"
+          summary: "{{ or $labels.pod $labels.instance }}: its certificate expires in {{ $value |
+            humanizeDuration }}"
           description: "It was not renewed, or the member cannot use the new one: its log has the reason."
+          runbook_url: "docs/troubleshooting/alerts.md#zkcertificateends"
       - alert: ZkSessionlessConnections
         expr: increase(sessionless_connections_expired{zk_cluster!=""}[5m]) > 0
         for: 0m
         labels:
           severity: info
         annotations:
-          summary: "{{ $labels.pod }}: connections without a session"
+          summary: "{{ or $labels.pod $labels.instance }}: connections without a session"
           description: A program such as a port check connects, but does not speak the protocol.
+          runbook_url: "docs/troubleshooting/alerts.md#zksessionlessconnections"
       - alert: ZkManyZnodes
         expr: znode_count{zk_cluster!=""} > 1000000
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} has {{ $value }} znodes"
+          summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} znodes"
           description: With more znodes, members take longer to start and to synchronise.
+          runbook_url: "docs/troubleshooting/alerts.md#zkmanyznodes"
       - alert: ZkManyWatches
         expr: watch_count{zk_cluster!=""} > 1000000
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} has {{ $value }} watches"
+          summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} watches"
           description: A change of a path with many watches causes a burst of events.
+          runbook_url: "docs/troubleshooting/alerts.md#zkmanywatches"
       - alert: ZkMuchData
         expr: approximate_data_size{zk_cluster!=""} > 536870912
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} holds {{ $value | humanize1024 }}B of data"
+          summary: "{{ or $labels.pod $labels.instance }} holds {{ $value | humanize1024 }}B of data"
           description: ZooKeeper keeps all of it in memory.
+          runbook_url: "docs/troubleshooting/alerts.md#zkmuchdata"
       - alert: ZkHeapFull
         expr: jvm_memory_bytes_used{zk_cluster!=""} / jvm_memory_bytes_max{zk_cluster!=""} > 0.8
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its heap"
+          summary: "{{ or $labels.pod $labels.instance }} uses {{ $value | humanizePercentage }} of its heap"
           description: "The heap holds connections, sessions and ACL lists, but no znodes: check their numbers."
+          runbook_url: "docs/troubleshooting/alerts.md#zkheapfull"
       - alert: ZkManyConnections
         expr: num_alive_connections{zk_cluster!=""} > 5000
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} has {{ $value }} connections"
-          description: "Add observers to relieve the voters: see docs/kubernetes/observers.md."
+          summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} connections"
+          description: Look for clients that leak connections, or add observers.
+          runbook_url: "docs/troubleshooting/alerts.md#zkmanyconnections"
       - alert: ZkMemberBehind
         expr: zkcluster_last_zxid{zk_cluster!=""} < on (namespace, zk_cluster) group_left max by (namespace,
           zk_cluster) (zkcluster_last_zxid{zk_cluster!=""} offset 2m)
@@ -287,8 +319,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} is more than two minutes behind"
+          summary: "{{ or $labels.pod $labels.instance }} is more than two minutes behind"
           description: It serves old data. Check its disk, its network and its log.
+          runbook_url: "docs/troubleshooting/alerts.md#zkmemberbehind"
       - alert: ZkConfigurationsDiffer
         expr: max by (namespace, zk_cluster) (zkcluster_config_version{zk_cluster!=""}) != min by (namespace,
           zk_cluster) (zkcluster_config_version{zk_cluster!=""})
@@ -298,6 +331,7 @@ groups:
         annotations:
           summary: members of {{ $labels.zk_cluster }} have different configurations
           description: "A member has missed a reconfiguration: the command conf shows each member's version."
+          runbook_url: "docs/troubleshooting/alerts.md#zkconfigurationsdiffer"
       - alert: ZkSnapshotOld
         expr: time() - zkcluster_snapshot_timestamp_seconds{zk_cluster!=""} > 24 * 3600 and
           zkcluster_transactions_since_snapshot{zk_cluster!=""} > 1000000
@@ -305,25 +339,29 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} has not written a snapshot for {{ $value | humanizeDuration }}"
+          summary: "{{ or $labels.pod $labels.instance }} has not written a snapshot for {{ $value |
+            humanizeDuration }}"
           description: Its next start must replay all later transactions. Its log has the reason, such as a
             full disk.
+          runbook_url: "docs/troubleshooting/alerts.md#zksnapshotold"
       - alert: ZkSnapshotsFail
         expr: increase(snapshot_error_count{zk_cluster!=""}[5m]) > 0
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }} cannot write snapshots"
+          summary: "{{ or $labels.pod $labels.instance }} cannot write snapshots"
           description: Its log has the reason, such as a full disk.
+          runbook_url: "docs/troubleshooting/alerts.md#zksnapshotsfail"
       - alert: ZkSnapshotsSlow
         expr: increase(snapshottime_sum{zk_cluster!=""}[1h]) / increase(snapshottime_count{zk_cluster!=""}[1h]) > 60000
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pod }}: a snapshot takes {{ $value }} ms"
+          summary: "{{ or $labels.pod $labels.instance }}: a snapshot takes {{ $value }} ms"
           description: The member continues to serve, but learners that need a snapshot wait as long.
+          runbook_url: "docs/troubleshooting/alerts.md#zksnapshotsslow"
       - alert: ZkVolumeFull
         expr: kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes < 0.2
           and on (namespace, persistentvolumeclaim) (label_replace(up{zk_cluster!=""},
@@ -333,8 +371,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: claim {{ $labels.persistentvolumeclaim }} is almost full
-          description: Raise spec.storage.data.size (or log.size). Claims grow without restarts.
+          summary: PVC {{ $labels.persistentvolumeclaim }} is almost full
+          description: Raise spec.storage.data.size or spec.storage.log.size.
+          runbook_url: "docs/troubleshooting/alerts.md#zkvolumefull"
       - alert: ZkVolumeFillsUp
         expr: predict_linear(kubelet_volume_stats_available_bytes[6h], 86400) < 0 and on (namespace,
           persistentvolumeclaim) (label_replace(up{zk_cluster!=""}, "persistentvolumeclaim", "data-$1",
@@ -344,18 +383,21 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: claim {{ $labels.persistentvolumeclaim }} is full within a day
+          summary: PVC {{ $labels.persistentvolumeclaim }} will be full within a day
           description: Raise its size, or keep fewer snapshots (autopurge).
+          runbook_url: "docs/troubleshooting/alerts.md#zkvolumefillsup"
   - name: zkcluster-operator
     rules:
       - alert: ZkOperatorAbsent
-        expr: absent(zkcluster_operator_leading == 1)
+        expr: absent(zkcluster_operator_leading == 1) and on () (up{zk_role!=""} or
+          max_over_time(zkcluster_operator_leading[1d]))
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: no operator manages ZkClusters
           description: Ensembles keep serving, but are not restarted, scaled or repaired.
+          runbook_url: "docs/troubleshooting/alerts.md#zkoperatorabsent"
       - alert: ZkNotReconciled
         expr: time() - zkcluster_operator_last_reconcile_timestamp_seconds > 600
         for: 5m
@@ -364,6 +406,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} has not been checked by the operator for ten minutes"
           description: The operator's log has the reason.
+          runbook_url: "docs/troubleshooting/alerts.md#zknotreconciled"
       - alert: ZkClusterNotReady
         expr: zkcluster_condition{type="Ready"} == 0
         for: "30m"
@@ -372,6 +415,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} does not match its spec"
           description: kubectl get zk shows the current step.
+          runbook_url: "docs/troubleshooting/alerts.md#zkclusternotready"
       - alert: ZkClusterDegraded
         expr: zkcluster_condition{type="Degraded"} == 1
         for: 1m
@@ -380,6 +424,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} needs attention"
           description: The condition Degraded names the pod and the reason.
+          runbook_url: "docs/troubleshooting/alerts.md#zkclusterdegraded"
       - alert: ZkQuorumUnavailable
         expr: zkcluster_condition{type="QuorumAvailable"} == 0 unless ignoring (type)
           zkcluster_condition{type="Stopped"} == 1
@@ -389,6 +434,7 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} has no leader, according to the operator"
           description: The condition QuorumAvailable names the missing members.
+          runbook_url: "docs/troubleshooting/alerts.md#zkquorumunavailable"
       - alert: ZkDataAtRisk
         expr: zkcluster_condition{type="DataAtRisk"} == 1
         for: 0m
@@ -396,31 +442,37 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.cluster }}: a voter has lost its disk, or will when it stops"
-          description: The operator repairs one lost disk. See docs/troubleshooting/lost-disk.md#one-lost-disk.
+          description: The operator repairs one lost disk by itself. Keep the other voters running.
+          runbook_url: "docs/troubleshooting/alerts.md#zkdataatrisk"
       - alert: ZkBackupFails
         expr: zkcluster_backup_healthy == 0
         for: 10m
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.cluster }} is not being backed up, or its backup is damaged"
-          description: The condition BackupHealthy has the reason. See docs/kubernetes/backup-restore.md.
+          summary: "{{ or $labels.cluster $labels.instance }} is not being backed up, or its backup is
+            damaged"
+          description: The reason is in the log of the archiver, and in the condition BackupHealthy.
+          runbook_url: "docs/troubleshooting/alerts.md#zkbackupfails"
       - alert: ZkBackupGap
         expr: time() - zkcluster_backup_last_gap_timestamp_seconds < 3600
         for: 0m
         labels:
           severity: warning
         annotations:
-          summary: the backup of {{ $labels.cluster }} has a gap, which a new full copy has closed
-          description: status.backup has its times. No moment between them can be restored.
+          summary: the backup of {{ or $labels.cluster $labels.instance }} has a gap, which a new full copy
+            has closed
+          description: No point in time inside the gap can be restored. Run zk backups to see it.
+          runbook_url: "docs/troubleshooting/alerts.md#zkbackupgap"
       - alert: ZkBackupNotVerified
         expr: time() - zkcluster_backup_last_verification_timestamp_seconds > 2 * 86400
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: the backup of {{ $labels.cluster }} has not been verified for two days
+          summary: the backup of {{ or $labels.cluster $labels.instance }} has not been verified for two days
           description: The archiver's log has the reason. A verification needs the memory of a member.
+          runbook_url: "docs/troubleshooting/alerts.md#zkbackupnotverified"
       - alert: ZkObserversMissing
         expr: zkcluster_observers_ready < zkcluster_observers_minimum
         for: 10m
@@ -429,6 +481,7 @@ groups:
         annotations:
           summary: "{{ $labels.pool }} of {{ $labels.cluster }} has only {{ $value }} observers"
           description: kubectl get zkobservers and the pool's pods show the reason.
+          runbook_url: "docs/troubleshooting/alerts.md#zkobserversmissing"
       - alert: ZkReconcileErrors
         expr: increase(zkcluster_operator_reconciles_total{result="failed"}[15m]) > 5
         for: 15m
@@ -437,3 +490,4 @@ groups:
         annotations:
           summary: the operator fails repeatedly
           description: Its log has the reason, such as missing permissions or API server errors.
+          runbook_url: "docs/troubleshooting/alerts.md#zkreconcileerrors"

@@ -21,6 +21,21 @@ test('a gauge without a value is left out', () => {
     readStateGauges(alone)
       .map(([name]) => name)
       .filter(name => !/_(clients|tree|watches|memory)_/.test(name)),
-    ['zkcluster_last_zxid', 'zkcluster_set_aside_folders', 'zkcluster_log_write_stalled_seconds'],
+    [
+      'zkcluster_last_zxid',
+      'zkcluster_has_leader',
+      'zkcluster_set_aside_folders',
+      'zkcluster_log_write_stalled_seconds',
+    ],
   )
+})
+
+test('a member has no leader during an election, or while it is read-only', () => {
+  const views = [
+    fakeView({}),
+    fakeView({ isServing: () => false }),
+    fakeView({ mode: () => 'read-only' }),
+  ]
+  const values = views.map(view => new Map(readStateGauges(view)).get('zkcluster_has_leader'))
+  assert.deepEqual(values, [1, 0, 0])
 })

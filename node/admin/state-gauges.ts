@@ -9,6 +9,7 @@ import type { AdminView } from './view.ts'
 export const STATE_GAUGES = {
   zkcluster_last_zxid: 'zxid of the last applied transaction: epoch * 2^32 + counter',
   zkcluster_config_version: 'version of the configuration of the ensemble, which is a zxid',
+  zkcluster_has_leader: '1 while this member leads, is in sync with a leader, or serves standalone',
   zkcluster_refused:
     '1 while this member waits for a person, because it cannot know which data is right',
   zkcluster_split: '1 while this member serves, and hears members that serve under another leader',
@@ -42,6 +43,7 @@ export function readStateGauges(view: AdminView): readonly (readonly [StateGauge
   const values: Record<StateGauge, number | undefined> = {
     zkcluster_last_zxid: Number(view.lastProcessedZxid()),
     zkcluster_config_version: version === undefined ? undefined : Number(`0x${version}`),
+    zkcluster_has_leader: Number(view.isServing() && view.mode() !== 'read-only'),
     zkcluster_refused: quorum && Number(quorum.refusal !== undefined),
     zkcluster_split: quorum && Number(quorum.split !== undefined),
     zkcluster_set_aside_folders: disk.setAside.length,

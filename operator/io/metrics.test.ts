@@ -39,4 +39,6 @@ test('the metrics of a backup exist as long as its condition does', async () => 
   ])
   await metrics.forget('apps', 'zk')
   assert.deepEqual(await lines(), [])
+  metrics.setBackup('apps', 'zk', { conditions: [{ ...condition, reason: 'Migrating' }] })
+  assert.deepEqual(await lines(), [])
 })

@@ -87,12 +87,12 @@ export class OperatorMetrics {
     this.#pools.set(`${namespace}/${cluster}`, pools)
   }
 
-  /** A cluster without spec.backup has none of these metrics, and neither has a stopped one. */
+  /** A cluster has these metrics only while its archiver is meant to run. */
   setBackup(namespace: string, cluster: string, { backup, conditions }: ZkClusterStatus): void {
     const reason = conditions?.find(({ type }) => type === 'BackupHealthy')?.reason
     if (reason === undefined) this.condition.remove({ namespace, cluster, type: 'BackupHealthy' })
     for (const { gauge, read } of this.#backups) {
-      const isOff = reason === undefined || reason === 'Stopped'
+      const isOff = reason === undefined || reason === 'Stopped' || reason === 'Migrating'
       const value = isOff ? undefined : read({ ...backup, reason })
       if (value === undefined) gauge.remove({ namespace, cluster })
       else gauge.set({ namespace, cluster }, value)

@@ -71,6 +71,22 @@ async function assertStuck(world: TestWorld, reason: string, message: RegExp): P
   deepEqual(world.ensemble.violations, [])
 }
 
+test('a healthy migration has no condition that raises an alert', async () => {
+  const world = begin('Check')
+  world.edit({ backup: { destination: { url: 's3://backups/zk' } } })
+  for (const stage of ['Check', 'Shadow', 'Switch']) {
+    await reach(world, stage)
+    const types = ['Ready', 'QuorumAvailable', 'Degraded', 'DataAtRisk']
+    deepEqual(
+      types.map(type => world.condition(type)['status']),
+      ['True', 'True', 'False', 'False'],
+      stage,
+    )
+    equal(world.condition('BackupHealthy')['reason'], 'Migrating')
+    ok(world.plan.desired.input.facts.migration !== undefined, 'no observers are expected')
+  }
+})
+
 test('the four stages end in an ordinary cluster', async () => {
   const world = await reach(begin('Check'), 'Check')
   deepEqual([...world.kube.objects.values()].map(({ kind }) => kind).sort(), [

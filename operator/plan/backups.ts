@@ -123,6 +123,10 @@ export function backupHealth(
   if (isStopping(observed)) {
     return { status: 'Unknown', reason: 'Stopped', message: 'spec.stopped is true' }
   }
+  if (observed.migration !== undefined) {
+    const message = 'the archiver starts when the migration has finished'
+    return { status: 'Unknown', reason: 'Migrating', message }
+  }
   const { answer, problem, address } = backups.archiver ?? {}
   if (answer !== undefined) {
     const { reason, message } = answer

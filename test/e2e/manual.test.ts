@@ -193,7 +193,7 @@ void describe('the manual', () => {
   })
 
   void test('turns monitoring on', async t => {
-    const [commands = ''] = commandBlocks('operate/monitoring.md', 'Monitoring')
+    const [commands = ''] = commandBlocks('operate/monitoring.md', 'On Kubernetes')
     t.after(() => kubectl('delete', 'podmonitors,prometheusrules', '--all'))
     await terminal.type(
       commands.replace('oci://registry.example/team/', '').replace('zk-system', OPERATOR_NAMESPACE),

@@ -60,7 +60,9 @@ async function panels(): Promise<readonly string[]> {
     .flatMap(({ targets = [] }) => targets)
     .filter(({ expr }) => !expr.includes('certificate'))
     .map(({ expr }) =>
-      expr.replaceAll('$__rate_interval', '1m').replaceAll(/\$(cluster|namespace|pod)\b/g, '.*'),
+      expr
+        .replaceAll('$__rate_interval', '1m')
+        .replaceAll(/\$(cluster|namespace|pod|instance)\b/g, '.*'),
     )
 }
 

@@ -1,13 +1,16 @@
 /**
  * Alerts about members, each with test series that must make it fire. `%name%` is a threshold: a
  * value of the chart, with its default in THRESHOLDS. `%own%` selects the members: all of them, or
- * those of the chart's release. Metrics of members have the labels zk_cluster, zk_role and pod.
+ * those of the chart's release. Every target needs the label zk_cluster. On Kubernetes, targets
+ * also have namespace, pod and zk_role.
  */
 
 export interface Alert {
   readonly name: string
   readonly severity: 'critical' | 'warning' | 'info'
   readonly expr: string
+  /** A further condition for rule files that may be loaded where the alert doesn't apply. */
+  readonly appliesIf?: string
   readonly for: string
   readonly summary: string
   /** What the administrator should do. */
@@ -48,6 +51,8 @@ export const THRESHOLDS: Readonly<Record<string, number>> = {
 const CLUSTER = 'namespace, zk_cluster'
 const M = '{zk_cluster="zk",namespace="apps",pod="zk-0"}'
 const ZK = '{%own%}'
+/** Outside Kubernetes there are no pods. */
+const MEMBER = '{{ or $labels.pod $labels.instance }}'
 const CERTIFICATE = 'zkcluster_certificate_not'
 
 /** An alert for any increase of a counter within five minutes. */
@@ -95,7 +100,7 @@ function latency(name: string, metric: string, threshold: string, what: string):
     severity: 'warning',
     expr: `${metric}{%own%,quantile="0.99"} > %${threshold}%`,
     for: '15m',
-    summary: `{{ $labels.pod }}: ${what} take {{ $value }} ms`,
+    summary: `${MEMBER}: ${what} take {{ $value }} ms`,
     description: 'Check the disk (fsynctime), pauses of the process and the load.',
     fires: {
       [`${metric}{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}`]: '5000x40',
@@ -111,7 +116,7 @@ const SNAPSHOT_ALERTS: readonly Alert[] = [
       `time() - zkcluster_snapshot_timestamp_seconds${ZK} > %snapshotHours% * 3600 and ` +
       `zkcluster_transactions_since_snapshot${ZK} > %snapshotTransactions%`,
     for: '5m',
-    summary: '{{ $labels.pod }} has not written a snapshot for {{ $value | humanizeDuration }}',
+    summary: `${MEMBER} has not written a snapshot for {{ $value | humanizeDuration }}`,
     description:
       'Its next start must replay all later transactions. Its log has the reason, such as a full disk.',
     fires: {
@@ -124,7 +129,7 @@ const SNAPSHOT_ALERTS: readonly Alert[] = [
     'ZkSnapshotsFail',
     'warning',
     'snapshot_error_count',
-    '{{ $labels.pod }} cannot write snapshots',
+    `${MEMBER} cannot write snapshots`,
     'Its log has the reason, such as a full disk.',
   ),
   {
@@ -132,7 +137,7 @@ const SNAPSHOT_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `increase(snapshottime_sum${ZK}[1h]) / increase(snapshottime_count${ZK}[1h]) > %snapshotMs%`,
     for: '5m',
-    summary: '{{ $labels.pod }}: a snapshot takes {{ $value }} ms',
+    summary: `${MEMBER}: a snapshot takes {{ $value }} ms`,
     description: 'The member continues to serve, but learners that need a snapshot wait as long.',
     fires: { [`snapshottime_sum${M}`]: '0+90000x90', [`snapshottime_count${M}`]: '0+1x90' },
   },
@@ -153,8 +158,8 @@ const VOLUME_ALERTS: readonly Alert[] = [
       'kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes ' +
       `< %volumeFreeRatio% ${AND_OWN}`,
     for: '5m',
-    summary: 'claim {{ $labels.persistentvolumeclaim }} is almost full',
-    description: 'Raise spec.storage.data.size (or log.size). Claims grow without restarts.',
+    summary: 'PVC {{ $labels.persistentvolumeclaim }} is almost full',
+    description: 'Raise spec.storage.data.size or spec.storage.log.size.',
     fires: {
       [`up${M}`]: '1x20',
       [`kubelet_volume_stats_available_bytes${CLAIM}`]: '1x20',
@@ -166,7 +171,7 @@ const VOLUME_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `predict_linear(kubelet_volume_stats_available_bytes[6h], 86400) < 0 ${AND_OWN}`,
     for: '1h',
-    summary: 'claim {{ $labels.persistentvolumeclaim }} is full within a day',
+    summary: 'PVC {{ $labels.persistentvolumeclaim }} will be full within a day',
     description: 'Raise its size, or keep fewer snapshots (autopurge).',
     fires: {
       [`up${M}`]: '1x900',
@@ -181,19 +186,23 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'critical',
     expr: `up${ZK} == 0`,
     for: '2m',
-    summary: '{{ $labels.pod }} cannot be scraped',
-    description: 'kubectl describe pod and kubectl get zk show the reason.',
+    summary: `${MEMBER} cannot be scraped`,
+    description: 'Check whether the process or pod is running, and read its log.',
     fires: { [`up${M}`]: '0x20' },
   },
   {
     name: 'ZkNoLeader',
     severity: 'critical',
-    expr: `count by (${CLUSTER}) (up${ZK}) unless count by (${CLUSTER}) (leader_uptime${ZK})`,
+    // During a migration the leader is an old server that isn't scraped, so its followers speak for
+    // it. Apache and versions before 0.3.0 export only leader_uptime.
+    expr:
+      `count by (${CLUSTER}) (up${ZK}) unless ` +
+      `count by (${CLUSTER}) (leader_uptime${ZK} or zkcluster_has_leader${ZK} == 1)`,
     for: '1m',
     summary: '{{ $labels.zk_cluster }} has no leader',
     description:
-      'No writes are possible. Read docs/troubleshooting/quorum-lost.md before you change anything.',
-    fires: { [`up${M}`]: '1x20' },
+      'Clients cannot write. Run zk status to find the cause, and do not delete any data.',
+    fires: { [`up${M}`]: '1x20', [`zkcluster_has_leader${M}`]: '0x20' },
   },
   {
     name: 'ZkTwoLeaders',
@@ -214,7 +223,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     for: '0m',
     summary: '{{ $labels.zk_cluster }} is split into two ensembles, and both accept writes',
     description:
-      'The writes of one side will be lost. Decide now: docs/troubleshooting/split-brain.md.',
+      'The writes of one side will be lost. Choose which side to keep as soon as possible.',
     fires: { [`zkcluster_split${M}`]: '1x20' },
   },
   {
@@ -222,9 +231,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'critical',
     expr: `zkcluster_refused${ZK} == 1`,
     for: '1m',
-    summary: '{{ $labels.pod }} stays out: its disk and those of the others hold different data',
-    description:
-      'The status shows the disks. Read docs/troubleshooting/quorum-lost.md before you delete anything.',
+    summary: `${MEMBER} cannot join, because its data differs from that of the other members`,
+    description: 'Compare the disks with zk recover before you delete anything.',
     fires: { [`zkcluster_refused${M}`]: '1x20' },
   },
   {
@@ -232,9 +240,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `zkcluster_set_aside_folders${ZK} > 0`,
     for: '0m',
-    summary: '{{ $labels.pod }} keeps data that the ensemble does not serve',
-    description:
-      'Save what you need, then remove the folder: see docs/troubleshooting/quorum-lost.md#set-aside-data.',
+    summary: `${MEMBER} keeps data that the ensemble does not serve`,
+    description: 'Save the znodes that you still need, then remove the set-aside folder.',
     fires: { [`zkcluster_set_aside_folders${M}`]: '1x20' },
   },
   {
@@ -243,8 +250,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     // ZkDiskSlow counts only writes that have ended.
     expr: `zkcluster_log_write_stalled_seconds${ZK} > %hangSeconds%`,
     for: '0m',
-    summary: '{{ $labels.pod }}: a write of its log has hung for {{ $value | humanizeDuration }}',
-    description: 'The member acknowledges nothing. Check its volume and its node.',
+    summary: `${MEMBER}: a write of its log has hung for {{ $value | humanizeDuration }}`,
+    description: 'The member cannot acknowledge writes. Check its disk and its host.',
     fires: { [`zkcluster_log_write_stalled_seconds${M}`]: '0+60x20' },
     holdsAfterMinutes: 1,
   },
@@ -253,9 +260,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'critical',
     expr: `zkcluster_tree_bytes${ZK} >= zkcluster_tree_max_bytes${ZK} or zkcluster_watches_bytes${ZK} >= zkcluster_watches_max_bytes${ZK}`,
     for: '0m',
-    summary: '{{ $labels.pod }} has no memory for more znodes or watches',
-    description:
-      'Clients get errors. zk du and zk top show the cause: see docs/troubleshooting/memory.md.',
+    summary: `${MEMBER} has no memory for more znodes or watches`,
+    description: 'Clients get errors. Run zk du and zk top to see what uses the memory.',
     fires: { [`zkcluster_tree_bytes${M}`]: '100x20', [`zkcluster_tree_max_bytes${M}`]: '100x20' },
   },
   {
@@ -263,9 +269,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `zkcluster_tree_bytes${ZK} / zkcluster_tree_max_bytes${ZK} > %memoryRatio% or zkcluster_watches_bytes${ZK} / zkcluster_watches_max_bytes${ZK} > %memoryRatio%`,
     for: '5m',
-    summary:
-      '{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its memory for znodes or watches',
-    description: 'At the limit clients get errors: see docs/troubleshooting/memory.md.',
+    summary: `${MEMBER} uses {{ $value | humanizePercentage }} of its memory for znodes or watches`,
+    description: 'At the limit, clients get errors. Delete data or raise the memory limit.',
     fires: { [`zkcluster_tree_bytes${M}`]: '90x20', [`zkcluster_tree_max_bytes${M}`]: '100x20' },
   },
   {
@@ -274,7 +279,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     expr: `synced_followers${ZK} - floor(quorum_size${ZK} / 2) < 1 and quorum_size${ZK} > 2`,
     for: '10m',
     summary: '{{ $labels.zk_cluster }}: the loss of one more voter stops the ensemble',
-    description: 'A voter is missing. kubectl get zk -o yaml lists all members.',
+    description: 'A voter is missing. Find it with zk status, and postpone any maintenance.',
     fires: { [`synced_followers${M}`]: '1x30', [`quorum_size${M}`]: '3x30' },
   },
   {
@@ -293,8 +298,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `rate(fsynctime_sum${ZK}[5m]) / rate(fsynctime_count${ZK}[5m]) > %fsyncMs%`,
     for: '5m',
-    summary: '{{ $labels.pod }}: syncing its log takes {{ $value }} ms',
-    description: 'Use a separate log volume with a faster StorageClass.',
+    summary: `${MEMBER}: syncing its log takes {{ $value }} ms`,
+    description: 'Put the transaction log on a faster disk of its own.',
     fires: { [`fsynctime_sum${M}`]: '0+60000x30', [`fsynctime_count${M}`]: '0+60x30' },
   },
   above(
@@ -302,7 +307,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'outstanding_requests',
     'outstandingRequests',
     '10m',
-    '{{ $labels.pod }}: {{ $value }} requests wait',
+    `${MEMBER}: {{ $value }} requests are waiting`,
     'The member gets more requests than it can answer.',
   ),
   {
@@ -310,8 +315,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `open_file_descriptor_count${ZK} / max_file_descriptor_count${ZK} > %openFilesRatio%`,
     for: '10m',
-    summary: '{{ $labels.pod }} uses most of its file descriptors',
-    description: 'Check the number of connections, or raise the limit on the nodes.',
+    summary: `${MEMBER} uses most of its file descriptors`,
+    description: 'Check the number of connections, or raise the limit of open files.',
     fires: {
       [`open_file_descriptor_count${M}`]: '90x30',
       [`max_file_descriptor_count${M}`]: '100x30',
@@ -322,7 +327,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'pending_syncs',
     'pendingSyncs',
     '5m',
-    '{{ $labels.pod }}: {{ $value }} syncs are pending',
+    `${MEMBER}: {{ $value }} syncs are pending`,
     'Followers do not answer the leader in time.',
   ),
   {
@@ -330,7 +335,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `increase(election_time_count${ZK}[30m]) > %elections%`,
     for: '0m',
-    summary: '{{ $labels.pod }} took part in {{ $value }} elections within half an hour',
+    summary: `${MEMBER} took part in {{ $value }} elections within half an hour`,
     description: 'The leader changes repeatedly: check the network and pauses of the process.',
     fires: { [`election_time_count${M}`]: '0+1x60' },
   },
@@ -339,36 +344,36 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `changes(process_start_time_seconds${ZK}[1h]) > %restarts%`,
     for: '0m',
-    summary: '{{ $labels.pod }} started {{ $value }} times within an hour',
-    description: 'kubectl logs --previous shows how it ended.',
+    summary: `${MEMBER} started {{ $value }} times within an hour`,
+    description: 'The log of the previous run shows why the member stopped.',
     fires: { [`process_start_time_seconds${M}`]: '0+10x60' },
   },
   counted(
     'ZkConnectionsRejected',
     'warning',
     'connection_rejected',
-    '{{ $labels.pod }} rejects connections',
+    `${MEMBER} rejects connections`,
     'A client address has reached maxClientCnxns, all clients together maxCnxns, or file descriptors have run out.',
   ),
   counted(
     'ZkRequestsThrottled',
     'warning',
     'request_throttle_wait_count',
-    '{{ $labels.pod }} delays requests',
+    `${MEMBER} delays requests`,
     'The request throttle has reached its limit.',
   ),
   counted(
     'ZkStaleRequestsDropped',
     'warning',
     'stale_requests_dropped',
-    '{{ $labels.pod }} drops stale requests',
+    `${MEMBER} drops stale requests`,
     'Requests waited longer than their clients.',
   ),
   counted(
     'ZkLargeRequestsRejected',
     'warning',
     'large_requests_rejected',
-    '{{ $labels.pod }} rejects large requests',
+    `${MEMBER} rejects large requests`,
     'The limit largeRequestMaxBytes is reached.',
   ),
   {
@@ -377,24 +382,23 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     // Not `increase`: a mismatch found at startup is counted before the first scrape.
     expr: `digest_mismatches_count${ZK} > 0`,
     for: '0m',
-    summary: '{{ $labels.pod }} had different data from its leader',
+    summary: `${MEMBER} had different data from its leader`,
     description:
-      'It asks the leader for a snapshot, and sets its old data aside: see ' +
-      'docs/troubleshooting/quorum-lost.md#set-aside-data. The alert ends when the member restarts.',
+      'The member sets its data aside and gets a snapshot from the leader. The alert ends when the member restarts.',
     fires: { [`digest_mismatches_count${M}`]: '1x20' },
   },
   counted(
     'ZkEnsembleAuthFailed',
     'warning',
     'ensemble_auth_fail',
-    '{{ $labels.pod }} gets connections for another ensemble',
+    `${MEMBER} gets connections for another ensemble`,
     'A client has the wrong address.',
   ),
   counted(
     'ZkHandshakesFailed',
     'warning',
     'unsuccessful_handshake',
-    '{{ $labels.pod }}: TLS handshakes fail',
+    `${MEMBER}: TLS handshakes fail`,
     'Clients have a wrong or expired certificate, or a probe checks the port without TLS.',
   ),
   {
@@ -407,7 +411,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
       `(${CERTIFICATE}_after_timestamp_seconds${ZK} - ${CERTIFICATE}_before_timestamp_seconds${ZK}) ` +
       '< 0.2',
     for: '10m',
-    summary: '{{ $labels.pod }}: its certificate expires in {{ $value | humanizeDuration }}',
+    summary: `${MEMBER}: its certificate expires in {{ $value | humanizeDuration }}`,
     description:
       'It was not renewed, or the member cannot use the new one: its log has the reason.',
     fires: {
@@ -419,7 +423,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'ZkSessionlessConnections',
     'info',
     'sessionless_connections_expired',
-    '{{ $labels.pod }}: connections without a session',
+    `${MEMBER}: connections without a session`,
     'A program such as a port check connects, but does not speak the protocol.',
   ),
   above(
@@ -427,7 +431,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'znode_count',
     'znodes',
     '5m',
-    '{{ $labels.pod }} has {{ $value }} znodes',
+    `${MEMBER} has {{ $value }} znodes`,
     'With more znodes, members take longer to start and to synchronise.',
   ),
   above(
@@ -435,7 +439,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'watch_count',
     'watches',
     '5m',
-    '{{ $labels.pod }} has {{ $value }} watches',
+    `${MEMBER} has {{ $value }} watches`,
     'A change of a path with many watches causes a burst of events.',
   ),
   above(
@@ -443,7 +447,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'approximate_data_size',
     'dataBytes',
     '5m',
-    '{{ $labels.pod }} holds {{ $value | humanize1024 }}B of data',
+    `${MEMBER} holds {{ $value | humanize1024 }}B of data`,
     'ZooKeeper keeps all of it in memory.',
   ),
   {
@@ -451,7 +455,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `jvm_memory_bytes_used${ZK} / jvm_memory_bytes_max${ZK} > %heapRatio%`,
     for: '5m',
-    summary: '{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its heap',
+    summary: `${MEMBER} uses {{ $value | humanizePercentage }} of its heap`,
     description:
       'The heap holds connections, sessions and ACL lists, but no znodes: check their numbers.',
     fires: {
@@ -464,8 +468,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'num_alive_connections',
     'connections',
     '5m',
-    '{{ $labels.pod }} has {{ $value }} connections',
-    'Add observers to relieve the voters: see docs/kubernetes/observers.md.',
+    `${MEMBER} has {{ $value }} connections`,
+    'Look for clients that leak connections, or add observers.',
   ),
   {
     name: 'ZkMemberBehind',
@@ -476,7 +480,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
       `zkcluster_last_zxid${ZK} < on (${CLUSTER}) group_left ` +
       `max by (${CLUSTER}) (zkcluster_last_zxid${ZK} offset 2m)`,
     for: '3m',
-    summary: '{{ $labels.pod }} is more than two minutes behind',
+    summary: `${MEMBER} is more than two minutes behind`,
     description: 'It serves old data. Check its disk, its network and its log.',
     fires: {
       [`zkcluster_last_zxid${M}`]: '100x20',

@@ -14,9 +14,10 @@ interface Row {
 
 /** Clusters in different namespaces may have the same name. */
 const CLUSTER = 'zk_cluster=~"$cluster",namespace=~"$namespace"'
-const CLUSTER_NAME = '{{namespace}}/{{zk_cluster}}'
-const SELECTOR = `${CLUSTER},pod=~"$pod"`
-const POD = '{{pod}}'
+const CLUSTER_NAME = '{{zk_cluster}} {{namespace}}'
+const SELECTOR = `${CLUSTER},pod=~"$pod",instance=~"$instance"`
+/** See `withMember`. */
+const POD = '{{member}}'
 
 function gauge(title: string, metric: string, unit?: string): Panel {
   return panel(title, `${metric}{${SELECTOR}}`, POD, unit)
@@ -145,9 +146,15 @@ export const ROWS: readonly Row[] = [
       gauge('File descriptors', 'open_file_descriptor_count'),
       rate('CPU', 'process_cpu_seconds_total', 'percentunit'),
       gauge('Memory', 'process_resident_memory_bytes', 'bytes'),
+      panel(
+        'Memory for znodes, used',
+        `zkcluster_tree_bytes{${SELECTOR}} / zkcluster_tree_max_bytes`,
+        POD,
+        'percentunit',
+      ),
       p99('Pauses', 'jvm_pause_time_ms'),
       panel(
-        'Volume free',
+        'Volume free (Kubernetes only)',
         'kubelet_volume_stats_available_bytes{namespace=~"$namespace",persistentvolumeclaim=~"(data|log)-$cluster-.*"} / kubelet_volume_stats_capacity_bytes',
         '{{persistentvolumeclaim}}',
         'percentunit',
@@ -155,7 +162,7 @@ export const ROWS: readonly Row[] = [
     ],
   },
   {
-    title: 'Operator',
+    title: 'Operator (Kubernetes only)',
     panels: [
       panel(
         'Conditions',
@@ -221,7 +228,16 @@ export function renderDashboard(): object {
   }
 }
 
+/** Adds the label `member`: the name of the pod, or the scrape address outside Kubernetes. */
+function withMember(expr: string): string {
+  return ['instance', 'pod'].reduce(
+    (inner, label) => `label_replace(${inner}, "member", "$1", "${label}", "(.+)")`,
+    expr,
+  )
+}
+
 function renderPanel(panel: Panel, id: number, x: number, y: number): object {
+  const expr = panel.legend === POD ? withMember(panel.expr) : panel.expr
   return {
     id,
     type: 'timeseries',
@@ -230,7 +246,7 @@ function renderPanel(panel: Panel, id: number, x: number, y: number): object {
     gridPos: { x, y, w: PANEL.width, h: PANEL.height },
     fieldConfig: { defaults: { unit: panel.unit }, overrides: [] },
     options: { legend: { displayMode: 'list', placement: 'bottom' } },
-    targets: [{ refId: 'A', expr: panel.expr, legendFormat: panel.legend }],
+    targets: [{ refId: 'A', expr, legendFormat: panel.legend }],
   }
 }
 
@@ -245,10 +261,16 @@ function variables(): readonly object[] {
     multi: true,
     current: { text: 'All', value: '$__all' },
   })
+  // With this pattern, "All" also matches targets that don't have the label.
+  const optional = (name: string, text: string): object => ({
+    ...query(name, text),
+    allValue: '.*',
+  })
   return [
     { name: 'datasource', type: 'datasource', query: 'prometheus' },
-    query('namespace', 'label_values(znode_count{zk_cluster!=""}, namespace)'),
+    optional('namespace', 'label_values(znode_count{zk_cluster!=""}, namespace)'),
     query('cluster', 'label_values(znode_count{namespace=~"$namespace"}, zk_cluster)'),
-    query('pod', `label_values(znode_count{${CLUSTER}}, pod)`),
+    optional('pod', `label_values(znode_count{${CLUSTER}}, pod)`),
+    optional('instance', `label_values(znode_count{${CLUSTER}}, instance)`),
   ]
 }

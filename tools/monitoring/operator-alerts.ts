@@ -5,12 +5,17 @@
 import type { Alert } from './alerts.ts'
 
 const OP = '{namespace="apps",cluster="zk"'
+/** Outside Kubernetes the archiver itself is scraped. */
+const ARCHIVED = '{{ or $labels.cluster $labels.instance }}'
 
 export const OPERATOR_ALERTS: readonly Alert[] = [
   {
     name: 'ZkOperatorAbsent',
     severity: 'warning',
     expr: 'absent(zkcluster_operator_leading{%operator%} == 1)',
+    // Only members of a ZkCluster have zk_role. A scrape job may omit that label, so an operator
+    // that was seen recently is expected too.
+    appliesIf: 'up{zk_role!=""} or max_over_time(zkcluster_operator_leading[1d])',
     for: '5m',
     summary: 'no operator manages ZkClusters',
     description: 'Ensembles keep serving, but are not restarted, scaled or repaired.',
@@ -62,8 +67,7 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     expr: 'zkcluster_condition{type="DataAtRisk"} == 1',
     for: '0m',
     summary: '{{ $labels.cluster }}: a voter has lost its disk, or will when it stops',
-    description:
-      'The operator repairs one lost disk. See docs/troubleshooting/lost-disk.md#one-lost-disk.',
+    description: 'The operator repairs one lost disk by itself. Keep the other voters running.',
     fires: { [`zkcluster_condition${OP},type="DataAtRisk"}`]: '1x20' },
   },
   {
@@ -71,9 +75,8 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     severity: 'critical',
     expr: 'zkcluster_backup_healthy == 0',
     for: '10m',
-    summary: '{{ $labels.cluster }} is not being backed up, or its backup is damaged',
-    description:
-      'The condition BackupHealthy has the reason. See docs/kubernetes/backup-restore.md.',
+    summary: `${ARCHIVED} is not being backed up, or its backup is damaged`,
+    description: 'The reason is in the log of the archiver, and in the condition BackupHealthy.',
     fires: { [`zkcluster_backup_healthy${OP}}`]: '0x30' },
   },
   {
@@ -81,8 +84,8 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: 'time() - zkcluster_backup_last_gap_timestamp_seconds < 3600',
     for: '0m',
-    summary: 'the backup of {{ $labels.cluster }} has a gap, which a new full copy has closed',
-    description: 'status.backup has its times. No moment between them can be restored.',
+    summary: `the backup of ${ARCHIVED} has a gap, which a new full copy has closed`,
+    description: 'No point in time inside the gap can be restored. Run zk backups to see it.',
     fires: { [`zkcluster_backup_last_gap_timestamp_seconds${OP}}`]: '0x30' },
   },
   {
@@ -90,7 +93,7 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: 'time() - zkcluster_backup_last_verification_timestamp_seconds > 2 * 86400',
     for: '10m',
-    summary: 'the backup of {{ $labels.cluster }} has not been verified for two days',
+    summary: `the backup of ${ARCHIVED} has not been verified for two days`,
     description: "The archiver's log has the reason. A verification needs the memory of a member.",
     fires: { [`zkcluster_backup_last_verification_timestamp_seconds${OP}}`]: '-200000x30' },
   },

@@ -7,17 +7,19 @@ rules:
     labels:
       severity: critical
     annotations:
-      summary: "{{ $labels.pod }} cannot be scraped"
-      description: kubectl describe pod and kubectl get zk show the reason.
+      summary: "{{ or $labels.pod $labels.instance }} cannot be scraped"
+      description: Check whether the process or pod is running, and read its log.
+      runbook_url: "%runbookUrl%#zkmemberdown"
   - alert: ZkNoLeader
     expr: count by (namespace, zk_cluster) (up{%own%}) unless count by (namespace, zk_cluster)
-      (leader_uptime{%own%})
+      (leader_uptime{%own%} or zkcluster_has_leader{%own%} == 1)
     for: 1m
     labels:
       severity: critical
     annotations:
       summary: "{{ $labels.zk_cluster }} has no leader"
-      description: No writes are possible. Read docs/troubleshooting/quorum-lost.md before you change anything.
+      description: Clients cannot write. Run zk status to find the cause, and do not delete any data.
+      runbook_url: "%runbookUrl%#zknoleader"
   - alert: ZkTwoLeaders
     expr: count by (namespace, zk_cluster) (leader_uptime{%own%}) > 1
     for: 1m
@@ -26,6 +28,7 @@ rules:
     annotations:
       summary: "{{ $value }} members of {{ $labels.zk_cluster }} claim to be the leader"
       description: A former leader is cut off, or two ensembles have the same name.
+      runbook_url: "%runbookUrl%#zktwoleaders"
   - alert: ZkSplit
     expr: max by (namespace, zk_cluster) (zkcluster_split{%own%}) == 1
     for: 0m
@@ -33,33 +36,37 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.zk_cluster }} is split into two ensembles, and both accept writes"
-      description: "The writes of one side will be lost. Decide now: docs/troubleshooting/split-brain.md."
+      description: The writes of one side will be lost. Choose which side to keep as soon as possible.
+      runbook_url: "%runbookUrl%#zksplit"
   - alert: ZkWrongDisk
     expr: zkcluster_refused{%own%} == 1
     for: 1m
     labels:
       severity: critical
     annotations:
-      summary: "{{ $labels.pod }} stays out: its disk and those of the others hold different data"
-      description: The status shows the disks. Read docs/troubleshooting/quorum-lost.md before you delete
-        anything.
+      summary: "{{ or $labels.pod $labels.instance }} cannot join, because its data differs from that of
+        the other members"
+      description: Compare the disks with zk recover before you delete anything.
+      runbook_url: "%runbookUrl%#zkwrongdisk"
   - alert: ZkDataSetAside
     expr: zkcluster_set_aside_folders{%own%} > 0
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} keeps data that the ensemble does not serve"
-      description: "Save what you need, then remove the folder: see
-        docs/troubleshooting/quorum-lost.md#set-aside-data."
+      summary: "{{ or $labels.pod $labels.instance }} keeps data that the ensemble does not serve"
+      description: Save the znodes that you still need, then remove the set-aside folder.
+      runbook_url: "%runbookUrl%#zkdatasetaside"
   - alert: ZkDiskHangs
     expr: zkcluster_log_write_stalled_seconds{%own%} > %hangSeconds%
     for: 0m
     labels:
       severity: critical
     annotations:
-      summary: "{{ $labels.pod }}: a write of its log has hung for {{ $value | humanizeDuration }}"
-      description: The member acknowledges nothing. Check its volume and its node.
+      summary: "{{ or $labels.pod $labels.instance }}: a write of its log has hung for {{ $value |
+        humanizeDuration }}"
+      description: The member cannot acknowledge writes. Check its disk and its host.
+      runbook_url: "%runbookUrl%#zkdiskhangs"
   - alert: ZkMemoryFull
     expr: zkcluster_tree_bytes{%own%} >= zkcluster_tree_max_bytes{%own%} or
       zkcluster_watches_bytes{%own%} >= zkcluster_watches_max_bytes{%own%}
@@ -67,8 +74,9 @@ rules:
     labels:
       severity: critical
     annotations:
-      summary: "{{ $labels.pod }} has no memory for more znodes or watches"
-      description: "Clients get errors. zk du and zk top show the cause: see docs/troubleshooting/memory.md."
+      summary: "{{ or $labels.pod $labels.instance }} has no memory for more znodes or watches"
+      description: Clients get errors. Run zk du and zk top to see what uses the memory.
+      runbook_url: "%runbookUrl%#zkmemoryfull"
   - alert: ZkMemoryFillsUp
     expr: zkcluster_tree_bytes{%own%} / zkcluster_tree_max_bytes{%own%} > %memoryRatio% or
       zkcluster_watches_bytes{%own%} / zkcluster_watches_max_bytes{%own%} > %memoryRatio%
@@ -76,9 +84,10 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its memory for znodes or
-        watches"
-      description: "At the limit clients get errors: see docs/troubleshooting/memory.md."
+      summary: "{{ or $labels.pod $labels.instance }} uses {{ $value | humanizePercentage }} of its memory
+        for znodes or watches"
+      description: At the limit, clients get errors. Delete data or raise the memory limit.
+      runbook_url: "%runbookUrl%#zkmemoryfillsup"
   - alert: ZkNoMargin
     expr: synced_followers{%own%} - floor(quorum_size{%own%} / 2) < 1 and quorum_size{%own%} > 2
     for: 10m
@@ -86,7 +95,8 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.zk_cluster }}: the loss of one more voter stops the ensemble"
-      description: A voter is missing. kubectl get zk -o yaml lists all members.
+      description: A voter is missing. Find it with zk status, and postpone any maintenance.
+      runbook_url: "%runbookUrl%#zknomargin"
   - alert: ZkVoterNotSynced
     expr: synced_followers{%own%} < quorum_size{%own%} - 1
     for: 5m
@@ -95,129 +105,145 @@ rules:
     annotations:
       summary: "{{ $labels.zk_cluster }}: only {{ $value }} followers are synced"
       description: A voter is down or too slow.
+      runbook_url: "%runbookUrl%#zkvoternotsynced"
   - alert: ZkReadsSlow
     expr: readlatency{%own%,quantile="0.99"} > %readLatencyMs%
     for: 15m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }}: reads take {{ $value }} ms"
+      summary: "{{ or $labels.pod $labels.instance }}: reads take {{ $value }} ms"
       description: Check the disk (fsynctime), pauses of the process and the load.
+      runbook_url: "%runbookUrl%#zkreadsslow"
   - alert: ZkWritesSlow
     expr: updatelatency{%own%,quantile="0.99"} > %updateLatencyMs%
     for: 15m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }}: writes take {{ $value }} ms"
+      summary: "{{ or $labels.pod $labels.instance }}: writes take {{ $value }} ms"
       description: Check the disk (fsynctime), pauses of the process and the load.
+      runbook_url: "%runbookUrl%#zkwritesslow"
   - alert: ZkDiskSlow
     expr: rate(fsynctime_sum{%own%}[5m]) / rate(fsynctime_count{%own%}[5m]) > %fsyncMs%
     for: 5m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }}: syncing its log takes {{ $value }} ms"
-      description: Use a separate log volume with a faster StorageClass.
+      summary: "{{ or $labels.pod $labels.instance }}: syncing its log takes {{ $value }} ms"
+      description: Put the transaction log on a faster disk of its own.
+      runbook_url: "%runbookUrl%#zkdiskslow"
   - alert: ZkOutstandingRequests
     expr: outstanding_requests{%own%} > %outstandingRequests%
     for: 10m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }}: {{ $value }} requests wait"
+      summary: "{{ or $labels.pod $labels.instance }}: {{ $value }} requests are waiting"
       description: The member gets more requests than it can answer.
+      runbook_url: "%runbookUrl%#zkoutstandingrequests"
   - alert: ZkFileDescriptors
     expr: open_file_descriptor_count{%own%} / max_file_descriptor_count{%own%} > %openFilesRatio%
     for: 10m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} uses most of its file descriptors"
-      description: Check the number of connections, or raise the limit on the nodes.
+      summary: "{{ or $labels.pod $labels.instance }} uses most of its file descriptors"
+      description: Check the number of connections, or raise the limit of open files.
+      runbook_url: "%runbookUrl%#zkfiledescriptors"
   - alert: ZkPendingSyncs
     expr: pending_syncs{%own%} > %pendingSyncs%
     for: 5m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }}: {{ $value }} syncs are pending"
+      summary: "{{ or $labels.pod $labels.instance }}: {{ $value }} syncs are pending"
       description: Followers do not answer the leader in time.
+      runbook_url: "%runbookUrl%#zkpendingsyncs"
   - alert: ZkElections
     expr: increase(election_time_count{%own%}[30m]) > %elections%
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} took part in {{ $value }} elections within half an hour"
+      summary: "{{ or $labels.pod $labels.instance }} took part in {{ $value }} elections within half an
+        hour"
       description: "The leader changes repeatedly: check the network and pauses of the process."
+      runbook_url: "%runbookUrl%#zkelections"
   - alert: ZkRestarts
     expr: changes(process_start_time_seconds{%own%}[1h]) > %restarts%
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} started {{ $value }} times within an hour"
-      description: kubectl logs --previous shows how it ended.
+      summary: "{{ or $labels.pod $labels.instance }} started {{ $value }} times within an hour"
+      description: The log of the previous run shows why the member stopped.
+      runbook_url: "%runbookUrl%#zkrestarts"
   - alert: ZkConnectionsRejected
     expr: increase(connection_rejected{%own%}[5m]) > 0
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} rejects connections"
+      summary: "{{ or $labels.pod $labels.instance }} rejects connections"
       description: A client address has reached maxClientCnxns, all clients together maxCnxns, or file
         descriptors have run out.
+      runbook_url: "%runbookUrl%#zkconnectionsrejected"
   - alert: ZkRequestsThrottled
     expr: increase(request_throttle_wait_count{%own%}[5m]) > 0
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} delays requests"
+      summary: "{{ or $labels.pod $labels.instance }} delays requests"
       description: The request throttle has reached its limit.
+      runbook_url: "%runbookUrl%#zkrequeststhrottled"
   - alert: ZkStaleRequestsDropped
     expr: increase(stale_requests_dropped{%own%}[5m]) > 0
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} drops stale requests"
+      summary: "{{ or $labels.pod $labels.instance }} drops stale requests"
       description: Requests waited longer than their clients.
+      runbook_url: "%runbookUrl%#zkstalerequestsdropped"
   - alert: ZkLargeRequestsRejected
     expr: increase(large_requests_rejected{%own%}[5m]) > 0
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} rejects large requests"
+      summary: "{{ or $labels.pod $labels.instance }} rejects large requests"
       description: The limit largeRequestMaxBytes is reached.
+      runbook_url: "%runbookUrl%#zklargerequestsrejected"
   - alert: ZkDigestMismatch
     expr: digest_mismatches_count{%own%} > 0
     for: 0m
     labels:
       severity: critical
     annotations:
-      summary: "{{ $labels.pod }} had different data from its leader"
-      description: "It asks the leader for a snapshot, and sets its old data aside: see
-        docs/troubleshooting/quorum-lost.md#set-aside-data. The alert ends when the member
-        restarts."
+      summary: "{{ or $labels.pod $labels.instance }} had different data from its leader"
+      description: The member sets its data aside and gets a snapshot from the leader. The alert ends when
+        the member restarts.
+      runbook_url: "%runbookUrl%#zkdigestmismatch"
   - alert: ZkEnsembleAuthFailed
     expr: increase(ensemble_auth_fail{%own%}[5m]) > 0
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} gets connections for another ensemble"
+      summary: "{{ or $labels.pod $labels.instance }} gets connections for another ensemble"
       description: A client has the wrong address.
+      runbook_url: "%runbookUrl%#zkensembleauthfailed"
   - alert: ZkHandshakesFailed
     expr: increase(unsuccessful_handshake{%own%}[5m]) > 0
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }}: TLS handshakes fail"
+      summary: "{{ or $labels.pod $labels.instance }}: TLS handshakes fail"
       description: Clients have a wrong or expired certificate, or a probe checks the port without TLS.
+      runbook_url: "%runbookUrl%#zkhandshakesfailed"
   - alert: ZkCertificateEnds
     expr: zkcluster_certificate_not_after_timestamp_seconds{%own%} - time() < %certificateDays% * 86400
       and (zkcluster_certificate_not_after_timestamp_seconds{%own%} - time()) /
@@ -227,56 +253,64 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }}: its certificate expires in {{ $value | humanizeDuration }}"
+      summary: "{{ or $labels.pod $labels.instance }}: its certificate expires in {{ $value |
+        humanizeDuration }}"
       description: "It was not renewed, or the member cannot use the new one: its log has the reason."
+      runbook_url: "%runbookUrl%#zkcertificateends"
   - alert: ZkSessionlessConnections
     expr: increase(sessionless_connections_expired{%own%}[5m]) > 0
     for: 0m
     labels:
       severity: info
     annotations:
-      summary: "{{ $labels.pod }}: connections without a session"
+      summary: "{{ or $labels.pod $labels.instance }}: connections without a session"
       description: A program such as a port check connects, but does not speak the protocol.
+      runbook_url: "%runbookUrl%#zksessionlessconnections"
   - alert: ZkManyZnodes
     expr: znode_count{%own%} > %znodes%
     for: 5m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} has {{ $value }} znodes"
+      summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} znodes"
       description: With more znodes, members take longer to start and to synchronise.
+      runbook_url: "%runbookUrl%#zkmanyznodes"
   - alert: ZkManyWatches
     expr: watch_count{%own%} > %watches%
     for: 5m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} has {{ $value }} watches"
+      summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} watches"
       description: A change of a path with many watches causes a burst of events.
+      runbook_url: "%runbookUrl%#zkmanywatches"
   - alert: ZkMuchData
     expr: approximate_data_size{%own%} > %dataBytes%
     for: 5m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} holds {{ $value | humanize1024 }}B of data"
+      summary: "{{ or $labels.pod $labels.instance }} holds {{ $value | humanize1024 }}B of data"
       description: ZooKeeper keeps all of it in memory.
+      runbook_url: "%runbookUrl%#zkmuchdata"
   - alert: ZkHeapFull
     expr: jvm_memory_bytes_used{%own%} / jvm_memory_bytes_max{%own%} > %heapRatio%
     for: 5m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its heap"
+      summary: "{{ or $labels.pod $labels.instance }} uses {{ $value | humanizePercentage }} of its heap"
       description: "The heap holds connections, sessions and ACL lists, but no znodes: check their numbers."
+      runbook_url: "%runbookUrl%#zkheapfull"
   - alert: ZkManyConnections
     expr: num_alive_connections{%own%} > %connections%
     for: 5m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} has {{ $value }} connections"
-      description: "Add observers to relieve the voters: see docs/kubernetes/observers.md."
+      summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} connections"
+      description: Look for clients that leak connections, or add observers.
+      runbook_url: "%runbookUrl%#zkmanyconnections"
   - alert: ZkMemberBehind
     expr: zkcluster_last_zxid{%own%} < on (namespace, zk_cluster) group_left max by (namespace,
       zk_cluster) (zkcluster_last_zxid{%own%} offset 2m)
@@ -284,8 +318,9 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} is more than two minutes behind"
+      summary: "{{ or $labels.pod $labels.instance }} is more than two minutes behind"
       description: It serves old data. Check its disk, its network and its log.
+      runbook_url: "%runbookUrl%#zkmemberbehind"
   - alert: ZkConfigurationsDiffer
     expr: max by (namespace, zk_cluster) (zkcluster_config_version{%own%}) != min by (namespace,
       zk_cluster) (zkcluster_config_version{%own%})
@@ -295,6 +330,7 @@ rules:
     annotations:
       summary: members of {{ $labels.zk_cluster }} have different configurations
       description: "A member has missed a reconfiguration: the command conf shows each member's version."
+      runbook_url: "%runbookUrl%#zkconfigurationsdiffer"
   - alert: ZkSnapshotOld
     expr: time() - zkcluster_snapshot_timestamp_seconds{%own%} > %snapshotHours% * 3600 and
       zkcluster_transactions_since_snapshot{%own%} > %snapshotTransactions%
@@ -302,25 +338,29 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} has not written a snapshot for {{ $value | humanizeDuration }}"
+      summary: "{{ or $labels.pod $labels.instance }} has not written a snapshot for {{ $value |
+        humanizeDuration }}"
       description: Its next start must replay all later transactions. Its log has the reason, such as a
         full disk.
+      runbook_url: "%runbookUrl%#zksnapshotold"
   - alert: ZkSnapshotsFail
     expr: increase(snapshot_error_count{%own%}[5m]) > 0
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }} cannot write snapshots"
+      summary: "{{ or $labels.pod $labels.instance }} cannot write snapshots"
       description: Its log has the reason, such as a full disk.
+      runbook_url: "%runbookUrl%#zksnapshotsfail"
   - alert: ZkSnapshotsSlow
     expr: increase(snapshottime_sum{%own%}[1h]) / increase(snapshottime_count{%own%}[1h]) > %snapshotMs%
     for: 5m
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pod }}: a snapshot takes {{ $value }} ms"
+      summary: "{{ or $labels.pod $labels.instance }}: a snapshot takes {{ $value }} ms"
       description: The member continues to serve, but learners that need a snapshot wait as long.
+      runbook_url: "%runbookUrl%#zksnapshotsslow"
   - alert: ZkVolumeFull
     expr: kubelet_volume_stats_available_bytes / kubelet_volume_stats_capacity_bytes < %volumeFreeRatio%
       and on (namespace, persistentvolumeclaim) (label_replace(up{%own%}, "persistentvolumeclaim",
@@ -330,8 +370,9 @@ rules:
     labels:
       severity: critical
     annotations:
-      summary: claim {{ $labels.persistentvolumeclaim }} is almost full
-      description: Raise spec.storage.data.size (or log.size). Claims grow without restarts.
+      summary: PVC {{ $labels.persistentvolumeclaim }} is almost full
+      description: Raise spec.storage.data.size or spec.storage.log.size.
+      runbook_url: "%runbookUrl%#zkvolumefull"
   - alert: ZkVolumeFillsUp
     expr: predict_linear(kubelet_volume_stats_available_bytes[6h], 86400) < 0 and on (namespace,
       persistentvolumeclaim) (label_replace(up{%own%}, "persistentvolumeclaim", "data-$1", "pod",
@@ -340,5 +381,6 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: claim {{ $labels.persistentvolumeclaim }} is full within a day
+      summary: PVC {{ $labels.persistentvolumeclaim }} will be full within a day
       description: Raise its size, or keep fewer snapshots (autopurge).
+      runbook_url: "%runbookUrl%#zkvolumefillsup"

@@ -53,7 +53,7 @@ spec:
 {{- with .Values.metrics.prometheusRule }}
 {{- if .enabled }}
 {{- $own := printf "namespace=\"%s\",zk_cluster=\"%s\"" $.Release.Namespace (include "zk-cluster.name" $) }}
-{{- $rules := $.Files.Get "files/rules.yaml" | replace "%own%" $own }}
+{{- $rules := $.Files.Get "files/rules.yaml" | replace "%own%" $own | replace "%runbookUrl%" (default "docs/troubleshooting/alerts.md" .runbookUrl) }}
 {{- range $name, $value := .thresholds }}
 {{- $text := ternary (printf "%.0f" (float64 $value)) (toString $value) (eq (float64 $value) (floor $value)) }}
 {{- $rules = $rules | replace (printf "%%%s%%" $name) $text }}

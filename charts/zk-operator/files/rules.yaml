@@ -9,6 +9,7 @@ rules:
     annotations:
       summary: no operator manages ZkClusters
       description: Ensembles keep serving, but are not restarted, scaled or repaired.
+      runbook_url: "%runbookUrl%#zkoperatorabsent"
   - alert: ZkNotReconciled
     expr: time() - zkcluster_operator_last_reconcile_timestamp_seconds > 600
     for: 5m
@@ -17,6 +18,7 @@ rules:
     annotations:
       summary: "{{ $labels.cluster }} has not been checked by the operator for ten minutes"
       description: The operator's log has the reason.
+      runbook_url: "%runbookUrl%#zknotreconciled"
   - alert: ZkClusterNotReady
     expr: zkcluster_condition{type="Ready"} == 0
     for: "%notReadyMinutes%m"
@@ -25,6 +27,7 @@ rules:
     annotations:
       summary: "{{ $labels.cluster }} does not match its spec"
       description: kubectl get zk shows the current step.
+      runbook_url: "%runbookUrl%#zkclusternotready"
   - alert: ZkClusterDegraded
     expr: zkcluster_condition{type="Degraded"} == 1
     for: 1m
@@ -33,6 +36,7 @@ rules:
     annotations:
       summary: "{{ $labels.cluster }} needs attention"
       description: The condition Degraded names the pod and the reason.
+      runbook_url: "%runbookUrl%#zkclusterdegraded"
   - alert: ZkQuorumUnavailable
     expr: zkcluster_condition{type="QuorumAvailable"} == 0 unless ignoring (type)
       zkcluster_condition{type="Stopped"} == 1
@@ -42,6 +46,7 @@ rules:
     annotations:
       summary: "{{ $labels.cluster }} has no leader, according to the operator"
       description: The condition QuorumAvailable names the missing members.
+      runbook_url: "%runbookUrl%#zkquorumunavailable"
   - alert: ZkDataAtRisk
     expr: zkcluster_condition{type="DataAtRisk"} == 1
     for: 0m
@@ -49,31 +54,36 @@ rules:
       severity: critical
     annotations:
       summary: "{{ $labels.cluster }}: a voter has lost its disk, or will when it stops"
-      description: The operator repairs one lost disk. See docs/troubleshooting/lost-disk.md#one-lost-disk.
+      description: The operator repairs one lost disk by itself. Keep the other voters running.
+      runbook_url: "%runbookUrl%#zkdataatrisk"
   - alert: ZkBackupFails
     expr: zkcluster_backup_healthy == 0
     for: 10m
     labels:
       severity: critical
     annotations:
-      summary: "{{ $labels.cluster }} is not being backed up, or its backup is damaged"
-      description: The condition BackupHealthy has the reason. See docs/kubernetes/backup-restore.md.
+      summary: "{{ or $labels.cluster $labels.instance }} is not being backed up, or its backup is damaged"
+      description: The reason is in the log of the archiver, and in the condition BackupHealthy.
+      runbook_url: "%runbookUrl%#zkbackupfails"
   - alert: ZkBackupGap
     expr: time() - zkcluster_backup_last_gap_timestamp_seconds < 3600
     for: 0m
     labels:
       severity: warning
     annotations:
-      summary: the backup of {{ $labels.cluster }} has a gap, which a new full copy has closed
-      description: status.backup has its times. No moment between them can be restored.
+      summary: the backup of {{ or $labels.cluster $labels.instance }} has a gap, which a new full copy
+        has closed
+      description: No point in time inside the gap can be restored. Run zk backups to see it.
+      runbook_url: "%runbookUrl%#zkbackupgap"
   - alert: ZkBackupNotVerified
     expr: time() - zkcluster_backup_last_verification_timestamp_seconds > 2 * 86400
     for: 10m
     labels:
       severity: warning
     annotations:
-      summary: the backup of {{ $labels.cluster }} has not been verified for two days
+      summary: the backup of {{ or $labels.cluster $labels.instance }} has not been verified for two days
       description: The archiver's log has the reason. A verification needs the memory of a member.
+      runbook_url: "%runbookUrl%#zkbackupnotverified"
   - alert: ZkObserversMissing
     expr: zkcluster_observers_ready < zkcluster_observers_minimum
     for: 10m
@@ -82,6 +92,7 @@ rules:
     annotations:
       summary: "{{ $labels.pool }} of {{ $labels.cluster }} has only {{ $value }} observers"
       description: kubectl get zkobservers and the pool's pods show the reason.
+      runbook_url: "%runbookUrl%#zkobserversmissing"
   - alert: ZkReconcileErrors
     expr: increase(zkcluster_operator_reconciles_total{result="failed"}[15m]) > 5
     for: 15m
@@ -90,3 +101,4 @@ rules:
     annotations:
       summary: the operator fails repeatedly
       description: Its log has the reason, such as missing permissions or API server errors.
+      runbook_url: "%runbookUrl%#zkreconcileerrors"

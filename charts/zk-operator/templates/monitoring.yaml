@@ -60,8 +60,9 @@ spec:
   # A release for other namespaces must not hide that this one has failed.
   {{- $operator := printf "namespace=\"%s\",pod=~\"%s\"" .Release.Namespace (include "zk-operator.pods" .) }}
   {{- $minutes := toString .Values.metrics.prometheusRule.notReadyMinutes }}
+  {{- $runbook := default "docs/troubleshooting/alerts.md" .Values.metrics.prometheusRule.runbookUrl }}
   groups:
-    - {{- .Files.Get "files/rules.yaml" | replace "%operator%" $operator | replace "%notReadyMinutes%" $minutes | nindent 6 }}
+    - {{- .Files.Get "files/rules.yaml" | replace "%operator%" $operator | replace "%notReadyMinutes%" $minutes | replace "%runbookUrl%" $runbook | nindent 6 }}
 ---
 {{- end }}
 {{- if .Values.metrics.dashboard.enabled }}

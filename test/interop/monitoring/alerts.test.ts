@@ -1,6 +1,13 @@
 /** Prometheus itself checks the alerts: their syntax, and each alert against test series. */
-import { equal, match } from 'node:assert/strict'
+import { equal, match, ok } from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
 import { test } from 'node:test'
+import { freePorts } from '../../../tools/free-ports.ts'
+import { APACHE, OUR_OBSERVER, OURS, withEnsemble } from '../ensemble/ensemble.ts'
+import { http } from '../harness/http.ts'
+import { poll } from '../harness/wait.ts'
 import { capture, run } from '../peers/command.ts'
 
 const FOLDER = 'manifests/monitoring'
@@ -24,4 +31,127 @@ test('every alert is valid, fires on its test series, and not on a healthy ensem
   const tests = await capture(program, ['test', 'rules', `${FOLDER}/rules-test.yaml`])
   equal(tests.code, 0, tests.stdout + tests.stderr)
   match(tests.stdout, /SUCCESS/)
+})
+
+const PROVIDER = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider'
+
+/** Runs one of promtool's test groups against the rule file. */
+async function passes(group: object): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'zkcluster-alerts-'))
+  try {
+    const file = join(folder, 'test.json')
+    const tests = [{ interval: '1m', ...group }]
+    writeFileSync(file, JSON.stringify({ rule_files: [resolve(FOLDER, 'rules.yaml')], tests }))
+    const { code, stdout, stderr } = await capture(await promtool(), ['test', 'rules', file])
+    equal(code, 0, stdout + stderr)
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}
+
+/** A member's present samples, repeated for 20 minutes, with the labels of a static scrape job. */
+async function seriesOf(port: number) {
+  const { text } = await http(port, '/metrics')
+  return [...`up 1\n${text}`.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)].map(
+    ([, name = '', labels = '', value]) => ({
+      series: `${name}{zk_cluster="zk",instance="zk:${port}",${labels}}`,
+      // Latencies depend on how busy this machine is.
+      values: `${name.endsWith('latency') || !Number.isFinite(Number(value)) ? 0 : Number(value)}x20`,
+    }),
+  )
+}
+
+function expectAlerts(...names: string[]) {
+  const exp_samples = names.map(name => ({ labels: `{alertname="${name}"}`, value: 1 }))
+  return { expr: 'group by (alertname) (ALERTS)', eval_time: '20m', exp_samples }
+}
+
+function withMetrics(port: number) {
+  return { cfg: { 'metricsProvider.className': PROVIDER, 'metricsProvider.httpPort': port } }
+}
+
+test("an observer of Apache's leader raises no alert until that leader stops", async () => {
+  const [port = 0] = await freePorts(1)
+  const plans = [APACHE, APACHE, { ...OUR_OBSERVER, ...withMetrics(port) }]
+  await withEnsemble(plans, {}, async ensemble => {
+    await passes({ input_series: await seriesOf(port), promql_expr_test: [expectAlerts()] })
+    await (await ensemble.leader()).server.kill()
+    await poll('the observer stops serving', async () =>
+      (await ensemble.member(3).srvr()) === undefined ? true : undefined,
+    )
+    await passes({
+      input_series: await seriesOf(port),
+      promql_expr_test: [expectAlerts('ZkNoLeader')],
+    })
+  })
+})
+
+test('outside Kubernetes, no alert fires, and the panels have data with a legend', async () => {
+  const { panels, templating } = JSON.parse(
+    readFileSync(`${FOLDER}/grafana-dashboard.json`, 'utf8'),
+  ) as {
+    panels: { targets?: { expr: string; legendFormat: string }[] }[]
+    templating: { list: { name: string; allValue?: string }[] }
+  }
+  const all = (_: string, name: string) =>
+    templating.list.find(each => each.name === name)?.allValue ?? 'zk'
+  const queries = panels
+    .flatMap(({ targets = [] }) => targets)
+    .filter(({ expr }) => !/kubelet_|zkcluster_(operator|condition|certificate)/.test(expr))
+    .map(({ expr, legendFormat }) => {
+      const filled = expr.replaceAll('$__rate_interval', '5m').replaceAll(/\$([a-z]+)/g, all)
+      const [label] = /\w+/.exec(legendFormat) ?? []
+      return {
+        expr: `group by (named) (label_replace(${filled}, "named", "yes", "${label}", "zk.*"))`,
+        eval_time: '20m',
+        exp_samples: [{ labels: '{named="yes"}', value: 1 }],
+      }
+    })
+  ok(queries.length > 50, 'the check found nothing to check')
+  const ports = await freePorts(3)
+  await withEnsemble(
+    ports.map(port => ({ ...OURS, ...withMetrics(port) })),
+    {},
+    async ensemble => {
+      const client = await ensemble.member(1).connect()
+      await client.create('/node')
+      await client.close()
+      const input_series = await poll(
+        'all members are in sync, and one has a snapshot',
+        async () => {
+          const found = (await Promise.all(ports.map(seriesOf))).flat()
+          const valuesOf = (name: string) =>
+            new Set(
+              found.filter(({ series }) => series.startsWith(`${name}{`)).map(each => each.values),
+            )
+          const isSynced =
+            valuesOf('zkcluster_last_zxid').size === 1 && valuesOf('synced_followers').has('2x20')
+          return isSynced && valuesOf('zkcluster_snapshot_timestamp_seconds').size > 0
+            ? found
+            : undefined
+        },
+      )
+      await passes({ input_series, promql_expr_test: [expectAlerts(), ...queries] })
+    },
+  )
+})
+
+test('an alert names the pod, or else the instance, and links to the runbook', async () => {
+  const targets = [{ instance: '10.0.0.1:7000', pod: 'zk-0' }, { instance: 'zk1:7000' }]
+  const input_series = targets.map(({ instance, pod }) => ({
+    series: `up{zk_cluster="zk",instance="${instance}"${pod ? `,pod="${pod}"` : ''}}`,
+    values: '0x10',
+  }))
+  const exp_alerts = targets.map(labels => ({
+    exp_labels: { ...labels, zk_cluster: 'zk', severity: 'critical' },
+    exp_annotations: {
+      summary: `${labels.pod ?? labels.instance} cannot be scraped`,
+      description: 'Check whether the process or pod is running, and read its log.',
+      runbook_url: 'docs/troubleshooting/alerts.md#zkmemberdown',
+    },
+  }))
+  await passes({
+    input_series,
+    alert_rule_test: [{ eval_time: '5m', alertname: 'ZkMemberDown', exp_alerts }],
+  })
 })
