@@ -33,7 +33,8 @@ export interface Timers {
   soon(callback: () => void): void
   /**
    * As `soon`, but a callback that is requested within a callback runs after further I/O events.
-   * Where it is absent, `after(0)` does that without a pause.
+   * Where it is absent, `after(0)` does that without a pause. On a busy member, the callback also
+   * waits for the requests that clients have sent until now.
    */
   nextRound?(callback: () => void): void
 }

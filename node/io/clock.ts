@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { Alarm, Clock, Random, Timers } from '../../lib/base/ports.ts'
+import { ClientWork } from './net/client-work.ts'
 
 export const systemClock: Clock = {
   wallMs: () => Date.now(),
@@ -22,8 +23,14 @@ export const systemTimers: Timers = {
     return cancelling(setInterval(callback, Math.min(ms, LONGEST_MS)), clearInterval)
   },
   soon,
-  nextRound: callback => void setImmediate(callback),
+  nextRound: callback => void setImmediate(() => CLIENT_WORK.run(callback)),
 }
+
+/** One for the process, because all ports share the event loop. */
+export const CLIENT_WORK: ClientWork = new ClientWork(systemClock, {
+  soon,
+  afterNextPoll: callback => void setImmediate(callback),
+})
 
 const forRoundEnd: (() => void)[] = []
 

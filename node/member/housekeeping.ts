@@ -129,7 +129,9 @@ export class Housekeeping {
       // `soon` runs after the sockets were read: after a pause of the process, clients may have
       // sent data already.
       timers.every(tickTimeMs, () => {
-        timers.soon(() => closeIdle(this.#pipeline))
+        const close = (): void => closeIdle(this.#pipeline)
+        if (timers.nextRound === undefined) timers.soon(close)
+        else timers.nextRound(close)
       }),
       timers.every(CHECK_MS, () => void this.#checkDisk()),
       timers.every(CHECK_MS, () => this.#checkStall()),

@@ -129,9 +129,9 @@ export class IdleCloser {
   #isIdleSince(connection: Connection, sinceMs: number): boolean {
     if (!this.#hasNothingPending(connection)) return false
     if (!this.#isReading) return true
-    const { heardAtMs, stats, unreadBytes } = connection
-    // Wait for the rest of a request that has begun to arrive.
-    if (unreadBytes > 0) return false
+    const { heardAtMs, stats, transport, unreadBytes } = connection
+    // Wait for the rest of a request that has begun to arrive, and for one that awaits its turn.
+    if (unreadBytes + (transport.unreadBytes?.() ?? 0) > 0) return false
     return Math.max(heardAtMs, stats.lastResponseAtMs) <= sinceMs
   }
 

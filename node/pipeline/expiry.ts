@@ -50,7 +50,8 @@ export class RoleTasks {
     const check = (): void => {
       const isLate = clock.monotonicMs() - dueMs > tickTimeMs / 2
       if (isLate && role === 'leader') expireAfter(tickTimeMs)
-      else this.#timers.soon(expire)
+      else if (this.#timers.nextRound === undefined) this.#timers.soon(expire)
+      else this.#timers.nextRound(expire)
     }
     if (role === 'leader' || role === 'standalone') {
       this.#closer = new SessionCloser(this.#pipeline, this.#timers)

@@ -192,3 +192,33 @@ test('the buffers of what clients have sent do not pile up', async t => {
   await once(socket.end().resume(), 'close')
   assert.ok(most > 0 && most < 16 << 20, `${most} bytes of buffers`)
 })
+
+test('a busy member accepts waiting connections without serving all clients for each', async t => {
+  const [readers, newcomers] = [30, 100]
+  const transports: Transport[] = []
+  const accept = (transport: Transport) => {
+    transports.push(transport)
+    return { transport, close: () => {}, hangUp: () => transport.destroy() }
+  }
+  const member = Object.assign(makeMember(), { accept })
+  // Only requests take time, so the result does not depend on the machine.
+  let requests = 0
+  const startMs = systemClock.monotonicMs()
+  t.mock.method(systemClock, 'monotonicMs', () => startMs + requests)
+  member.pipeline.receive = ({ transport }, chunk) => {
+    requests++
+    transport.send(chunk, chunk.length)
+  }
+  const listener = await ClientListener.listen(member, OPTIONS)
+  t.after(() => listener.stopAccepting())
+  const open = async (count: number) => {
+    const total = transports.length + count
+    const sockets = Array.from({ length: count }, () => connect(listener.port, '127.0.0.1'))
+    t.after(() => sockets.forEach(socket => socket.destroy()))
+    while (transports.length < total) await new Promise(resolve => setImmediate(resolve))
+    return sockets
+  }
+  for (const socket of await open(readers)) socket.on('data', () => socket.write('x')).write('x')
+  await open(newcomers)
+  assert.ok(requests >= readers && requests < 5 * readers, `${requests} requests meanwhile`)
+})

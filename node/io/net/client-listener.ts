@@ -5,13 +5,14 @@ import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { javaAddress } from '../../auth/ip.ts'
 import type { Connection, Listener, Remote } from '../../pipeline/connection.ts'
 import type { Server } from '../../server.ts'
-import { systemClock, systemTimers } from '../clock.ts'
+import { CLIENT_WORK, systemClock, systemTimers } from '../clock.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
 import { bind, bindHost } from './bind-host.ts'
 import { DESCRIPTORS, type Descriptors, LEFT_BY } from './descriptors.ts'
 import { peerSubject } from './peer-subject.ts'
 import { ReadTurn } from './read-turn.ts'
 import { countAccept, countRead } from './socket-garbage.ts'
+import { SocketInput } from './socket-input.ts'
 import { SocketTransport } from './socket-transport.ts'
 
 interface ClientListenerOptions {
@@ -149,14 +150,20 @@ export function serveClient(
   tcp?: Socket,
 ): boolean {
   const { pipeline } = member
-  const connection = member.accept(new SocketTransport(socket, tcp), remote, listener)
+  const transport = new SocketTransport(socket, tcp)
+  const connection = member.accept(transport, remote, listener)
   if (connection === undefined) {
     socket.destroy()
     return false
   }
-  socket.on('data', (chunk: Buffer) => {
-    pipeline.receive(connection, chunk, turn.beganMs())
-    countRead(chunk.length)
+  transport.input = new SocketInput(socket, {
+    work: CLIENT_WORK,
+    turn,
+    allMaxBytes: pipeline.memory.shares.bufferBytes,
+    onData: (chunk, cameAtMs) => {
+      pipeline.receive(connection, chunk, cameAtMs)
+      countRead(chunk.length)
+    },
   })
   socket.on('drain', () => pipeline.drained(connection))
   // Requests that arrived before the end may still be queued.

@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Transport } from '../../pipeline/connection.ts'
+import type { SocketInput } from './socket-input.ts'
 
 /** How long a client may take to read its last replies after the end of its session. */
 const LAST_WORDS_MS = 10_000
@@ -13,6 +14,8 @@ const GATHERED_BYTES = 16 << 10
 
 export class SocketTransport implements Transport {
   readonly reportsClose = true
+  /** Set once the pipeline has admitted the connection. */
+  input: SocketInput | undefined = undefined
   readonly #socket: Duplex
   readonly #tcp: Socket | undefined
   #gathered: Buffer | undefined
@@ -50,7 +53,7 @@ export class SocketTransport implements Transport {
   }
 
   unreadBytes(): number {
-    return this.#socket.readableLength
+    return this.#socket.readableLength + (this.input?.waitingBytes ?? 0)
   }
 
   pause(): void {

@@ -87,7 +87,7 @@ export class Limits {
   writesRefusedUntilMs = 0
   readonly #metrics: Metrics
   readonly #clock: Clock
-  readonly #timers: Pick<Timers, 'after'>
+  readonly #timers: Pick<Timers, 'after' | 'nextRound'>
   readonly #onNextRound: () => void
   /** While this many requests are in process, others wait in order. */
   readonly #throttleMax: number
@@ -299,12 +299,14 @@ export class Limits {
     const tookMs = this.#clock.monotonicMs() - beganMs
     if (tookMs < LONG_MS || this.#isRoundOver) return tookMs
     this.#isRoundOver = true
-    // Not `soon`, which may run in the same round.
-    this.#timers.after(0, () => {
+    const beginRound = (): void => {
       this.#isRoundOver = false
       this.heldBackSeenAtMs = Number.NEGATIVE_INFINITY
       this.#onNextRound()
-    })
+    }
+    // Not `soon`, which may run in the same round.
+    if (this.#timers.nextRound === undefined) this.#timers.after(0, beginRound)
+    else this.#timers.nextRound(beginRound)
     return tookMs
   }
 

@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict'
+import { Readable } from 'node:stream'
+import { test } from 'node:test'
+import { BREAK_MAX_MS, ClientWork, SLICE_MS } from './client-work.ts'
+import { SocketInput, WAITING_MAX_BYTES } from './socket-input.ts'
+
+/** An event loop that, like libuv, accepts one connection per round. Every step takes 1 ms. */
+class Loop {
+  nowMs = 0
+  backlog = 0
+  due: (() => void)[] = []
+  readonly served: string[] = []
+  readonly work = new ClientWork(
+    { monotonicMs: () => this.nowMs },
+    { soon: end => void this.due.push(end), afterNextPoll: end => void this.due.push(end) },
+  )
+  readonly #readable: (() => void)[] = []
+
+  /** Clients that send their next request as soon as they have a reply. */
+  addReaders(count: number) {
+    for (let i = 0; i < count; i++) {
+      const serve = () => {
+        this.nowMs++
+        this.served.push(`${i}`)
+        this.#readable.push(serve)
+      }
+      this.#readable.push(serve)
+    }
+  }
+
+  round() {
+    if (this.backlog > 0) {
+      this.backlog--
+      this.nowMs++
+      this.work.accepted()
+    }
+    for (const serve of this.#readable.splice(0)) this.work.run(serve)
+    for (const end of this.due.splice(0)) end()
+  }
+
+  /** A connection that arrives when the slice is used up, and sends its first chunk. */
+  connect(allMaxBytes = 1 << 20) {
+    this.work.run(() => (this.nowMs += SLICE_MS))
+    const socket = new Readable({ read: () => {} })
+    const onData = (chunk: Buffer) => void this.served.push(String(chunk))
+    const turn = { beganMs: () => this.nowMs }
+    const input = new SocketInput(socket, { work: this.work, turn, allMaxBytes, onData })
+    const send = (text: string) => socket.emit('data', Buffer.from(text))
+    send('first')
+    return { input, send, socket }
+  }
+}
+
+test('a member with time to spare defers nothing, and needs no further round', () => {
+  const loop = new Loop()
+  loop.addReaders(SLICE_MS - 1)
+  for (let i = 1; i <= 5; i++) {
+    loop.round()
+    assert.deepEqual([loop.served.length, loop.due.length], [i * (SLICE_MS - 1), 0])
+  }
+})
+
+test('new connections and busy clients each get half of the time, and clients take turns', () => {
+  const loop = new Loop()
+  loop.addReaders(200)
+  loop.backlog = 1000
+  while (loop.backlog > 0) loop.round()
+  assert.ok(Math.abs(loop.served.length - 1000) <= BREAK_MAX_MS, `${loop.served.length} requests`)
+  assert.ok(loop.served.every((client, i) => client === `${i % 200}`))
+  const before = loop.served.length
+  loop.round()
+  assert.ok(loop.served.length >= before + SLICE_MS, 'the break ends with the backlog')
+})
+
+test('the first chunk never waits, and later ones are served together and before later work', () => {
+  const loop = new Loop()
+  const { input, send } = loop.connect()
+  send('a')
+  send('b')
+  loop.work.run(() => loop.served.push('expiry'))
+  assert.deepEqual([loop.served, input.waitingBytes > 0], [['first'], true])
+  while (loop.due.length > 0) loop.round()
+  assert.deepEqual(loop.served, ['first', 'ab', 'expiry'])
+  assert.deepEqual([input.waitingBytes, loop.work.waitingBytes], [0, 0])
+})
+
+for (const event of ['end', 'error', 'close']) {
+  test(`waiting requests are passed on before the socket's ${event}`, () => {
+    const loop = new Loop()
+    const { send, socket } = loop.connect()
+    send('closeSession')
+    socket.on(event, () => loop.served.push(event)).emit(event)
+    while (loop.due.length > 0) loop.round()
+    assert.deepEqual(loop.served, ['first', 'closeSession', event])
+  })
+}
+
+test('waiting requests are limited for each client and for all clients', () => {
+  const loop = new Loop()
+  const [large, one, two] = [loop.connect(), loop.connect(400), loop.connect(400)]
+  const long = 'x'.repeat(WAITING_MAX_BYTES)
+  large.send('a')
+  large.send(long)
+  one.send('one')
+  two.send('two')
+  assert.deepEqual(loop.served.slice(3), [`a${long}`, 'two'])
+})
