@@ -226,6 +226,28 @@ test('a read-only member with local sessions disabled refuses new sessions', () 
   assert.ok(!again.isOpen)
 })
 
+test('a read-only member reports an earlier local session as expired, but no global one', () => {
+  const keys = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true }
+  const ensemble = new TestEnsemble(1, keys)
+  const member = ensemble.members[1]!
+  const [local, global] = [attached(member), attached(member)]
+  global.create('/e', null, 1)
+  ensemble.settle()
+  abandon(member.pipeline, 'no quorum')
+  assume(member.pipeline, 'readOnly')
+  member.pipeline.isServing = true
+  const unknown = attached(ensemble.leader)
+  unknown.create('/f', null, 1)
+  ensemble.commit(2)
+  const outcomes = [local, global, unknown].map(({ session, replies }) => {
+    const again = member.open()
+    again.reattach(session!, { readOnly: true, lastZxidSeen: replies.at(-1)?.zxid ?? 0n })
+    assert.ok(!again.isOpen)
+    return again.receivedBytes > 0 && again.timeoutMs === 0 ? 'expired' : 'closed'
+  })
+  assert.deepEqual(outcomes, ['expired', 'closed', 'closed'])
+})
+
 test('the response says whether the member is read-only', () => {
   const member = readOnly(true)
   const client = member.open()

@@ -1,7 +1,9 @@
 /** A member without a quorum that still serves reads (client.md "Read-only mode"). */
 import { ErrorCode } from '../../lib/wire/errors.ts'
+import type { SessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { intAt } from '../../lib/wire/reader.ts'
+import { refuseSession } from './attach.ts'
 import type { Connection } from './connection.ts'
 import type { WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
@@ -34,6 +36,13 @@ export function refuseNewSession(_pipeline: Pipeline, connection: Connection): v
   connection.close('a new session needs a quorum')
 }
 
-export function refuseReattach(_pipeline: Pipeline, connection: Connection): void {
-  connection.close('a global session needs a quorum')
+/**
+ * A local session ends with the role of its member. As in Apache, its client is told so: otherwise
+ * it would keep asking for that session, and never open a read-only one. A client that has used a
+ * global session unknown to this member has seen a later zxid, and was refused for that already.
+ */
+export function refuseReattach(pipeline: Pipeline, connection: Connection, id: SessionId): void {
+  if (pipeline.config.sessions.localEnabled && !pipeline.database.sessions.has(id)) {
+    refuseSession(pipeline, connection, id, 'its local session has ended')
+  } else connection.close('a global session needs a quorum')
 }
