@@ -6,6 +6,7 @@ import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import { Phase } from '../pipeline/connection.ts'
 import { adoptSessions } from '../pipeline/expiry.ts'
+import { holdConnects, releaseConnects } from '../pipeline/handshake.ts'
 import type { Pipeline, RoleName } from '../pipeline/pipeline.ts'
 import { abandon, assume, loseRole, startServing, suspend } from '../pipeline/role-change.ts'
 import type { Effect, Role } from '../zab/effects.ts'
@@ -20,6 +21,11 @@ const READ_ONLY_GRACE_MS = 2000
 const ELECTION_WAIT_MS = 1000
 /** Clients wait this long for the next role, with hand-over, elections and synchronisation. */
 const ROLE_WAIT_MS = 4000
+/**
+ * New connections wait until this long after the loss of the leader, and twice as long if another
+ * leader has been elected by then. Clients allow a second or more for a connection attempt.
+ */
+const CONNECT_WAIT_MS = 500
 /** Clients wait this long for a new lease. After a pause of the process it may come at once. */
 const LEASE_WAIT_TICKS = 0.25
 /** A learner leaves a silent leader when its lease ends, and clients can stay for that election. */
@@ -42,7 +48,7 @@ type State =
   | 'suspended'
 
 /** What the member waits for. `leaseEnd` and `readOnly` do not keep clients waiting. */
-type Wait = 'election' | 'role' | 'lease' | 'leaseEnd' | 'readOnly'
+type Wait = 'election' | 'role' | 'connect' | 'lease' | 'leaseEnd' | 'readOnly'
 
 export class ClientService {
   readonly #pipeline: Pipeline
@@ -84,6 +90,7 @@ export class ClientService {
     }
     this.#awaitReadOnly()
     this.endReadOnly(reason)
+    if (this.#expectsQuickElection) this.#holdConnects()
     if (this.#state === 'serving' && this.#leases.isRunningOut) {
       // A learner leaves an unreachable leader before syncLimit. Its clients must not lose by that:
       // the network may return, and no other member may serve yet.
@@ -118,6 +125,8 @@ export class ClientService {
     }
     this.onLeaseChange()
     if (takesClients) startServing(pipeline)
+    this.#cancel('connect')
+    releaseConnects(pipeline)
     pipeline.ports.log.info('serving', { role, epoch, zxid: hex(pipeline.database.lastZxid) })
     this.#events.onServe(name)
   }
@@ -140,6 +149,25 @@ export class ClientService {
 
   stop(): void {
     this.#cancel(...this.#alarms.keys())
+    releaseConnects(this.#pipeline)
+  }
+
+  /**
+   * Whether this member has just lost a leader that it was in contact with. A member that starts,
+   * stops, is cut off or has lost its followers sends new clients on to other members at once.
+   */
+  get #expectsQuickElection(): boolean {
+    const { isServing, role } = this.#pipeline
+    return isServing && role === 'learner' && !this.#leases.isLeaderSilent
+  }
+
+  #holdConnects(): void {
+    const release = (): void => releaseConnects(this.#pipeline)
+    holdConnects(this.#pipeline)
+    this.#wait('connect', CONNECT_WAIT_MS, () => {
+      if (this.#peer.describe().role === 'looking') release()
+      else this.#wait('connect', CONNECT_WAIT_MS, release)
+    })
   }
 
   #suspend(): void {

@@ -22,6 +22,34 @@ export function handleConnect(pipeline: Pipeline, connection: Connection, reader
     connection.refuse(`unreadable ConnectRequest: ${error.message}`)
     return false
   }
+  if (pipeline.awaitingElection === undefined) return connect(pipeline, connection, request)
+  // The socket is not paused, so that the member notices if the client gives up.
+  const passwd = request.passwd && Uint8Array.from(request.passwd)
+  pipeline.awaitingElection.set(connection, { ...request, passwd })
+  return false
+}
+
+/** ConnectRequests wait from now on, because a refused client would back off for much longer. */
+export function holdConnects(pipeline: Pipeline): void {
+  pipeline.awaitingElection ??= new Map()
+}
+
+/** Answers the ConnectRequests that have waited. A member that does not serve refuses them. */
+export function releaseConnects(pipeline: Pipeline): void {
+  const waiting = pipeline.awaitingElection
+  if (waiting === undefined) return
+  pipeline.awaitingElection = undefined
+  pipeline.turn(() => {
+    for (const [connection, request] of waiting) {
+      // The client may have moved to another member, and its session must stay there.
+      if (connection.isHungUp) connection.close('the client closed its side')
+      if (connection.isOpen && connect(pipeline, connection, request)) connection.resumeFrames()
+    }
+  })
+}
+
+/** Returns whether the connection has its session already. */
+function connect(pipeline: Pipeline, connection: Connection, request: ConnectRequest): boolean {
   const refusal = refusalOf(pipeline, connection, request)
   if (refusal !== undefined) {
     pipeline.ports.log.info('connection refused', {

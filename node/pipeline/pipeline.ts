@@ -5,6 +5,7 @@ import { Ring } from '../../lib/base/ring.ts'
 import { ServerStats } from '../../lib/base/server-stats.ts'
 import type { SessionId, Zxid } from '../../lib/wire/ids.ts'
 import { Reader } from '../../lib/wire/reader.ts'
+import type { ConnectRequest } from '../../lib/wire/records/proto.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import type { Schemes } from '../auth/schemes.ts'
@@ -151,6 +152,8 @@ export class Pipeline implements ConnectionOwner {
   role: RoleName = 'standalone'
   /** False while the member starts, recovers or stops: connections are closed. */
   isServing = false
+  /** Set while ConnectRequests wait for an election (`holdConnects`), oldest first. */
+  awaitingElection: Map<Connection, ConnectRequest> | undefined = undefined
   readonly lastRole: LastRole = { askedIn: -1, wholeBelow: -1, loss: undefined }
   readonly sentToLeader: SentToLeader = new SentToLeader()
   /** On a leader: the unconfirmed syncs of its own clients, by token. */
@@ -358,6 +361,7 @@ export class Pipeline implements ConnectionOwner {
 
   closed(connection: Connection, reason: string, isRefused: boolean): void {
     this.connections.delete(connection)
+    this.awaitingElection?.delete(connection)
     // A socket that is ending keeps its output until it reports that it is closed.
     const hasSocket =
       connection.phase === Phase.ending && connection.transport.reportsClose === true
