@@ -58,7 +58,7 @@ const FAR_BEHIND = 1000
 const LITTLE_DISK_BYTES: number = 2 ** 30
 
 const OTHER_ADDRESS =
-  'If it has another address, set dashboard.members in the zoo.cfg of this member.'
+  'The member may be busy. If its AdminServer has another address, set dashboard.members in zoo.cfg.'
 
 /** The most serious problem, and what to do about it. */
 export function adviceOf(live: Live): Advice {
@@ -173,7 +173,7 @@ function missing(members: readonly Member[]): Advice | undefined {
   const unseen = members.find(({ refusal }) => refusal !== null)
   if (unseen !== undefined) {
     const reason = shownText(unseen.refusal ?? '')
-    return advice('warn', `Figures of member ${unseen.id} are missing: ${reason}.`, OTHER_ADDRESS)
+    return advice('warn', `Metrics of member ${unseen.id} are missing: ${reason}.`, OTHER_ADDRESS)
   }
   const looking = members.filter(({ role }) => role === 'looking')
   if (looking.length === 0) return silent(members)

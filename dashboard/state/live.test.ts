@@ -93,8 +93,8 @@ test('the advice names the problem and the remedy', () => {
   )
   equal(
     said(one, two, member(3, 'following', { refusal: 'its AdminServer does not answer' })),
-    'warn: Figures of member 3 are missing: its AdminServer does not answer. ' +
-      'If it has another address, set dashboard.members in the zoo.cfg of this member.',
+    'warn: Metrics of member 3 are missing: its AdminServer does not answer. ' +
+      'The member may be busy. If its AdminServer has another address, set dashboard.members in zoo.cfg.',
   )
   equal(
     said(one, two, member(3, 'looking', { refusal: 'disk\u001b[31m full' })),

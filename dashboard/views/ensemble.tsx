@@ -99,7 +99,7 @@ function linkOf(member: Member, members: readonly Member[]): readonly [string, s
   const lag = lagOf(member, members)
   if (!member.isSynced) return ['behind', 'syncing']
   if (lag === undefined) return ['close', 'linked']
-  return lag === 0 ? ['close', 'in step'] : ['behind', `${lag.toLocaleString('en')} behind`]
+  return lag === 0 ? ['close', 'in sync'] : ['behind', `${lag.toLocaleString('en')} behind`]
 }
 
 interface CardProps {
@@ -132,7 +132,7 @@ function MemberCard({ member, isSelf }: CardProps): JSX.Element {
 function Figures({ member }: { readonly member: Member }): JSX.Element {
   return (
     <dl>
-      <dt>Clients</dt>
+      <dt>Connections</dt>
       <dd>{shownFigure(member.connections, '')}</dd>
       <dt>Requests</dt>
       <dd>{shownFigure(requestsOf(member), '/s')}</dd>
@@ -145,24 +145,22 @@ function Figures({ member }: { readonly member: Member }): JSX.Element {
 }
 
 function MemoryMeters({ memory }: { readonly memory: Memory }): JSX.Element {
-  const shares = [
-    ['Tree', memory.treeBytes, memory.treeMaxBytes],
-    ['Clients', memory.clientsBytes, memory.clientsMaxBytes],
-  ] as const
+  const { clientsBytes, clientsMaxBytes, treeBytes, treeMaxBytes } = memory
   return (
     <div class="memory">
       <p>
         Memory limit <span>{shownFigure(memory.limitBytes, 'bytes')}</span>
       </p>
-      {shares.map(
-        ([name, bytes, maxBytes]) =>
-          bytes !== null &&
-          maxBytes !== null && (
-            <label key={name}>
-              {name} <span>{shownShare(bytes, maxBytes)}</span>
-              <meter value={bytes / maxBytes} high={MEMORY_NEAR} />
-            </label>
-          ),
+      <label title="At the tree's limit, the member refuses new data">
+        Tree <span>{shownShare(treeBytes, treeMaxBytes)}</span>
+        <meter value={treeBytes / treeMaxBytes} high={MEMORY_NEAR} />
+      </label>
+      {/* Clients may use what the tree leaves free, so a second limit would not add up. */}
+      {clientsBytes !== null && clientsMaxBytes !== null && (
+        <label title="Connections, watches and buffers use the memory that the tree leaves free">
+          Used by clients <span>{shownFigure(clientsBytes, 'bytes')}</span>
+          <meter value={clientsBytes / clientsMaxBytes} high={MEMORY_NEAR} />
+        </label>
       )}
     </div>
   )

@@ -37,7 +37,8 @@ export function silentMember(known: KnownMember, role: Role, refusal: string | n
     role,
     zxid: null,
     epoch: null,
-    isSynced: false,
+    // A member names its role, for example in `srvr`, only once it is synchronised.
+    isSynced: role === 'leading' || role === 'following' || role === 'observing',
     refusal,
     connections: null,
     sessions: null,

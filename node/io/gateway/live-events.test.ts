@@ -32,6 +32,12 @@ test('changes of a member become events', () => {
   }
 })
 
+test('a follower whose AdminServer answers late stays in sync', () => {
+  const late = silentMember(KNOWN, 'following', 'its AdminServer does not answer')
+  deepEqual([late.isSynced, silentMember(KNOWN, 'looking', null).isSynced], [true, false])
+  deepEqual([...eventsBetween(late, { ...late, isSynced: true, refusal: null }, 1)], [])
+})
+
 test('a new epoch tells who leads, and whether there was an election', () => {
   const texts = (after: Partial<typeof FAKE_QUORUM>): readonly string[] => {
     return [...ensembleEvents(FAKE_QUORUM, { ...FAKE_QUORUM, ...after }, 1)].map(({ text }) => text)
