@@ -1,5 +1,5 @@
 /**
- * The clients and paths with the most load (slow-requests.md "top"). Each member ranks its own in the answer
+ * The clients and paths with the most load (load.md "top"). Each member ranks its own in the answer
  * to `/commands/top`; `topOf` ranks those of the ensemble, for the dashboard and `zk top`.
  */
 import { largest } from '../base/largest.ts'

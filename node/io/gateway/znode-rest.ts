@@ -1,4 +1,4 @@
-/** REST API for znodes, for scripts that only use HTTP (docs/operate/dashboard.md). */
+/** REST API for znodes, for scripts that only use HTTP (docs/reference/dashboard.md). */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { messageOf } from '../../../lib/base/error-message.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'

@@ -1,4 +1,4 @@
-/** slow-requests.md "Limits" */
+/** load.md "Limits" */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Log } from '../../../lib/base/ports.ts'

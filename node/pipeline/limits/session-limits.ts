@@ -1,4 +1,4 @@
-/** The optional limits of one session: watches, ephemerals and request rate (slow-requests.md "Limits"). */
+/** The optional limits of one session: watches, ephemerals and request rate (load.md "Limits"). */
 import type { Metrics } from '../../../lib/base/metrics.ts'
 import type { Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'

@@ -1,4 +1,4 @@
-/** slow-requests.md "Floods" */
+/** load.md "Floods" */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'

@@ -1,4 +1,4 @@
-/** slow-requests.md "top" */
+/** load.md "top" */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AddWatchMode, OpCode } from '../../../lib/wire/opcodes.ts'

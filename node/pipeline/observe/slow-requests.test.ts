@@ -1,4 +1,4 @@
-/** slow-requests.md "Slow requests" */
+/** load.md "Slow requests" */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Log, LogValue } from '../../../lib/base/ports.ts'

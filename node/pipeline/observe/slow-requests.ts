@@ -1,4 +1,4 @@
-/** Logs slow requests with the stage that took the time (slow-requests.md "Slow requests"). */
+/** Logs slow requests with the stage that took the time (load.md "Slow requests"). */
 import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { errorName } from '../../../lib/wire/errors.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'

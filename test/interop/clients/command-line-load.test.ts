@@ -1,4 +1,4 @@
-/** `zk du`, `zk doctor` and `zk top` against real members (slow-requests.md). */
+/** `zk du`, `zk doctor` and `zk top` against real members (load.md). */
 import assert from 'node:assert/strict'
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,4 @@
-/** The limits of a session and floods, as real clients see them (slow-requests.md "Limits"). */
+/** The limits of a session and floods, as real clients see them (load.md "Limits"). */
 import assert from 'node:assert/strict'
 import { connect as connectTcp } from 'node:net'
 import { join } from 'node:path'
