@@ -268,3 +268,22 @@ test('a flipped bit is detected, or it is in the padding at the end', async () =
   }
   assert.ok(refused > 3_000 && accepted > 0, `${refused} refused, ${accepted} accepted`)
 })
+
+test('a log may end with any number of zeros, at any alignment', async () => {
+  for (let valueBytes = 0; valueBytes < 4; valueBytes++) {
+    const writer = new Writer()
+    writeLogHeader(writer)
+    const mark = beginRecord(writer)
+    writeTxn(writer, createTxn(1, '/node', new Uint8Array(valueBytes)))
+    endRecord(writer, mark)
+    for (let zeros = 0; zeros < 20; zeros++) {
+      const disk = new MemoryDisk()
+      disk.poke('/d/log.100000001', Uint8Array.of(...writer.copy(), ...new Uint8Array(zeros)))
+      let records = 0
+      await scan(disk, () => {
+        records += 1
+      })
+      assert.equal(records, 1)
+    }
+  }
+})

@@ -306,6 +306,8 @@ function areZeros(bytes: Uint8Array, start: number): boolean {
   for (; at < bytes.length && ((bytes.byteOffset + at) & 3) !== 0; at++) {
     if (bytes[at] !== 0) return false
   }
+  // The bytes may end before the next multiple of four, where no Int32Array can begin.
+  if (at >= bytes.length) return true
   const words = new Int32Array(bytes.buffer, bytes.byteOffset + at, (bytes.length - at) >>> 2)
   for (at += words.byteLength; at < bytes.length; at++) if (bytes[at] !== 0) return false
   // The long loop comes last: code behind it would deoptimise every call.
