@@ -10,6 +10,7 @@ import {
   PacketType,
 } from '../lib/wire/records/quorum.ts'
 import { DIGEST_VERSION, type SingleTxn, writeTxn } from '../lib/wire/records/txn.ts'
+import { checksumOf, headerOf } from '../lib/wire/records/txn-identity.ts'
 import { Writer } from '../lib/wire/writer.ts'
 import { Follower, type Tip } from './follower.ts'
 import { newDatabase } from './replay.ts'
@@ -46,7 +47,7 @@ function link(tip: Tip | undefined, features: number) {
 
 const OTHER = { cause: 'other-history' }
 
-test("Apache's leader must send the last archived transaction again, byte for byte", () => {
+test("Apache's leader must send the last archived transaction again", () => {
   const { send, seen } = link(TIP, 0)
   for (const counter of [5, 6, 6]) send(PacketType.inform, z(counter), entry(counter))
   send(PacketType.upToDate)
@@ -107,4 +108,15 @@ test('a failed multi is the same after Apache has replaced its parts by errors',
     )
   repeat(1)
   throws(() => repeat(2), OTHER)
+})
+
+test('a zkcluster leader may hold the last transaction in another form', () => {
+  const withoutDigest = entry(5).subarray(0, -12)
+  const meet = (features: number, summed: Uint8Array) => (): void => {
+    const data = encodeAncestry({ ensembleId: 0x11n, checksum: checksumOf(summed) })
+    link(TIP, Feature.ancestry | features).send(PacketType.ancestry, z(5), data)
+  }
+  meet(0, withoutDigest)()
+  meet(Feature.headerChecksum, headerOf(withoutDigest))()
+  throws(meet(Feature.headerChecksum, headerOf(entry(5, 2))), OTHER)
 })

@@ -2,8 +2,7 @@
  * One link to a leader, as an observer without an id (quorum.md "Discovery and synchronisation").
  * It promises no epoch and stores nothing, so it has no effect on elections.
  */
-import { ADLER_START, adler32 } from '../lib/base/adler32.ts'
-import { isSameBytes } from '../lib/base/bytes.ts'
+
 import { epochOf, hex, makeZxid, NO_ZXID, type Zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { JuteError } from '../lib/wire/reader.ts'
@@ -19,13 +18,14 @@ import {
   readLeaderInfo,
   UNUSED_ZXID,
 } from '../lib/wire/records/quorum.ts'
+import { isSameTxn, matchesAncestry } from '../lib/wire/records/txn-identity.ts'
 import { decodeUtf8 } from '../lib/wire/utf8.ts'
 import { follows } from '../node/storage/recovery.ts'
 import type { Database } from '../node/tree/database.ts'
 import { NO_ID, proposedId } from '../node/zab/disks/ensemble-id.ts'
 import type { Cause } from './records.ts'
 import { Replay, txnAt } from './replay.ts'
-import { TXN_HEADER_BYTES, typeOf } from './segment-log.ts'
+import { typeOf } from './segment-log.ts'
 import { NEWEST } from './target.ts'
 
 /** The end of a timeline. */
@@ -64,8 +64,8 @@ export interface FollowerEvents {
   upToDate(tree: ReceivedTree | undefined): void
 }
 
-/** Without it, a zkcluster leader sends a whole tree to each learner that it does not know. */
-const FEATURES = Feature.ancestry
+/** Without ancestry, a zkcluster leader sends a whole tree to each unknown learner. */
+const FEATURES = Feature.ancestry | Feature.headerChecksum
 const NO_SESSIONS: Uint8Array = new Uint8Array(0)
 /** INFORMANDACTIVATE begins with the id of the next leader. */
 const LEADER_ID_BYTES = 8
@@ -87,6 +87,8 @@ export class Follower {
   /** The last transaction on this link. */
   #previous: Uint8Array | undefined = undefined
   #isByIdentity = false
+  /** The features that both the archiver and the leader have. */
+  #features = 0
   #replay: Replay | undefined = undefined
   readonly #proposed = new Map<Zxid, Uint8Array>()
 
@@ -154,7 +156,8 @@ export class Follower {
   #onLeaderInfo(zxid: Zxid, data: Uint8Array): void {
     this.epoch = epochOf(zxid)
     const tip = this.#tip
-    const hasAncestry = (readLeaderInfo(data).features & Feature.ancestry) !== 0
+    this.#features = readLeaderInfo(data).features & FEATURES
+    const hasAncestry = (this.#features & Feature.ancestry) !== 0
     this.#isByIdentity = hasAncestry && tip?.ensemble !== undefined
     if (!this.#isByIdentity) {
       this.#overlap = tip?.last?.entry
@@ -171,11 +174,12 @@ export class Follower {
     if (this.ensemble !== undefined && this.ensemble !== tip.ensemble) {
       throw new HistoryBreak('other-history', 'the ensemble has another identity')
     }
-    const entry = common === tip.zxid && checksum !== 0 ? tip.last?.entry : undefined
-    if (entry !== undefined && (adler32(ADLER_START, entry, 0, entry.length) | 0) !== checksum) {
+    const entry = common === tip.zxid ? tip.last?.entry : undefined
+    const isSame = matchesAncestry(entry, checksum, this.#features)
+    if (isSame === false) {
       throw new HistoryBreak('other-history', `the leader has another ${hex(common)}`)
     }
-    if (entry === undefined && this.ensemble === undefined) {
+    if (isSame === undefined && this.ensemble === undefined) {
       throw new HistoryBreak('gap', 'nothing shows that the leader has the same history')
     }
   }
@@ -191,7 +195,7 @@ export class Follower {
     // Apache's leader repeats what it commits while the synchronisation begins.
     if (zxid <= this.#reached) return
     const overlap = this.#overlap
-    if (overlap !== undefined && !isSameBytes(stablePart(entry), stablePart(overlap))) {
+    if (overlap !== undefined && !isSameTxn(entry, overlap)) {
       throw new HistoryBreak('other-history', `the leader has another ${hex(zxid)}`)
     }
     if (!follows(this.#reached, zxid)) {
@@ -236,12 +240,4 @@ function showsOtherTree(previous: Uint8Array, entry: Uint8Array): boolean {
     return false
   const before = txnAt(previous, 0, previous.length, LEADER).digest
   return before?.version === digest.version && before.treeDigest !== digest.treeDigest
-}
-
-/** Apache rewrites the parts of a failed multi when it applies it, and may send either form. */
-function stablePart(entry: Uint8Array): Uint8Array {
-  const { body } = txnAt(entry, 0, entry.length, LEADER)
-  const hasFailed =
-    body.type === OpCode.multi && body.txns.some(({ type }) => type === OpCode.error)
-  return hasFailed ? entry.subarray(0, TXN_HEADER_BYTES) : entry
 }

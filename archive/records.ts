@@ -62,6 +62,8 @@ export interface SegmentFields {
   readonly sha256: string
   /** The checksum of the transaction `after`. Absent: the segment follows a full copy. */
   readonly afterSha256?: string | undefined
+  /** The same for the header alone, which Apache never rewrites. Absent before version 0.3.0. */
+  readonly afterHeaderSha256?: string | undefined
 }
 
 interface FieldsOf {

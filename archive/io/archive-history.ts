@@ -21,10 +21,10 @@ import { placeOf, type Store } from '../store.ts'
 import { NEWEST, type Target, timeText } from '../target.ts'
 import {
   fetchSegment,
+  mayFollow,
   type ReadSegment,
   readCopy,
   readManifest,
-  sha256,
   unpackSegment,
 } from './objects.ts'
 import { readCatalog } from './read-catalog.ts'
@@ -67,10 +67,10 @@ export async function walk(
   afterSegment: (place: string) => void = () => {},
 ): Promise<void> {
   let reached = after
-  let reachedSha256: string | undefined
-  for await (const { segment, log, place, afterSha256 } of segmentsOf(store, segments)) {
-    const isComparable = segment.after === reached && reachedSha256 !== undefined
-    if (isComparable && afterSha256 !== undefined && afterSha256 !== reachedSha256) {
+  let lastEntry: Uint8Array | undefined
+  for await (const read of segmentsOf(store, segments)) {
+    const { segment, log, place } = read
+    if (segment.after === reached && lastEntry !== undefined && !mayFollow(read, lastEntry)) {
       throw damaged(place, `belongs to another history: it follows another ${hex(reached)}`)
     }
     let goesOn = true
@@ -87,7 +87,7 @@ export async function walk(
     afterSegment(place)
     if (!goesOn) return
     if (reached !== segment.last) throw damaged(place, `ends at ${hex(reached)}`)
-    reachedSha256 = sha256(log.subarray(lastStart, lastEnd))
+    lastEntry = log.slice(lastStart, lastEnd)
   }
 }
 

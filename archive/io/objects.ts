@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { createGunzip, createGzip, gunzip, gzipSync } from 'node:zlib'
 import { messageOf } from '../../lib/base/error-message.ts'
 import { hex } from '../../lib/wire/ids.ts'
+import { headerOf, matchesAnyForm } from '../../lib/wire/records/txn-identity.ts'
 import { SnapshotParser } from '../../node/storage/snapshot-format.ts'
 import type { Database } from '../../node/tree/database.ts'
 import { ArchiveError, damaged } from '../errors.ts'
@@ -65,10 +66,22 @@ export function packSegment(
   log: SegmentLog,
   before: Uint8Array | undefined,
 ): Uint8Array {
-  const sums = { sha256: sha256(log.bytes), afterSha256: before && sha256(before) }
+  const sums = {
+    sha256: sha256(log.bytes),
+    afterSha256: before && sha256(before),
+    afterHeaderSha256: before && sha256(headerOf(before)),
+  }
   const record = encodeRecord(segment, { transactions: log.count, ...sums })
   // A copy, because a small result would keep the whole output buffer of zlib alive.
   return new Uint8Array(gzipSync(Buffer.concat([record, log.bytes]), GZIP))
+}
+
+/** Two archivers of one timeline may have received the transaction `before` in different forms. */
+export function mayFollow(fields: SegmentFields, before: Uint8Array): boolean {
+  const { afterHeaderSha256, afterSha256 } = fields
+  if (afterHeaderSha256 !== undefined) return afterHeaderSha256 === sha256(headerOf(before))
+  if (afterSha256 === undefined) return true
+  return matchesAnyForm(before, form => sha256(form) === afterSha256) !== false
 }
 
 export interface ReadSegment extends SegmentFields {

@@ -1,7 +1,7 @@
 /** Compares the logs of two members, transaction by transaction. */
 
-import { isSameBytes } from '../../lib/base/bytes.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
+import { isSameTxn } from '../../lib/wire/records/txn-identity.ts'
 import type { LogEntry } from './log-entries.ts'
 
 /** Transactions that follow each other and have the same answer. */
@@ -55,7 +55,7 @@ export async function compareLogs(left: Entries, right: Entries): Promise<Compar
       add('right', b.zxid)
       b = await after(right, b.zxid)
     } else {
-      const same = isSameBytes(a.bytes, b.bytes)
+      const same = isSameTxn(a.bytes, b.bytes)
       if (!same && different.length < DIFFERENT_MAX) different.push([a, b])
       add(same ? 'both' : 'different', a.zxid)
       a = await after(left, a.zxid)

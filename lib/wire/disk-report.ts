@@ -10,9 +10,12 @@ import { Writer } from './writer.ts'
 export interface Term {
   /** The newest transaction of that epoch. A counter of 0 means that there is none. */
   readonly last: Zxid
-  /** Time and Adler-32 of the first transaction. Both are 0 if the member never saw it. */
+  /** The time of the first transaction. 0: the member never saw it. */
   readonly timeMs: number
+  /** Adler-32 of that log entry, or 0. Only versions before 0.3.0 compare it. */
   readonly checksum: number
+  /** Adler-32 of its TxnHeader. Absent if a version before 0.3.0 recorded or sent the term. */
+  readonly headerChecksum?: number
 }
 
 /** A person has decided that one history is right (`zk recover`). */
@@ -78,7 +81,16 @@ export function writeDiskReport(writer: Writer, report: DiskReport): void {
     writer.long(last).longFromNumber(timeMs).int(checksum)
   })
   writer.boolean(recovery !== undefined)
-  if (recovery === undefined) return
+  if (recovery !== undefined) writeRecovery(writer, recovery)
+  // After a recovery that lacks its last fields, readers would mistake more bytes for those fields.
+  const mayExtend = recovery === undefined || recovery.scope?.heard !== undefined
+  const checksums = report.terms.map(({ headerChecksum = 0 }) => headerChecksum)
+  if (mayExtend && checksums.some(each => each !== 0)) {
+    writeList(writer, checksums, each => writer.int(each))
+  }
+}
+
+function writeRecovery(writer: Writer, recovery: Recovery): void {
   writer.int(recovery.epoch).longFromNumber(recovery.timeMs)
   writeList(writer, recovery.replaced, id => writer.long(id))
   writeList(writer, recovery.voters, id => writer.int(id))
@@ -92,7 +104,7 @@ export function writeDiskReport(writer: Writer, report: DiskReport): void {
 export function readDiskReport(reader: Reader): DiskReport | undefined {
   if (reader.remaining === 0) return undefined
   try {
-    return {
+    const report = {
       ensembleId: reader.long(),
       acceptedEpoch: reader.int(),
       last: zxid(reader.long()),
@@ -106,6 +118,7 @@ export function readDiskReport(reader: Reader): DiskReport | undefined {
       terms: readList(reader, () => readTerm(reader)),
       recovery: reader.boolean() ? readRecovery(reader) : undefined,
     }
+    return { ...report, terms: readHeaderChecksums(reader, report.terms) }
   } catch (error) {
     if (error instanceof JuteError) return undefined
     throw error
@@ -126,6 +139,14 @@ export function parseReport(text: string): DiskReport | undefined {
 
 function readTerm(reader: Reader): Term {
   return { last: zxid(reader.long()), timeMs: reader.longAsNumber(), checksum: reader.int() }
+}
+
+function readHeaderChecksums(reader: Reader, terms: readonly Term[]): readonly Term[] {
+  if (reader.remaining < 4 * (1 + terms.length) || reader.int() !== terms.length) return terms
+  return terms.map(term => {
+    const headerChecksum = reader.int()
+    return headerChecksum === 0 ? term : { ...term, headerChecksum }
+  })
 }
 
 function readRecovery(reader: Reader): Recovery {

@@ -11,6 +11,7 @@ import { onForwarded, onTouches, syncConfirmed } from '../pipeline/leader.ts'
 import { onAnswer } from '../pipeline/learner.ts'
 import { TreeWriter } from '../storage/tree-stream.ts'
 import { packet } from '../zab/core.ts'
+import { reportFor } from '../zab/disks/terms.ts'
 import type { Effect } from '../zab/effects.ts'
 import type { AlarmName, LinkId } from '../zab/inputs.ts'
 import type { ZabOptions } from '../zab/options.ts'
@@ -82,11 +83,9 @@ export class EffectRunner {
     const { network } = this.#options
     const { pipeline, disk, metrics } = this.#parts
     switch (effect.do) {
-      case 'notify': {
-        const content = encodeNotification(effect.notification)
-        for (const peer of effect.to) network.notify(peer, content)
+      case 'notify':
+        this.#notify(effect)
         return
-      }
       case 'connect':
         network.connect(effect)
         return
@@ -221,6 +220,13 @@ export class EffectRunner {
       const isPing = sent.type === PacketType.ping
       return isPing ? withNotes(noted, this.#parts.shared.notesForLearner(link)) : noted
     })
+  }
+
+  #notify({ heard, notification, to }: Extract<Effect, { do: 'notify' }>): void {
+    for (const peer of to) {
+      const disk = notification.disk && reportFor(notification.disk, heard.get(peer))
+      this.#options.network.notify(peer, encodeNotification({ ...notification, disk }))
+    }
   }
 
   #sendSnapshot(effect: Extract<Effect, { do: 'sendSnapshot' }>): void {

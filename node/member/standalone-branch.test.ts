@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { counterOf, epochOf, zxid } from '../../lib/wire/ids.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
+import { checksumOf } from '../../lib/wire/records/txn-identity.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { DiskRecords } from '../storage/disk-records.ts'
 import { DIR, member } from '../storage/testing/members.ts'
 import { createTxn, recoveryOptions, settle } from '../storage/testing/world.ts'
-import { checksumOf } from '../zab/disks/terms.ts'
 import { openStandaloneDisk } from './standalone-branch.ts'
 
 test("a standalone run on a member's data records how its epoch began", async () => {
@@ -23,6 +23,6 @@ test("a standalone run on a member's data records how its epoch began", async ()
   const term = (await DiskRecords.load(disk, DIR, options.log)).lineage.terms.at(-1)!
   assert.deepEqual(
     [epochOf(term.last), term.timeMs, term.checksum],
-    [epochOf(txn.zxid), txn.timeMs, checksumOf({ zxid: txn.zxid, bytes: writer.copy() })],
+    [epochOf(txn.zxid), txn.timeMs, checksumOf(writer.copy())],
   )
 })

@@ -1,14 +1,14 @@
 /** The text of the file `lineage` (disk.md "Files of zkcluster"). */
 import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
-import type { Lineage, Recovery, Term } from '../../lib/wire/disk-report.ts'
+import type { Lineage, Recovery, RecoveryScope, Term } from '../../lib/wire/disk-report.ts'
 import { epochOf, hex, makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 
 /** The log tells where the newest term ends, so its counter is written as 0. */
 export function printLineage({ terms, recovery }: Lineage): string {
-  const lines = terms.map(({ last, timeMs, checksum }, at) => {
+  const lines = terms.map(({ last, timeMs, checksum, headerChecksum = '' }, at) => {
     const end = at === terms.length - 1 ? makeZxid(epochOf(last), 0) : last
-    return `term ${hex(end)} ${timeMs} ${checksum}`
+    return `term ${hex(end)} ${timeMs} ${checksum} ${headerChecksum}`.trimEnd()
   })
   if (recovery !== undefined) {
     const { epoch, timeMs, replaced, voters, observers, scope } = recovery
@@ -27,22 +27,38 @@ export function parseLineage(text: string): Lineage | undefined {
   if (lines.pop() !== sealOf(lines)) return undefined
   const terms: Term[] = []
   let recovery: Recovery | undefined
-  for (const [kind, first = '', time = '', ...rest] of lines.map(line => line.split(' '))) {
-    const timeMs = Number(time)
-    const [one = [], two = [], three = []] = rest.map(list => (list === '-' ? [] : list.split(',')))
-    if (kind === 'term') terms.push({ last: zxid(BigInt(first)), timeMs, checksum: Number(one[0]) })
-    if (kind === 'scope' && recovery !== undefined) {
-      const scope = { cutOffAt: zxid(BigInt(time)), closings: Number(first) }
-      recovery = {
-        ...recovery,
-        scope: one.length === 0 ? scope : { ...scope, heard: Number(one[0]) },
-      }
+  for (const [kind, ...fields] of lines.map(line => line.split(' '))) {
+    if (kind === 'term') terms.push(parseTerm(fields))
+    else if (kind === 'recovery') recovery = parseRecovery(fields)
+    else if (kind === 'scope' && recovery !== undefined) {
+      recovery = { ...recovery, scope: parseScope(fields) }
     }
-    if (kind !== 'recovery') continue
-    const roles = { voters: two.map(Number), observers: three.map(Number) }
-    recovery = { epoch: Number(first), timeMs, replaced: one.map(BigInt), ...roles }
   }
   return { terms, recovery }
+}
+
+function parseTerm([last = '', timeMs, checksum, headerChecksum]: readonly string[]): Term {
+  const term = { last: zxid(BigInt(last)), timeMs: Number(timeMs), checksum: Number(checksum) }
+  return headerChecksum === undefined ? term : { ...term, headerChecksum: Number(headerChecksum) }
+}
+
+function parseRecovery([epoch, timeMs, replaced, voters, observers]: readonly string[]): Recovery {
+  return {
+    epoch: Number(epoch),
+    timeMs: Number(timeMs),
+    replaced: parseList(replaced).map(BigInt),
+    voters: parseList(voters).map(Number),
+    observers: parseList(observers).map(Number),
+  }
+}
+
+function parseScope([closings, cutOffAt = '', heard = '-']: readonly string[]): RecoveryScope {
+  const scope = { cutOffAt: zxid(BigInt(cutOffAt)), closings: Number(closings) }
+  return heard === '-' ? scope : { ...scope, heard: Number(heard) }
+}
+
+function parseList(text = '-'): readonly string[] {
+  return text === '-' ? [] : text.split(',')
 }
 
 function sealOf(lines: readonly string[]): string {

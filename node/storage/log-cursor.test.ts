@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
 import { hex, makeZxid, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { feedLimit, LogCursor } from './log-cursor.ts'
 import { LogWriter } from './log-writer.ts'
@@ -58,14 +57,14 @@ async function all(feed: LogCursor, upTo: Zxid): Promise<{ bases: Zxid[]; zxids:
   return { bases, zxids }
 }
 
-test("the first slice has the checksum of the learner's last transaction", async () => {
+test("the first slice has the learner's last transaction", async () => {
   const log = new Log()
   await log.append(1, 1, 9)
   const after = async (counter: number) =>
     await (await log.feed(makeZxid(1, counter)))?.next(makeZxid(1, 9), 1, ENTRY_BYTES)
   const bytes = (await after(4))?.entries[0]?.bytes
   assert.ok(bytes !== undefined)
-  assert.equal((await after(5))?.checksum, adler32(ADLER_START, bytes, 0, bytes.length) | 0)
+  assert.deepEqual((await after(5))?.baseEntry, bytes)
 })
 
 test('slices follow one another over files and epochs, while the log is written', async () => {

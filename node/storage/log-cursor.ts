@@ -5,7 +5,6 @@
  * epoch a snapshot to which no record leads shows it, because only a member that received a SNAP
  * has such a snapshot.
  */
-import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
 import { epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Disk } from './disk.ts'
 import { type DataDirs, listLogs, listSnapshots, type StorageFile } from './file-names.ts'
@@ -26,8 +25,8 @@ interface LogCursorEntry {
 interface LogCursorSlice {
   /** The transaction before the first entry in the log. */
   readonly base: Zxid
-  /** Adler-32 of `base`, if that is the learner's last transaction. */
-  readonly checksum?: number
+  /** The log entry of `base`, if that is the learner's last transaction. */
+  readonly baseEntry?: Uint8Array | undefined
   readonly entries: readonly LogCursorEntry[]
 }
 
@@ -48,7 +47,7 @@ export class LogCursor {
   /** The last record that was skipped or returned. */
   #last: Zxid | undefined = undefined
   #base: Zxid | undefined = undefined
-  #checksumOfAfter = 0
+  #entryOfAfter: Uint8Array | undefined = undefined
   #entries: LogCursorEntry[] = []
   #upTo: Zxid
   #entriesLeft = 0
@@ -126,7 +125,7 @@ export class LogCursor {
     if (base === undefined || this.#problem !== undefined) return undefined
     const entries = this.#entries
     return base === this.#after
-      ? { base, checksum: this.#checksumOfAfter, entries }
+      ? { base, baseEntry: this.#entryOfAfter, entries }
       : { base, entries }
   }
 
@@ -135,7 +134,7 @@ export class LogCursor {
     const previous = this.#last
     if (zxid <= this.#after) {
       if (previous === undefined || zxid > previous) this.#last = zxid
-      if (zxid === this.#after) this.#checksumOfAfter = adler32(ADLER_START, bytes, start, end) | 0
+      if (zxid === this.#after) this.#entryOfAfter = bytes.slice(start, end)
       return true
     }
     if (previous === undefined) {

@@ -24,7 +24,7 @@ import { OtherVoters } from './disks/other-voters.ts'
 import { OwnDisk } from './disks/own-disk.ts'
 import { withRoles } from './disks/recovery.ts'
 import { type Question, Survey } from './disks/survey.ts'
-import { type Disks, judgeDisks, type Verdict } from './disks/verdict.ts'
+import { type Disks, judgeDisks, judgeRecovery, type Verdict } from './disks/verdict.ts'
 import type { Effect, Envelope, Facts, Step } from './effects.ts'
 import { History } from './history.ts'
 import type { AlarmName, DurableState, Entry, LinkId, TreeFacts } from './inputs.ts'
@@ -181,6 +181,15 @@ export class Core {
     return { ...this.disk.report(this.#readTree()), ...this.survey.standing }
   }
 
+  /** Logs once whether a recovery that the sender reports replaces this member's data, and why. */
+  hearReport(from: PeerId, report: DiskReport | undefined): void {
+    const knownEpoch = this.survey.reports.get(from)?.recovery?.epoch
+    this.survey.hear(from, report)
+    if (report?.recovery === undefined || report.recovery.epoch === knownEpoch) return
+    const finding = judgeRecovery(report, this.report())
+    if (finding !== 'no newer recovery') this.note('heard of a recovery', { from, finding })
+  }
+
   /** This member's disk, and those of the members that it has heard. */
   disks(): Disks {
     return new Map([[this.me, this.report()], ...this.survey.reports])
@@ -278,6 +287,11 @@ export class Core {
     const mayLead = members.isCommittedVoter(this.me) && !voting.isResigned && !isHelper
     const leader = mayLead ? BigInt(this.me) : NO_VOTE
     return { leader, zxid: disk.statedLast, round, peerEpoch: BigInt(disk.statedEpoch) }
+  }
+
+  notify(to: readonly PeerId[], vote: Vote, state: SenderState): void {
+    const notification = this.notification(vote, state)
+    this.emit({ do: 'notify', to, notification, heard: this.survey.reports })
   }
 
   notification(vote: Vote, state: SenderState): Notification {

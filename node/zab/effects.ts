@@ -8,6 +8,7 @@ import type { Lineage } from '../../lib/wire/disk-report.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import type { Notification } from '../../lib/wire/notification.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import type { Disks } from './disks/verdict.ts'
 import type { AlarmName, Entry, LinkId } from './inputs.ts'
 
 export type Role = 'looking' | 'leading' | 'following' | 'observing'
@@ -61,6 +62,8 @@ export type Effect =
       readonly do: 'notify'
       readonly to: readonly PeerId[]
       readonly notification: Notification
+      /** The reports of the recipients, to which the report in the notification is adapted. */
+      readonly heard: Disks
     }
   /**
    * Open a connection to the quorum port of the elected leader, or to an observer master's port.

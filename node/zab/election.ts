@@ -373,8 +373,7 @@ export class Election {
 
   #sendVote(to: readonly PeerId[]): void {
     if (to.length === 0) return
-    const notification = this.#core.notification(this.#proposal, SenderState.looking)
-    this.#core.emit({ do: 'notify', to, notification })
+    this.#core.notify(to, this.#proposal, SenderState.looking)
   }
 
   #explain(): void {

@@ -25,8 +25,8 @@ export interface Entry {
 export interface LogSlice {
   /** The transaction directly before the first entry. */
   readonly base: Zxid
-  /** Adler-32 of `base`, if the reader asked for what follows that transaction. */
-  readonly checksum?: number | undefined
+  /** The log entry of `base`, if the reader asked for what follows that transaction. */
+  readonly baseEntry?: Uint8Array | undefined
   /** At least one entry. */
   readonly entries: readonly Entry[]
 }

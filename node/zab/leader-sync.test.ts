@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { Feature, PacketType, packetName, readAncestry } from '../../lib/wire/records/quorum.ts'
+import { checksumOf } from '../../lib/wire/records/txn-identity.ts'
 import { Core } from './core.ts'
 import type { Effect } from './effects.ts'
 import type { Entry } from './inputs.ts'
@@ -181,11 +182,11 @@ test('a DIFF from the log on disk begins with the checksum of the common transac
   const handle = source.learner(7, base, false, Feature.ancestry)
   const [request] = source.effects(() => source.sync.begin(handle))
   assert.ok(request?.do === 'readLog')
-  const slice = { base, checksum: 1234, entries: [entry(61)] }
+  const slice = { base, baseEntry: entry(60).bytes, entries: [entry(61)] }
   const [first] = source.effects(() => source.sync.onLogRead(request.token, slice))
   assert.ok(first?.do === 'send')
   const { zxid, data } = first.packets[0]!
-  assert.deepEqual([zxid, readAncestry(data!).checksum], [base, 1234])
+  assert.deepEqual([zxid, readAncestry(data!).checksum], [base, checksumOf(entry(60).bytes)])
 })
 
 test('if the log cannot be read, the learner gets a SNAP, or must reconnect if the DIFF has begun', () => {

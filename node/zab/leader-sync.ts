@@ -8,9 +8,11 @@ import { invariant } from '../../lib/base/invariant.ts'
 import { printMembership } from '../../lib/wire/config-string.ts'
 import { counterOf, hex, NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { encodeAncestry, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
+import { ancestryChecksum } from '../../lib/wire/records/txn-identity.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { type Core, epochZxid, packet } from './core.ts'
 import { type CommonPoint, commonPoint, NO_COMMON_POINT } from './disks/ancestry.ts'
+import { reportFor } from './disks/terms.ts'
 import { AlarmName, type Entry, type LinkId, type LogSlice } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isOpenReconfig } from './members.ts'
@@ -174,7 +176,7 @@ export class LearnerSync {
       // which Apache learners cannot do. epoch<<32 names no transaction: it says that the learner
       // has everything before that epoch.
       const common =
-        slice === undefined ? NO_COMMON_POINT : { zxid: slice.base, checksum: slice.checksum ?? 0 }
+        slice === undefined ? NO_COMMON_POINT : { zxid: slice.base, entry: slice.baseEntry }
       if (slice === undefined || (slice.base !== peer && counterOf(peer) !== 0)) {
         this.#sendSnapshot(handle, common)
         return
@@ -209,13 +211,16 @@ export class LearnerSync {
   }
 
   /** Apache learners do not read ANCESTRY. */
-  #sendAncestry(handle: LearnerHandle, { zxid, checksum }: CommonPoint): void {
-    const { disk, options } = this.#core
-    if ((handle.features & options.features & Feature.ancestry) === 0) return
+  #sendAncestry(handle: LearnerHandle, { zxid, entry }: CommonPoint): void {
+    const { disk, options, survey } = this.#core
+    const features = handle.features & options.features
+    if ((features & Feature.ancestry) === 0) return
+    const report = this.#core.report()
+    const isOlder = (features & Feature.headerChecksum) === 0
     const data = encodeAncestry({
       ensembleId: disk.ensembleId,
-      checksum,
-      disk: this.#core.report(),
+      checksum: ancestryChecksum(entry, features),
+      disk: isOlder ? reportFor(report, survey.reports.get(handle.id)) : report,
     })
     this.#core.send([handle.link], packet(PacketType.ancestry, zxid, data))
   }

@@ -378,11 +378,11 @@ export class Learner {
       }
     }
     this.#epoch = epoch
-    this.#admission.onEpoch(epoch)
     const features = received.data === null ? 0 : readLeaderInfo(received.data).features
     this.#isMasterSlow = this.#servedBy !== undefined && features === 0
     this.#takesEarlyPings = features !== 0
     const both = features & this.#core.options.features
+    this.#admission.onLeaderInfo(epoch, both)
     if (this.#stream instanceof Follower) this.#stream.takesRuns = (both & Feature.runs) !== 0
     const last = resync === undefined ? disk.statedLast : NO_ZXID
     const statedEpoch = resync?.isOnTrial === true ? 0 : disk.statedEpoch

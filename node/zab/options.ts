@@ -131,6 +131,7 @@ export const DEFAULT_ZAB_OPTIONS: Omit<ZabOptions, 'me'> = {
     Feature.compressedSnap |
     Feature.compressedDiff |
     Feature.runs |
+    Feature.headerChecksum |
     Feature.ancestry,
   isSyncConfirmed: true,
   isEmptyTrusted: false,

@@ -328,7 +328,7 @@ export class Peer {
       this.#onForeignMember(from, notification)
       return
     }
-    this.#core.survey.hear(from, notification.disk)
+    this.#core.hearReport(from, notification.disk)
     this.#unreachable.delete(from)
     this.#core.otherVoters.hear(from, notification, this.#core.history.last <= 0n)
     this.#core.contacts.hear(from, notification)
@@ -448,8 +448,7 @@ export class Peer {
   }
 
   #answer(to: PeerId): void {
-    const notification = this.#core.notification(this.#core.voting.vote, SenderState[this.#role])
-    this.#core.emit({ do: 'notify', to: [to], notification })
+    this.#core.notify([to], this.#core.voting.vote, SenderState[this.#role])
   }
 
   #afterInput(): void {

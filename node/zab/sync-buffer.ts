@@ -4,9 +4,9 @@
  * half-applied state (ZOOKEEPER-3642, 5094).
  */
 
-import { isSameBytes } from '../../lib/base/bytes.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import { isSameTxn } from '../../lib/wire/records/txn-identity.ts'
 import type { Step } from './effects.ts'
 import { type History, isSuccessor } from './history.ts'
 import type { Entry } from './inputs.ts'
@@ -96,15 +96,14 @@ export class SyncBuffer {
     return steps
   }
 
-  /** How many of the first entries directly follow `start` in `history`, byte for byte. */
+  /** How many of the first entries directly follow `start` in `history`. */
   #commonWith(history: History): number {
     if (!history.has(this.start)) return 0
     const from = history.indexAfter(this.start)
     let kept = 0
     for (const entry of this.#entries) {
       const own = from + kept < history.count ? history.at(from + kept) : undefined
-      if (own === undefined || own.zxid !== entry.zxid || !isSameBytes(own.bytes, entry.bytes))
-        break
+      if (own === undefined || own.zxid !== entry.zxid || !isSameTxn(own.bytes, entry.bytes)) break
       kept++
     }
     return kept

@@ -133,6 +133,8 @@ export const Feature = {
   runs: 16,
   /** Reads ANCESTRY, and stores the identity of its ensemble. */
   ancestry: 32,
+  /** Compares transactions by the checksum of their TxnHeader, in ANCESTRY and in terms. */
+  headerChecksum: 1024,
 } as const
 
 /** Data of FOLLOWERINFO and OBSERVERINFO. Throws JuteError. */
@@ -164,7 +166,7 @@ export function encodeLearnerInfo(info: LearnerInfo): Uint8Array {
 export interface Ancestry {
   /** Identity of the leader's ensemble; 0: it has none yet. */
   readonly ensembleId: bigint
-  /** Adler-32 of the log entry with the packet's zxid. 0: the leader no longer has it. */
+  /** Identifies the transaction with the packet's zxid (`ancestryChecksum`); 0: unknown. */
   readonly checksum: number
   /** Version 0.1.0 sends none. */
   readonly disk?: DiskReport | undefined

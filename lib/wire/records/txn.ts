@@ -3,6 +3,7 @@
  * records"). An entry is TxnHeader (32 bytes) + body + optional TxnDigest (12 bytes).
  */
 import { unreachable } from '../../base/invariant.ts'
+import { ErrorCode } from '../errors.ts'
 import type { SessionId, Zxid } from '../ids.ts'
 import { OpCode } from '../opcodes.ts'
 import { JuteError, type Reader } from '../reader.ts'
@@ -119,6 +120,9 @@ function readInner(reader: Reader): SingleTxn {
   const type = reader.int()
   const length = reader.range()
   if (length < 0) throw new JuteError(`null body of a ${type} inside a multi`)
+  // When Apache applies a failed multi, it relabels the parts before the failure as errors but keeps
+  // their bodies. Their result is OK.
+  if (type === OpCode.error && length > 4) return { type, err: ErrorCode.ok }
   const { end, position: next } = reader
   reader.position = reader.rangeStart
   reader.end = next

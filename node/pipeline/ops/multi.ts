@@ -130,8 +130,13 @@ function prepare(
 
 /** The error of a refused write, or the first error of a failed multi; undefined: it succeeded. */
 export function failureOf(body: TxnBody): ErrorTxn | undefined {
-  if (body.type === OpCode.multi) return body.txns.find(part => part.type === OpCode.error)
+  if (body.type === OpCode.multi) return body.txns.find(isFailure)
   return body.type === OpCode.error ? body : undefined
+}
+
+/** In a multi that Apache has applied, the parts before the failure are errors with the code OK. */
+function isFailure(part: SingleTxn): part is ErrorTxn {
+  return part.type === OpCode.error && part.err !== ErrorCode.ok
 }
 
 /** The transaction that refuses `body`. In a multi, the first part that can add data fails. */

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { makeZxid, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { type Ancestry, encodeAncestry, PacketType } from '../../../lib/wire/records/quorum.ts'
+import { checksumOf } from '../../../lib/wire/records/txn-identity.ts'
 import { Core, packet } from '../core.ts'
 import type { Step } from '../effects.ts'
 import type { DurableState } from '../inputs.ts'
@@ -11,7 +12,6 @@ import { membership } from '../testing/configs.ts'
 import { diskOf, termsOf } from '../testing/disks.ts'
 import { emptyState } from '../testing/state.ts'
 import { Admission } from './admission.ts'
-import { checksumOf } from './terms.ts'
 
 const ID = 0xabn
 const OTHER_ID = 0xcdn
@@ -54,7 +54,7 @@ function learner(past: Partial<DurableState> = { ensembleId: ID, committed: LAST
 test('a learner with a prefix of the history joins by a DIFF, also with another identity', () => {
   for (const [terms, checksum] of [
     ['1a:20', 0],
-    ['1?:20', checksumOf(LAST)],
+    ['1?:20', checksumOf(LAST.bytes)],
   ] as const) {
     const { admission, meet, steps } = learner()
     meet(diskOf(terms, { ensembleId: OTHER_ID }), LAST.zxid, checksum)
@@ -98,7 +98,7 @@ test('a learner stays out of a leader that lacks its acknowledged changes, and s
 
 test('another transaction under the same zxid is a conflict, although the terms agree', () => {
   const { core, meet } = learner()
-  meet(diskOf('1a:20'), LAST.zxid, checksumOf(LAST) + 1)
+  meet(diskOf('1a:20'), LAST.zxid, checksumOf(LAST.bytes) + 1)
   assert.match(core.survey.question?.text ?? '', /^the leader has another history/)
 })
 
@@ -124,12 +124,12 @@ test('after a SNAP from an Apache leader the ensemble id is a proposal, after a 
 
 test('another history of an Apache leader counts only once a quorum follows it', () => {
   const candidate = learner()
-  candidate.admission.onEpoch(2)
+  candidate.admission.onLeaderInfo(2, 0)
   assert.equal(candidate.admission.mayInstall('unclear'), true)
   assert.equal(candidate.admission.mayInstall('no'), false)
   // The votes for an established leader name its own epoch.
   const { admission, steps } = learner()
-  admission.onEpoch(1)
+  admission.onLeaderInfo(1, 0)
   assert.ok(admission.mayInstall('no'))
   admission.onStart('snap', LAST.zxid)
   const reason = 'the leader has another history'
@@ -187,7 +187,7 @@ test('an Apache leader of other voters gets no acknowledged data, and the former
   const isRefused = (meet: (admission: Admission) => unknown): boolean => {
     const { admission, core } = learner()
     core.hear({ ...membership(5, 0), version: makeZxid(2, 4) })
-    admission.onEpoch(1)
+    admission.onLeaderInfo(1, 0)
     meet(admission)
     assert.equal(core.members.voters.length, core.isLeaving ? 3 : 5)
     return core.isLeaving

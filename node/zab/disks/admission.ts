@@ -3,24 +3,26 @@
  * snapshot, or stays out and leaves it alone (consensus.md "Wrong disks"). The terms of the two
  * disks decide. Where they do not tell, one checksum and the leader's snapshot do.
  */
+
+import { unreachable } from '../../../lib/base/invariant.ts'
 import type { DiskReport, Recovery } from '../../../lib/wire/disk-report.ts'
-import { counterOf, epochOf, hex, type Zxid } from '../../../lib/wire/ids.ts'
+import { counterOf, hex, type Zxid } from '../../../lib/wire/ids.ts'
 import { type QuorumPacket, readAncestry, UNUSED_ZXID } from '../../../lib/wire/records/quorum.ts'
+import { matchesAncestry } from '../../../lib/wire/records/txn-identity.ts'
 import type { Core } from '../core.ts'
 import type { Step } from '../effects.ts'
 import { EPOCH_MAX, isAhead } from '../epochs.ts'
 import type { Input } from '../inputs.ts'
 import type { SyncKind } from '../sync-buffer.ts'
 import type { Decision } from '../vote.ts'
-import { checksumAt } from './ancestry.ts'
 import {
-  areDifferentIds,
-  isConfirmed,
-  isForeign,
-  isSameEnsemble,
-  NO_ID,
-  proposedId,
-} from './ensemble-id.ts'
+  type AncestryFinding,
+  entryAt,
+  holdsLastWrite,
+  judgeAncestry,
+  needsSnapshot,
+} from './ancestry.ts'
+import { isForeign, isSameEnsemble, NO_ID, proposedId } from './ensemble-id.ts'
 import { contains } from './terms.ts'
 import { acknowledgedOf, lacksAcknowledged, replaces } from './verdict.ts'
 
@@ -36,6 +38,8 @@ export class Admission {
   readonly #own: DiskReport
   /** Epoch of LEADERINFO. */
   #epoch = -1
+  /** The features that both this member and the leader have. */
+  #features = 0
   /** From ANCESTRY, which Apache's leaders do not send. */
   #leaderId: bigint | undefined = undefined
   #leader: DiskReport | undefined = undefined
@@ -87,7 +91,8 @@ export class Admission {
     return (this.#leader ?? this.#own).recovery
   }
 
-  onEpoch(epoch: number): void {
+  onLeaderInfo(epoch: number, features: number): void {
+    this.#features = features
     this.#epoch = epoch
   }
 
@@ -128,33 +133,38 @@ export class Admission {
     if (leader !== undefined) this.#core.survey.hear(Number(this.#decision.leader), leader)
     // A member that asks for a snapshot has stated no end of its log.
     const common = this.#core.disk.resync === undefined ? zxid : UNUSED_ZXID
-    const ownChecksum = checksum === 0 ? 0 : checksumAt(this.#core.history, common)
-    const isSame = ownChecksum === 0 ? undefined : ownChecksum === checksum
-    const isShared = leader && contains(leader.terms, own.terms, common)
-    const isOther = isConfirmed(own.ensembleId) && areDifferentIds(ensembleId, own.ensembleId)
-    const isUnproven = isOther && (common === UNUSED_ZXID || !(isSame ?? isShared))
-    this.#needsSnapshot = isSame === false || isShared === false || (isUnproven && own.last > 0n)
-    const acknowledged = acknowledgedOf(own, leader ?? own)
-    const isCut = (upTo: Zxid): boolean => {
-      return common !== UNUSED_ZXID && common < upTo && counterOf(upTo) !== 0
+    const isSameTxn = matchesAncestry(entryAt(this.#core.history, common), checksum, this.#features)
+    const { hasNoRecord } = this.#core.disk
+    const evidence = { own, hasNoRecord, leaderId: ensembleId, leader, common, isSameTxn }
+    const finding = judgeAncestry(evidence)
+    this.#needsSnapshot = needsSnapshot(evidence)
+    if (finding !== 'no write is at risk' || this.#needsSnapshot) {
+      const facts = { leader: Number(this.#decision.leader), finding, common: hex(common) }
+      this.#core.note('compared histories with the leader', facts)
     }
-    if (isCut(acknowledged) || (leader !== undefined && lacksAcknowledged(leader, own))) {
-      this.#object(LACKS, false)
-    } else if (isSame === false && !this.#isHeld(epochOf(common))) {
-      this.#object(DIFFERS, true)
-    } else if (isUnproven && !this.#isHeld()) {
-      this.#isOnTrial = true
-    } else if (this.#core.disk.hasNoRecord && isCut(own.lastWrite) && own.znodes > 0) {
-      this.#setAside ??= `the leader lacks what may have been committed after ${hex(common)}`
-    }
+    this.#actOn(finding, common)
   }
 
-  /** Whether the terms prove that the leader has this member's last write, from before `epoch`. */
-  #isHeld(epoch: number = Number.POSITIVE_INFINITY): boolean {
-    const { lastWrite, terms, znodes } = this.#own
-    if (znodes === 0) return true
-    if (this.#leader === undefined || epochOf(lastWrite) >= epoch) return false
-    return contains(this.#leader.terms, terms, lastWrite) === true
+  #actOn(finding: AncestryFinding, common: Zxid): void {
+    switch (finding) {
+      case 'would truncate acknowledged writes':
+      case 'leader lacks acknowledged writes':
+        this.#object(LACKS, false)
+        return
+      case 'same zxid, different transaction':
+        this.#object(DIFFERS, true)
+        return
+      case 'different identity, no proof of a common history':
+        this.#isOnTrial = true
+        return
+      case 'would truncate writes that may be committed':
+        this.#setAside ??= `the leader lacks what may have been committed after ${hex(common)}`
+        return
+      case 'no write is at risk':
+        return
+      default:
+        unreachable(finding)
+    }
   }
 
   get #isRecovered(): boolean {
@@ -175,7 +185,8 @@ export class Admission {
     const { ensembleId, last, terms, znodes } = this.#own
     // The end of this log may explain a difference, unless the leader has that end too.
     const isPrefix = contains(this.#leader?.terms ?? [], terms, last) !== false
-    if (znodes === 0 || (this.#isHeld() && !(continues === 'no' && isPrefix))) return true
+    const isHeld = holdsLastWrite(this.#leader, this.#own)
+    if (znodes === 0 || (isHeld && !(continues === 'no' && isPrefix))) return true
     if (this.#isRecovered) return this.#object(DIFFERS, true)
     if (this.#isOfOtherVoters) {
       if (continues === 'behind') return this.#refuse(LACKS, false)

@@ -5,19 +5,22 @@
  * Apache members send no checksum; with them the digest in the next transaction shows the
  * difference.
  */
-import type { Zxid } from '../../../lib/wire/ids.ts'
+import type { DiskReport } from '../../../lib/wire/disk-report.ts'
+import { counterOf, epochOf, type Zxid } from '../../../lib/wire/ids.ts'
 import { UNUSED_ZXID } from '../../../lib/wire/records/quorum.ts'
 import type { History } from '../history.ts'
-import { checksumOf } from './terms.ts'
+import { areDifferentIds, isConfirmed } from './ensemble-id.ts'
+import { contains } from './terms.ts'
+import { acknowledgedOf, lacksAcknowledged } from './verdict.ts'
 
 /** The newest transaction of a leader that its learner may also have. */
 export interface CommonPoint {
   /** UNUSED_ZXID: the leader does not remember that far back. */
   readonly zxid: Zxid
-  readonly checksum: number
+  readonly entry: Uint8Array | undefined
 }
 
-export const NO_COMMON_POINT: CommonPoint = { zxid: UNUSED_ZXID, checksum: 0 }
+export const NO_COMMON_POINT: CommonPoint = { zxid: UNUSED_ZXID, entry: undefined }
 
 /** `peer` is the end of the learner's log, and `max` the last transaction that it will be sent. */
 export function commonPoint(history: History, peer: Zxid, max: Zxid): CommonPoint {
@@ -25,12 +28,83 @@ export function commonPoint(history: History, peer: Zxid, max: Zxid): CommonPoin
   if (newest < history.base) return NO_COMMON_POINT
   const index = history.indexAfter(newest) - 1
   const zxid = index < 0 ? history.base : history.zxidAt(index)
-  return { zxid, checksum: checksumAt(history, zxid) }
+  return { zxid, entry: entryAt(history, zxid) }
 }
 
-/** Checksum of a transaction as it stands in the log; 0 if the history does not remember it. */
-export function checksumAt(history: History, zxid: Zxid): number {
+/** A transaction as it stands in the log, if the history remembers it. */
+export function entryAt(history: History, zxid: Zxid): Uint8Array | undefined {
   const index = history.indexAfter(zxid) - 1
-  if (index < 0 || history.zxidAt(index) !== zxid) return 0
-  return checksumOf(history.at(index))
+  return index < 0 || history.zxidAt(index) !== zxid ? undefined : history.at(index).bytes
+}
+
+/** What a learner knows once it has read ANCESTRY. */
+export interface AncestryEvidence {
+  readonly own: DiskReport
+  /** See `OwnDisk.hasNoRecord`. */
+  readonly hasNoRecord: boolean
+  readonly leaderId: bigint
+  /** Version 0.1.0 sends no report. */
+  readonly leader: DiskReport | undefined
+  /** The newest zxid that both histories have, or UNUSED_ZXID. */
+  readonly common: Zxid
+  /** Whether the checksums at `common` match. Undefined if they cannot be compared. */
+  readonly isSameTxn: boolean | undefined
+}
+
+/** What following the leader means for the learner's data. These names appear in the log. */
+export type AncestryFinding =
+  | 'would truncate acknowledged writes'
+  | 'leader lacks acknowledged writes'
+  | 'same zxid, different transaction'
+  | 'different identity, no proof of a common history'
+  | 'would truncate writes that may be committed'
+  | 'no write is at risk'
+
+/** The first rule that applies decides. */
+export function judgeAncestry(evidence: AncestryEvidence): AncestryFinding {
+  const { common, hasNoRecord, isSameTxn, leader, own } = evidence
+  const isTruncated = (zxid: Zxid): boolean =>
+    common !== UNUSED_ZXID && common < zxid && counterOf(zxid) !== 0
+  if (isTruncated(acknowledgedOf(own, leader ?? own))) return 'would truncate acknowledged writes'
+  if (leader !== undefined && lacksAcknowledged(leader, own)) {
+    return 'leader lacks acknowledged writes'
+  }
+  if (isSameTxn === false && !holdsLastWrite(leader, own, epochOf(common))) {
+    return 'same zxid, different transaction'
+  }
+  if (isUnproven(evidence) && !holdsLastWrite(leader, own)) {
+    return 'different identity, no proof of a common history'
+  }
+  if (hasNoRecord && isTruncated(own.lastWrite) && own.znodes > 0) {
+    return 'would truncate writes that may be committed'
+  }
+  return 'no write is at risk'
+}
+
+/** Whether equal zxids may name different transactions, so that DIFF and TRUNC cannot be used. */
+export function needsSnapshot(evidence: AncestryEvidence): boolean {
+  if (evidence.isSameTxn === false || haveSameTerm(evidence) === false) return true
+  return isUnproven(evidence) && evidence.own.last > 0n
+}
+
+/** Whether the terms prove that the leader has the last write of `own`, from before `epoch`. */
+export function holdsLastWrite(
+  leader: DiskReport | undefined,
+  { lastWrite, terms, znodes }: DiskReport,
+  epoch: number = Number.POSITIVE_INFINITY,
+): boolean {
+  if (znodes === 0) return true
+  if (leader === undefined || epochOf(lastWrite) >= epoch) return false
+  return contains(leader.terms, terms, lastWrite) === true
+}
+
+/** The leader has another identity, and neither the checksum nor the terms show a common past. */
+function isUnproven(evidence: AncestryEvidence): boolean {
+  const { common, isSameTxn, leaderId, own } = evidence
+  if (!isConfirmed(own.ensembleId) || !areDifferentIds(leaderId, own.ensembleId)) return false
+  return common === UNUSED_ZXID || (isSameTxn ?? haveSameTerm(evidence)) !== true
+}
+
+function haveSameTerm({ common, leader, own }: AncestryEvidence): boolean | undefined {
+  return leader && contains(leader.terms, own.terms, common)
 }

@@ -103,8 +103,7 @@ export class SplitWatch {
     this.#looking.clear()
     this.#askedAt = this.#halfTicks
     if (to.length === 0) return to
-    const notification = this.#core.notification(QUESTION, SenderState.looking)
-    this.#core.emit({ do: 'notify', to, notification })
+    this.#core.notify(to, QUESTION, SenderState.looking)
     return to
   }
 

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { parseReport, printReport } from '../../../lib/wire/disk-report.ts'
 import { makeZxid, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
 import { History } from '../history.ts'
-import { termsOf } from '../testing/disks.ts'
-import { contains, withPast } from './terms.ts'
+import { diskOf, termsOf } from '../testing/disks.ts'
+import { areDifferent, contains, reportFor, withPast } from './terms.ts'
 
 function historyOf(...zxids: Zxid[]): History {
   const history = new History({ count: 1, maxBytes: 0, mostBytes: 64 << 20 }, NO_ZXID)
@@ -35,4 +36,35 @@ test('a record extends the terms only if it is of the same history and reaches t
   assert.deepEqual(withPast(own, termsOf('1a:5 3c:0')), termsOf('1a:5 3c:9 4d:2'))
   assert.deepEqual(withPast(own, termsOf('1a:5 2b:0')), own)
   assert.deepEqual(withPast(own, termsOf('1a:5 3c:9 4x:0')), own)
+})
+
+const TERM = { last: makeZxid(1, 9), timeMs: 5000, checksum: 7 }
+
+test('terms differ by time and header, and never by the checksum of the whole entry', () => {
+  const own = [{ ...TERM, headerChecksum: 1 }]
+  assert.ok(!areDifferent(own, [{ ...TERM, checksum: 8 }]))
+  assert.ok(!areDifferent(own, [{ ...TERM, checksum: 8, headerChecksum: 1 }]))
+  assert.ok(areDifferent(own, [{ ...TERM, timeMs: 5001 }]))
+  assert.ok(areDifferent(own, [{ ...TERM, headerChecksum: 2 }]))
+})
+
+test('an older member is sent a different checksum only for a term that really differs', () => {
+  const own = diskOf('', { terms: [TERM] })
+  const sentTo = (...terms: (typeof TERM)[]) =>
+    reportFor(own, diskOf('', { terms })).terms[0]?.checksum
+  assert.equal(sentTo({ ...TERM, checksum: 8 }), 8)
+  assert.equal(sentTo({ ...TERM, checksum: 8, timeMs: 5001 }), 7)
+  assert.equal(sentTo(), 0)
+})
+
+test('header checksums travel in a report, except after a recovery in an older format', () => {
+  const terms = [{ ...TERM, headerChecksum: -3 }, ...termsOf('2b:1 3c:1')]
+  const older = { epoch: 5, timeMs: 1, replaced: [], voters: [], observers: [] }
+  const scope = { cutOffAt: NO_ZXID, closings: 0, heard: 0 }
+  for (const recovery of [undefined, { ...older, scope }]) {
+    const report = diskOf('', { terms, recovery })
+    assert.deepEqual(parseReport(printReport(report)), report)
+  }
+  const read = parseReport(printReport(diskOf('', { terms, recovery: older })))
+  assert.deepEqual([read?.recovery, read?.terms[0]], [older, TERM])
 })

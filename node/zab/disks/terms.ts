@@ -2,10 +2,11 @@
  * The terms of a history: for each epoch its first and its last transaction. They outlive the log,
  * so two members can tell where their histories diverge without reading a file.
  */
-import { ADLER_START, adler32 } from '../../../lib/base/adler32.ts'
-import type { Term } from '../../../lib/wire/disk-report.ts'
+
+import type { DiskReport, Term } from '../../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, type Zxid } from '../../../lib/wire/ids.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
+import { checksumOf, headerOf } from '../../../lib/wire/records/txn-identity.ts'
 import type { Entry } from '../inputs.ts'
 
 /** Every vote carries the terms. Older ones are forgotten. */
@@ -14,11 +15,6 @@ const TERMS_MAX = 64
 const TIME_OFFSET = 20
 
 export type Terms = readonly Term[]
-
-/** Adler-32 of a transaction as it stands in the log. */
-export function checksumOf({ bytes }: Entry): number {
-  return adler32(ADLER_START, bytes, 0, bytes.length) | 0
-}
 
 export function termOf(terms: Terms, zxid: Zxid): Term | undefined {
   return terms.find(({ last }) => epochOf(last) === epochOf(zxid))
@@ -36,7 +32,13 @@ export function withTerm(terms: Terms, previous: Zxid, first: Entry): Terms {
   const before = endingAt(terms, previous).filter(({ last }) => epochOf(last) < epochOf(first.zxid))
   const time = new Reader(first.bytes.subarray(TIME_OFFSET))
   const timeMs = time.remaining < 8 ? 0 : time.longAsNumber()
-  return [...before, { last: first.zxid, timeMs, checksum: checksumOf(first) }].slice(-TERMS_MAX)
+  const term = {
+    last: first.zxid,
+    timeMs,
+    checksum: checksumOf(first.bytes),
+    headerChecksum: checksumOf(headerOf(first.bytes)),
+  }
+  return [...before, term].slice(-TERMS_MAX)
 }
 
 /**
@@ -48,7 +50,7 @@ export function withPast(own: Terms, record: Terms): Terms {
   if (first === undefined || termOf(record, first.last) === undefined) return own
   if (areDifferent(own, record)) return own
   const past = endingAt(record, first.last)
-  return [...past.slice(0, -1), first.checksum === 0 ? past.at(-1)! : first, ...rest].slice(
+  return [...past.slice(0, -1), first.timeMs === 0 ? past.at(-1)! : first, ...rest].slice(
     -TERMS_MAX,
   )
 }
@@ -76,7 +78,28 @@ export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | und
   return oldest !== undefined && zxid < oldest.last ? undefined : false
 }
 
+/**
+ * The report to send to a member whose own report was `theirs`. Versions before 0.3.0 see a conflict
+ * if the checksums of a term differ. So a common term gets the recipient's own checksum, and a term
+ * that the recipient has not reported gets none.
+ */
+export function reportFor(own: DiskReport, theirs: DiskReport | undefined): DiskReport {
+  const terms = own.terms.map(term => {
+    const other = termOf(theirs?.terms ?? [], term.last)
+    const isSame = isSameTerm(term, other)
+    if (isSame === false) return term
+    return { ...term, checksum: isSame === true ? other!.checksum : 0 }
+  })
+  return { ...own, terms }
+}
+
+/**
+ * The checksum of the whole entry is ignored, because Apache may have sent the transaction to two
+ * members in different forms. For a term that an older version recorded, only the time is left.
+ */
 function isSameTerm(a: Term, b: Term | undefined): boolean | undefined {
-  if (b === undefined || a.checksum === 0 || b.checksum === 0) return undefined
-  return a.checksum === b.checksum && a.timeMs === b.timeMs
+  if (b === undefined || a.timeMs === 0 || b.timeMs === 0) return undefined
+  if (a.timeMs !== b.timeMs) return false
+  if (a.headerChecksum === undefined || b.headerChecksum === undefined) return true
+  return a.headerChecksum === b.headerChecksum
 }

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
-import { makeZxid, NO_ZXID } from '../../../lib/wire/ids.ts'
+import { makeZxid, NO_ZXID, zxid } from '../../../lib/wire/ids.ts'
 import { quorumRule } from '../quorum.ts'
 import { membership } from '../testing/configs.ts'
 import { diskOf } from '../testing/disks.ts'
-import { judgeDisks } from './verdict.ts'
+import { judgeDisks, judgeRecovery, replaces } from './verdict.ts'
 
 const OTHER = { ensembleId: 0xcdn }
 const SESSIONS = { znodes: 0, lastWrite: NO_ZXID }
@@ -95,5 +95,45 @@ for (const [name, reports, fit] of ROWS) {
     const { unfit, inConflict } = judgeDisks(disks, 1, [quorumRule(membership(3, 0))])
     assert.equal([...disks.keys()].filter(id => !unfit.has(id)).join(' '), fit)
     assert.equal(inConflict.has(1), fit === '')
+  })
+}
+
+const SERVED = { isStarting: false }
+const CUT_OFF = { scope: { cutOffAt: makeZxid(1, 5), closings: 0 } }
+const heard = (count: number) => ({ scope: { cutOffAt: zxid(-1n), closings: 0, heard: count } })
+
+/** The chosen disk is `1a:5`. Each row has the other disk, and the scope of the decision. */
+const RECOVERIES = [
+  ['no newer recovery', false, diskOf('1a:9', RECOVERED), {}],
+  ['disk has no znodes', true, diskOf('1z:9', SESSIONS), {}],
+  [
+    'disk has a later decision',
+    false,
+    diskOf('1a:9', { recovery: { ...RECOVERY, epoch: 499, timeMs: 109_501 } }),
+    {},
+  ],
+  ['served writes while the chosen member was cut off', false, diskOf('1a:6', SERVED), CUT_OFF],
+  ['covered by the decision', true, diskOf('1a:5', SERVED), CUT_OFF],
+  ['covered by the decision', true, diskOf('1a:6'), CUT_OFF],
+  [
+    'served writes that the chosen member has not heard of',
+    false,
+    diskOf('1a:9', SERVED),
+    heard(0),
+  ],
+  ['covered by the decision', true, diskOf('1a:9', SERVED), heard(1)],
+  ['covered by the decision', true, diskOf('1a:5', SERVED), heard(0)],
+  ['unrelated ensemble', false, diskOf('1b:9', { ensembleId: 0xefn }), {}],
+  ['covered by the decision', true, diskOf('1b:9', { ensembleId: 0n }), {}],
+  ['term began after the decision', false, diskOf('1a:9 2n:1'), {}],
+  ['covered by the decision', true, diskOf('1a:9', { lastWriteMs: 119_500 }), {}],
+  ['written after the decision', false, diskOf('1a:9', { lastWriteMs: 119_501 }), {}],
+  ['written after the decision', false, diskOf('1a:9', { lastWriteMs: 109_501 }), CUT_OFF],
+] as const
+
+for (const [row, [finding, isReplaced, disk, scope]] of RECOVERIES.entries()) {
+  test(`recovery ${row}: ${finding}`, () => {
+    const chosen = diskOf('1a:5', { ...OTHER, recovery: { ...RECOVERY, ...scope } })
+    assert.deepEqual([judgeRecovery(chosen, disk), replaces(chosen, disk)], [finding, isReplaced])
   })
 }

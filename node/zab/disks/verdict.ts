@@ -49,30 +49,60 @@ export function judgeDisks(disks: Disks, me: PeerId, rules: readonly QuorumRule[
   return { unfit, inConflict }
 }
 
-/**
- * Whether a person chose the history of `chosen` over that of `disk`. The decision does not cover
- * what was written after it: then the members that were away have served on their own.
- */
+/** Why a recovery replaces a disk or leaves it alone. These names appear in the log. */
+export type RecoveryFinding =
+  | 'no newer recovery'
+  | 'disk has no znodes'
+  | 'disk has a later decision'
+  | 'served writes while the chosen member was cut off'
+  | 'served writes that the chosen member has not heard of'
+  | 'unrelated ensemble'
+  | 'term began after the decision'
+  | 'written after the decision'
+  | 'covered by the decision'
+
+/** Whether a person chose the history of `chosen` over that of `disk`. */
 export function replaces(chosen: DiskReport, disk: DiskReport): boolean {
+  const finding = judgeRecovery(chosen, disk)
+  return finding === 'covered by the decision' || finding === 'disk has no znodes'
+}
+
+/**
+ * The first rule that applies decides. A decision does not cover what was written after it, because
+ * the members that were away have then served on their own.
+ */
+export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFinding {
   const { recovery } = chosen
-  if (recovery === undefined || recovery.epoch <= (disk.recovery?.epoch ?? 0)) return false
-  if (disk.znodes === 0) return true
+  if (recovery === undefined || recovery.epoch <= (disk.recovery?.epoch ?? 0)) {
+    return 'no newer recovery'
+  }
+  if (disk.znodes === 0) return 'disk has no znodes'
   // An epoch may be ahead of the clock. It must not undo a later decision.
-  if ((disk.recovery?.timeMs ?? 0) > recovery.timeMs) return false
+  if ((disk.recovery?.timeMs ?? 0) > recovery.timeMs) return 'disk has a later decision'
+
+  // The person took this member for dead, but it has served writes that `zk recover` did not show.
+  const { cutOffAt = -1n, heard } = recovery.scope ?? {}
+  const wasCutOff = cutOffAt >= 0n
+  if (wasCutOff && !disk.isStarting && disk.lastWrite > cutOffAt) {
+    return 'served writes while the chosen member was cut off'
+  }
   const id = proposedId(disk.ensembleId)
-  const isMeant =
-    id === NO_ID || recovery.replaced.includes(id) || haveCommonTerm(chosen.terms, disk.terms)
+  const isAmong = (ids: readonly bigint[]): boolean => id === NO_ID || ids.includes(id)
+  const isUnheard = heard !== undefined && !isAmong(recovery.replaced.slice(0, heard))
+  if (isUnheard && !disk.isStarting && lacksAcknowledged(chosen, disk)) {
+    return 'served writes that the chosen member has not heard of'
+  }
+  if (!isAmong(recovery.replaced) && !haveCommonTerm(chosen.terms, disk.terms)) {
+    return 'unrelated ensemble'
+  }
+
+  // These rules compare the clocks of two machines. If the disk's clock was ahead, a person has to
+  // decide again. If it was behind, later writes may be replaced, but they are set aside first.
   const termMs = termOf(disk.terms, disk.lastWrite)?.timeMs ?? 0
-  const cutOffAt = recovery.scope?.cutOffAt ?? -1n
-  // The person took this member for dead, but it has served writes that no table showed.
-  if (cutOffAt >= 0n && !disk.isStarting && disk.lastWrite > cutOffAt) return false
-  // The same holds for the other side of a split that the chosen member has not heard.
-  const heard = recovery.scope?.heard
-  const isUnheard =
-    heard !== undefined && id !== NO_ID && !recovery.replaced.slice(0, heard).includes(id)
-  if (isUnheard && !disk.isStarting && lacksAcknowledged(chosen, disk)) return false
-  const noticeMs = cutOffAt >= 0n ? 0 : NOTICE_MS
-  return isMeant && termMs <= recovery.timeMs && disk.lastWriteMs <= recovery.timeMs + noticeMs
+  if (termMs > recovery.timeMs) return 'term began after the decision'
+  const noticeMs = wasCutOff ? 0 : NOTICE_MS
+  if (disk.lastWriteMs > recovery.timeMs + noticeMs) return 'written after the decision'
+  return 'covered by the decision'
 }
 
 /** Whether `disk` is known to lack a change of a znode that `other` has acknowledged. */

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { OpCode } from '../opcodes.ts'
+import { Reader } from '../reader.ts'
+import { Writer } from '../writer.ts'
+import { Feature } from './quorum.ts'
+import { readTxn } from './txn.ts'
+import { ancestryChecksum, checksumOf, isSameTxn, matchesAncestry } from './txn-identity.ts'
+
+const header = (type: number) => new Writer().long(1n).int(2).long(3n).long(4n).int(type)
+const withDigest = (writer: Writer) => writer.int(2).long(77n).copy()
+
+function failedMulti(firstType: number) {
+  const writer = header(OpCode.multi).int(2)
+  writer.int(firstType).buffer(new Writer().string('/a').copy())
+  return withDigest(writer.int(OpCode.error).int(4).int(-101))
+}
+
+function create(id: string) {
+  const writer = header(OpCode.create).string('/a').buffer(null)
+  return writer.int(1).int(31).string('digest').string(id).boolean(false)
+}
+
+const DELETE = withDigest(header(OpCode.delete).string('/a'))
+const CLOSE = withDigest(header(OpCode.closeSession).strings(['/locks/a']))
+
+const FORMS = {
+  'a failed multi': [failedMulti(OpCode.delete), failedMulti(OpCode.error)],
+  'a digest that was dropped': [DELETE, DELETE.subarray(0, -12)],
+  'closeSession without paths': [CLOSE, CLOSE.subarray(0, 32), CLOSE.subarray(0, 44)],
+  'a create in the oldest format': [create('a:b').copy(), create('a:b').int(-1).copy()],
+  'an ACL with an emoji': ['😀:b', '\ufffd\ufffd:b'].map(id => withDigest(create(id).int(1))),
+}
+
+for (const [name, forms] of Object.entries(FORMS)) {
+  test(`${name} is one transaction in all its forms`, () => {
+    for (const sent of forms) {
+      const checksum = ancestryChecksum(sent, Feature.headerChecksum)
+      for (const own of forms) {
+        assert.ok(isSameTxn(own, sent))
+        assert.equal(matchesAncestry(own, checksum, Feature.headerChecksum), true)
+        assert.notEqual(matchesAncestry(own, checksumOf(sent), 0), false, 'of an older leader')
+        const later = own.with(27, 5)
+        assert.ok(!isSameTxn(later, sent))
+        assert.equal(matchesAncestry(later, checksum, Feature.headerChecksum), false)
+      }
+    }
+  })
+}
+
+test('checksums of whole entries still show a real difference', () => {
+  for (const entry of [DELETE, CLOSE]) {
+    assert.equal(ancestryChecksum(entry, 0), checksumOf(entry))
+    assert.equal(matchesAncestry(entry, checksumOf(entry.with(27, 5)), 0), false)
+  }
+  assert.ok(!isSameTxn(DELETE, withDigest(header(OpCode.delete).string('/b'))))
+})
+
+test('an older learner gets no checksum of a failed multi', () => {
+  for (const entry of FORMS['a failed multi']) assert.equal(ancestryChecksum(entry, 0), 0)
+})
+
+test('a part that Apache has relabelled as an error has the result OK', () => {
+  const txns = [0, -101].map(err => ({ type: OpCode.error, err }))
+  assert.deepEqual(readTxn(new Reader(failedMulti(OpCode.error))).body, {
+    type: OpCode.multi,
+    txns,
+  })
+})
