@@ -116,6 +116,7 @@ const OWN: ReadonlySet<string> = new Set([
   'fsync.quickms',
   'fsync.direct',
   'session.holdNotifications',
+  'session.lockGuarantee',
   'leader.sparesFollowers',
   'snapshot.logSizeFactor',
   'ssl.allowWeakCertificates',

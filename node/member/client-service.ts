@@ -4,11 +4,12 @@
  */
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
-import { Phase } from '../pipeline/connection.ts'
+import { type Connection, Phase } from '../pipeline/connection.ts'
 import { adoptSessions } from '../pipeline/expiry.ts'
 import { holdConnects, releaseConnects } from '../pipeline/handshake.ts'
 import type { Pipeline, RoleName } from '../pipeline/pipeline.ts'
 import { abandon, assume, loseRole, startServing, suspend } from '../pipeline/role-change.ts'
+import { renewalWaitMs } from '../sessions/lease-times.ts'
 import type { Effect, Role } from '../zab/effects.ts'
 import type { Peer } from '../zab/peer.ts'
 import { useConfig } from './config-in-force.ts'
@@ -31,6 +32,8 @@ const LEASE_WAIT_TICKS = 0.25
 /** A learner leaves a silent leader when its lease ends, and clients can stay for that election. */
 const SILENT_LEADER_WAIT_TICKS = 1.5
 
+const NO_LEASE = 'no leader with a quorum has renewed the lease of this member'
+
 export interface ServiceEvents {
   /**
    * The role is established: clients may connect, and a leader begins to expire sessions and reap
@@ -43,7 +46,7 @@ export interface ServiceEvents {
 
 type State =
   | 'serving'
-  /** The role has ended, and the clients that are connected go on until the lease ends. */
+  /** The role has ended, and the clients that are connected go on until syncLimit. */
   | 'lingering'
   | 'suspended'
 
@@ -133,12 +136,12 @@ export class ClientService {
 
   /** A learner gets its lease before it serves, and must not use it until then. */
   onLeaseChange(): void {
-    const { endMs, isGranted } = this.#leases
+    const { endMs, isGranted, serviceEndMs } = this.#leases
     if (this.#state === 'suspended') {
       this.#pipeline.gate.close()
       return
     }
-    this.#pipeline.gate.openUntil(endMs, isGranted)
+    this.#pipeline.gate.openUntil(endMs, isGranted, serviceEndMs)
     this.#checkLease()
   }
 
@@ -182,34 +185,47 @@ export class ClientService {
   }
 
   #checkLease(): void {
-    const leftMs = this.#leases.endMs - this.#pipeline.time.nowMs
-    if (leftMs <= 0) {
-      this.#onLeaseEnd()
+    const { endMs, serviceEndMs } = this.#leases
+    const { config, time } = this.#pipeline
+    if (time.nowMs >= serviceEndMs) {
+      this.#onServiceEnd()
       return
     }
     this.#cancel('lease')
     if (this.#isWithoutLease) this.#pipeline.ports.log.info('has a lease again')
     this.#isWithoutLease = false
+    let leftMs = endMs - time.nowMs
+    if (leftMs <= 0) {
+      this.#disconnectOwners(-leftMs)
+      leftMs = Math.min(serviceEndMs - time.nowMs, LEASE_WAIT_TICKS * config.tickTimeMs)
+    }
     if (Number.isFinite(leftMs)) this.#wait('leaseEnd', Math.ceil(leftMs), () => this.#checkLease())
   }
 
-  #onLeaseEnd(): void {
-    const reason = 'no leader with a quorum has renewed the lease of this member'
+  /** The lease has ended before syncLimit. Only the owners of ephemeral znodes depend on it. */
+  #disconnectOwners(endedAgoMs: number): void {
+    this.#disconnect(NO_LEASE, ({ session }) => {
+      if (session === undefined || endedAgoMs < renewalWaitMs(session.timeoutMs)) return false
+      return this.#pipeline.gate.needsLease(session)
+    })
+  }
+
+  #onServiceEnd(): void {
     if (this.#state === 'lingering') {
-      if (!this.#alarms.has('election')) this.#disconnect(reason)
+      if (!this.#alarms.has('election')) this.#disconnect(NO_LEASE)
       this.#suspend()
     }
     const ticks = this.#leases.isLeaderSilent ? SILENT_LEADER_WAIT_TICKS : LEASE_WAIT_TICKS
     this.#wait('lease', ticks * this.#pipeline.config.tickTimeMs, () => {
       this.#isWithoutLease = this.#state === 'serving'
-      this.#disconnect(reason)
+      this.#disconnect(NO_LEASE)
     })
   }
 
   /** Silence is not enough, because some clients do not notice it. */
-  #disconnect(reason: string): void {
+  #disconnect(reason: string, isAffected: (connection: Connection) => boolean = () => true): void {
     const { connections, ports } = this.#pipeline
-    const clients = [...connections].filter(({ phase }) => phase !== Phase.fresh)
+    const clients = [...connections].filter(({ phase }) => phase !== Phase.fresh).filter(isAffected)
     if (clients.length > 0)
       ports.log.warn('disconnects its clients', { reason, count: clients.length })
     for (const connection of clients) connection.reset(reason)

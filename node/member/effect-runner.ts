@@ -103,9 +103,9 @@ export class EffectRunner {
           member: memberName(effect.member),
           reason: effect.reason,
         })
+        this.#parts.leases.closing(effect.link)
         network.close(effect.link)
         this.#parts.shared.onLinkClosed(effect.link)
-        this.#parts.leases.onLinkClosed(effect.link)
         return
       case 'append':
         metrics.proposed(effect.entries, pipeline.time.wallMs())

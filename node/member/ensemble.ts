@@ -81,7 +81,8 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
       zab,
       peer: this.#peer,
       nowMs: () => options.clock.monotonicMs(),
-      sessions: () => this.#pipeline.sessions.global.all(),
+      pipeline: () => this.#pipeline,
+      send: (link, notice) => this.#send(link, notice),
       onChange: () => this.#clients.onLeaseChange(),
     })
     this.shared = new SharedResources({
@@ -200,10 +201,13 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return true
   }
 
+  /** Call this when all client connections have ended. */
   async stop(): Promise<void> {
     const { delivered, isServing } = this.#peer.describe()
     if (isServing) this.#disk.remember(delivered)
     this.#isStopped = true
+    this.#leases.handBack()
+    this.#options.network.flush(true)
     this.#effects.stop()
     this.#clients.stop()
     await this.#options.network.stop()

@@ -3,70 +3,95 @@
  * (docs/internals/sessions.md). Consensus has no clock, so this part reads the packets between the
  * members and adds notes to them (quorum.md "Leases").
  */
-import type { PeerId } from '../../lib/wire/ids.ts'
-import { type PingNotes, withNotes } from '../../lib/wire/records/ping-notes.ts'
+import { invariant } from '../../lib/base/invariant.ts'
+import { epochOf, type PeerId } from '../../lib/wire/ids.ts'
+import { Notice, type PingNotes, withNotes } from '../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import type { Pipeline } from '../pipeline/pipeline.ts'
 import { EarlierLeases } from '../sessions/earlier-leases.ts'
-import { LearnerLease, NEVER } from '../sessions/learner-lease.ts'
-import { leaseMs, moveTimeMs, provenSilenceMs, RENEWAL_TICKS } from '../sessions/lease-times.ts'
+import { LeaderLeases } from '../sessions/leader-leases.ts'
+import { LearnerLease } from '../sessions/learner-lease.ts'
+import { LeaseMemory } from '../sessions/lease-memory.ts'
+import {
+  FOR_EVER,
+  leaseMs,
+  NEVER,
+  provenSilenceMs,
+  RENEWAL_TICKS,
+  serviceMs,
+  wholeMs,
+} from '../sessions/lease-times.ts'
+import { ObserverLeases } from '../sessions/observer-leases.ts'
 import type { Session } from '../sessions/tracker.ts'
+import { packet } from '../zab/core.ts'
 import type { Role } from '../zab/effects.ts'
 import type { LinkId } from '../zab/inputs.ts'
 import type { ZabOptions } from '../zab/options.ts'
 import type { Peer } from '../zab/peer.ts'
 
-const FOR_EVER: number = Number.POSITIVE_INFINITY
-
 interface LeasesOptions {
-  readonly zab: Pick<ZabOptions, 'me' | 'syncLimitTicks' | 'tickTimeMs'>
+  readonly zab: ZabOptions
   readonly peer: Pick<Peer, 'describe' | 'isQuorum'>
   /** Monotonic. */
   readonly nowMs: () => number
-  /** On a leader: all global sessions. */
-  readonly sessions: () => Iterable<Session>
+  readonly pipeline: () => Pick<Pipeline, 'config' | 'database' | 'sentToLeader' | 'sessions'>
+  readonly send: (link: LinkId, notice: QuorumPacket) => void
   /** `endMs` has changed. */
   readonly onChange: () => void
 }
 
+/** What a learner knows about its leader or observer master. */
+interface Grantor {
+  readonly link: LinkId
+  pingedAtMs: number
+  epoch: number
+  /** Apache and version 0.2 would take a notice for the answer to a ping. */
+  readsNotices: boolean
+  /** A configuration has come into force since the last ping. */
+  hasReconfigured: boolean
+  isLeaseReturned: boolean
+}
+
 export class Leases {
   readonly #options: LeasesOptions
-  readonly #leaseMs: number
+  readonly #serviceMs: number
+  readonly #memory: LeaseMemory
   readonly #learners = new Map<LinkId, LearnerLease>()
   #role: Role = 'looking'
+  /** The length of the present leader's leases. */
+  #leaseMs: number
   #endMs = NEVER
   /** The members of the configuration in force. */
   #listed: ReadonlySet<PeerId>
-  /** A member without a server line may hold a lease of this member until then. */
-  #unlistedEndMs: number
-  /** Leader: the leases of its predecessors. */
-  #earlier = new EarlierLeases()
-  /** Learner: the link to its leader or observer master, and the time of the last ping on it. */
-  #leaderLink: LinkId | undefined = undefined
-  #pingedAtMs = NEVER
-  /** Observer master: the latest end of the leases of observers lost since its last report. */
-  #lostEndMs = NEVER
-  /** Observer master: the observers that have joined since its last report. */
-  #joined: PeerId[] = []
+  /** Set while this member is an established leader. */
+  #leading: LeaderLeases | undefined = undefined
+  #grantor: Grantor | undefined = undefined
+  #observers = new ObserverLeases()
 
   constructor(options: LeasesOptions) {
     this.#options = options
-    this.#leaseMs = leaseMs(options.zab.syncLimitTicks, options.zab.tickTimeMs)
+    this.#serviceMs = serviceMs(options.zab.syncLimitTicks, options.zab.tickTimeMs)
+    this.#leaseMs = this.#ownLeaseMs
     this.#listed = this.#readListed()
-    // The previous process may have granted leases until now.
-    this.#unlistedEndMs = options.nowMs() + this.#leaseMs
+    this.#memory = new LeaseMemory(options.nowMs() + this.#leaseMs)
   }
 
   /**
-   * This member may send to clients before this time. There is no limit for the only voter, and
-   * for a learner whose leader grants no leases.
+   * This member may send to the owners of ephemeral znodes before this time. There is no limit for
+   * the only voter, and for a learner whose leader grants no leases.
    */
   get endMs(): number {
     return this.#endMs
   }
 
+  /** It serves its other clients until this time, which is later if syncLimit is long. */
+  get serviceEndMs(): number {
+    return this.#endMs + Math.max(0, this.#serviceMs - this.#leaseMs)
+  }
+
   /** Whether this member is a learner whose leader grants leases. Apache's grants none. */
   get isGranted(): boolean {
-    return this.#leaderLink !== undefined && this.#endMs !== FOR_EVER
+    return this.#grantor !== undefined && this.#endMs !== FOR_EVER
   }
 
   /** Whether the lease should have been renewed by now. Another leader may exist. */
@@ -75,35 +100,33 @@ export class Leases {
     return this.#endMs - nowMs() < this.#leaseMs - RENEWAL_TICKS * zab.tickTimeMs
   }
 
-  /** Whether a granted lease still lasts, although it is overdue. */
+  /** Whether this member may still serve under a granted lease, although that is overdue. */
   get isRunningOut(): boolean {
-    return this.isGranted && this.isOverdue && this.#options.nowMs() < this.#endMs
+    if (this.#grantor?.isLeaseReturned === true) return false
+    return this.isGranted && this.isOverdue && this.#options.nowMs() < this.serviceEndMs
   }
 
   /** Whether this member is a learner that has had no ping for a tick. */
   get isLeaderSilent(): boolean {
     const { nowMs, zab } = this.#options
-    return this.#leaderLink !== undefined && nowMs() - this.#pingedAtMs > zab.tickTimeMs
+    return this.#grantor !== undefined && nowMs() - this.#grantor.pingedAtMs > zab.tickTimeMs
   }
 
   /** A lease outlives its role, but not the start of the next one. */
   became(role: Role): void {
+    if (this.#leading !== undefined) this.#stopLeading(this.#leading)
     this.#role = role
     this.#learners.clear()
     if (role === 'looking') return
-    this.#leaderLink = undefined
-    this.#lostEndMs = NEVER
-    this.#joined = []
-    this.#earlier = new EarlierLeases()
-    this.#earlier.heldUntil(this.#unlistedEndMs)
+    this.#grantor = undefined
+    this.#observers = new ObserverLeases()
+    this.#leaseMs = this.#ownLeaseMs
     this.#setEnd(NEVER)
   }
 
   /** This member leads with a quorum. */
   established(): void {
-    const { nowMs, zab } = this.#options
-    const others = [...this.#listed].filter(id => id !== zab.me)
-    this.#earlier.established(others, nowMs(), this.#leaseMs)
+    this.#leading ??= this.#startLeading()
     this.#renewByQuorum()
   }
 
@@ -112,10 +135,20 @@ export class Leases {
     const former = this.#listed
     this.#listed = this.#readListed()
     if ([...former].some(id => !this.#listed.has(id))) {
-      this.#unlistedEndMs = this.#options.nowMs() + this.#leaseMs
-      this.#earlier.heldUntil(this.#unlistedEndMs)
+      this.#memory.unlistedUntil(this.#options.nowMs() + this.#leaseMs)
     }
+    if (this.#grantor !== undefined) this.#grantor.hasReconfigured = true
     this.#renewByQuorum()
+  }
+
+  /**
+   * A member has sent a vote. An observer without a server line asks a quorum for the leader before
+   * it joins. So the voters know of it, even if that leader crashes before it has told them.
+   */
+  onVote(from: PeerId): void {
+    if (this.#listed.has(from)) return
+    const { nowMs, zab } = this.#options
+    this.#memory.unlistedUntil(nowMs() + zab.initLimitTicks * zab.tickTimeMs + this.#leaseMs)
   }
 
   /** The oracle, asked at this time, has spoken for the other of two voters. */
@@ -128,72 +161,157 @@ export class Leases {
     const nowMs = this.#options.nowMs()
     const learner = this.#learners.get(link)
     if (isIntroduction(sent)) {
-      this.#leaderLink = link
-      const unlistedMs = wholeMs(this.#unlistedEndMs - nowMs)
-      return withNotes(sent, { clock: Math.floor(nowMs), 'unlisted-lease': unlistedMs })
+      this.#grantor = {
+        link,
+        pingedAtMs: NEVER,
+        epoch: -1,
+        readsNotices: false,
+        hasReconfigured: false,
+        isLeaseReturned: false,
+      }
+      return withNotes(sent, { clock: Math.floor(nowMs), notices: 1, ...this.#memory.notes(nowMs) })
     }
     if (learner === undefined) return sent
-    if (sent.type === PacketType.newLeader) learner.newLeaderSent(nowMs)
-    else if (sent.type === PacketType.upToDate) this.#admit(link, learner, nowMs)
+    if (sent.type === PacketType.newLeader) {
+      learner.newLeaderSent(nowMs)
+      if (!this.#exchangesNotices(learner)) return sent
+      return withNotes(sent, { 'lease-length': wholeMs(this.#leaseMs) })
+    }
+    if (sent.type === PacketType.upToDate) this.#admit(link, learner, nowMs)
     else learner.pingSent(nowMs)
-    return sent.type === PacketType.newLeader ? sent : this.#withGrant(sent, learner)
+    return this.#withGrant(sent, learner, nowMs)
   }
 
   /** Packets of any kind have arrived. */
   heard(link: LinkId, nowMs: number): void {
-    this.#learners.get(link)?.heard(nowMs)
+    const learner = this.#learners.get(link)
+    learner?.heard(nowMs)
+    if (learner !== undefined && this.isGranted) this.#reportObserver(learner)
   }
 
   received(link: LinkId, received: QuorumPacket, notes: PingNotes): void {
     const nowMs = this.#options.nowMs()
     if (this.#role === 'looking') return
-    if (link === this.#leaderLink) {
-      this.#pingedAtMs = nowMs
-      const absent = received.type === PacketType.upToDate ? FOR_EVER : NEVER
-      this.#extend(notes['lease-end'] ?? absent)
-    } else if (isIntroduction(received) && !this.#learners.has(link)) {
-      this.#learners.set(link, new LearnerLease(this.#leaseMs, notes.clock, nowMs))
-      const unlistedMs = notes['unlisted-lease'] ?? 0
-      if (unlistedMs > 0) this.#earlier.heldUntil(nowMs + unlistedMs)
+    if (link === this.#grantor?.link) this.#onGrant(this.#grantor, received, notes, nowMs)
+    else if (isIntroduction(received) && !this.#learners.has(link)) {
+      const lengthMs = notes.clock === undefined ? this.#serviceMs : this.#leaseMs
+      this.#learners.set(link, new LearnerLease(lengthMs, notes, nowMs))
     } else if (received.type === PacketType.ping) this.#onReport(link, notes, nowMs)
+  }
+
+  /** Whether the learner on this link has been allowed to serve clients. */
+  isAdmitted(link: LinkId): boolean {
+    return this.#learners.get(link)?.member !== undefined
   }
 
   /** For the answer to a ping. */
   notesForLeader(): PingNotes {
     if (!this.isGranted) return {}
     const nowMs = this.#options.nowMs()
-    let lagMs = 0
-    for (const { member, reportedToMs } of this.#learners.values()) {
-      if (member !== undefined) lagMs = Math.max(lagMs, nowMs - reportedToMs)
-    }
-    const lostEndMs = this.#lostEndMs
-    this.#lostEndMs = NEVER
-    return {
-      clock: Math.floor(nowMs),
-      joined: this.#joined.splice(0),
-      ...(lagMs === 0 ? {} : { 'observer-lag': wholeMs(lagMs) }),
-      ...(lostEndMs === NEVER ? {} : { 'lost-lease': wholeMs(lostEndMs - nowMs) }),
-    }
+    return { clock: Math.floor(nowMs), ...this.#observers.takeReport(nowMs) }
   }
 
-  onLinkClosed(link: LinkId): void {
+  /**
+   * Hands the lease back with a last report of sessions. The caller must read no further request in
+   * this role. The leader then knows of every request that was answered, so the ordinary timeout is
+   * enough, even for a client that doesn't see its connection close.
+   */
+  handBack(): void {
+    const grantor = this.#grantor
+    if (this.#role === 'looking' || grantor?.readsNotices !== true) return
+    const { nowMs, pipeline, send } = this.#options
+    const { sentToLeader, sessions } = pipeline()
+    // These clients wait for the next role, and may get a last reply in this turn.
+    for (const { session } of sessions.attached.values()) {
+      if (session?.isLocal === false && !session.isTouched) sentToLeader.touch(session)
+    }
+    grantor.isLeaseReturned = true
+    this.#observers.loseAll()
+    const notes = { notice: Notice.leaseReturned, ...this.#observers.takeReport(nowMs()) }
+    send(
+      grantor.link,
+      withNotes({ ...packet(PacketType.ping), data: sentToLeader.takeTouches() }, notes),
+    )
+  }
+
+  /** This member is about to close the link. */
+  closing(link: LinkId): void {
+    const grantor = this.#grantor
+    if (link === grantor?.link && grantor.hasReconfigured && !this.isOverdue) this.handBack()
+    this.#forget(link, true)
+  }
+
+  /** The other side has closed the link, or the link has broken. */
+  onLinkDown(link: LinkId): void {
+    const { nowMs, zab } = this.#options
     const learner = this.#learners.get(link)
-    this.#learners.delete(link)
-    if (learner?.member === undefined) return
-    if (this.#role !== 'leading') this.#lostEndMs = Math.max(this.#lostEndMs, learner.endMs)
-    else if (this.#options.peer.describe().isServing)
-      this.#keepSessions(link, learner.endMs, learner)
+    // Apache's member cannot hand a lease back, but it disconnects its clients when its link ends.
+    const hasLeft = learner?.takesLease === false && nowMs() - learner.reportedToMs < zab.tickTimeMs
+    this.#forget(link, !hasLeft)
   }
 
-  /** Leader: whether the client of this silent session cannot believe that it is connected. */
+  /** Leader: whether the client of this silent session cannot believe that it holds a lock. */
   mayExpire(session: Session, nowMs: number): boolean {
-    const { heardAtMs, isInherited, keptUntilMs, links, timeoutMs } = session
-    if (nowMs < keptUntilMs) return false
-    if (isInherited && nowMs < this.#earlier.endMs + timeoutMs) return false
-    const silentToMs = heardAtMs + provenSilenceMs(timeoutMs)
+    const silentToMs = session.heardAtMs + provenSilenceMs(session.timeoutMs)
     // A leader that is cut off would end sessions that its successor has taken over.
-    if (this.#endMs - this.#leaseMs < silentToMs) return false
-    return links.every(link => (this.#learners.get(link)?.reportedToMs ?? FOR_EVER) >= silentToMs)
+    if (this.#leading === undefined || this.#endMs - this.#leaseMs < silentToMs) return false
+    if (!this.#options.pipeline().config.sessions.hasLockGuarantee) return true
+    return !this.#leading.mayBeServed(session, nowMs)
+  }
+
+  get #ownLeaseMs(): number {
+    return leaseMs(this.#options.zab.syncLimitTicks, this.#options.zab.tickTimeMs)
+  }
+
+  #onGrant(grantor: Grantor, { type, zxid }: QuorumPacket, notes: PingNotes, nowMs: number): void {
+    invariant(!grantor.isLeaseReturned, 'a lease that was handed back is not renewed')
+    const { 'lease-end': endMs, 'lease-length': lengthMs, 'other-leases': othersMs } = notes
+    grantor.pingedAtMs = nowMs
+    grantor.hasReconfigured = false
+    if (type === PacketType.newLeader) {
+      grantor.epoch = epochOf(zxid)
+      grantor.readsNotices = lengthMs !== undefined
+      this.#leaseMs = lengthMs ?? this.#serviceMs
+      this.#memory.follow(lengthMs)
+    } else if (othersMs !== undefined && grantor.readsNotices) {
+      this.#memory.inform(grantor.epoch, this.#leaseMs, nowMs + othersMs)
+    } else if (endMs !== undefined && !grantor.readsNotices && this.#leaseMs > this.#ownLeaseMs) {
+      // A leader of version 0.2 may come back upgraded, unaware that its leases were longer.
+      this.#memory.unlistedUntil(nowMs + this.#leaseMs)
+    }
+    this.#extend(endMs ?? (type === PacketType.upToDate ? FOR_EVER : NEVER))
+  }
+
+  #startLeading(): LeaderLeases {
+    const { peer, pipeline, zab } = this.#options
+    const nowMs = this.#options.nowMs()
+    const { epoch } = peer.describe()
+    const earlier = new EarlierLeases({
+      epoch,
+      nowMs,
+      listed: this.#listed,
+      isQuorum: has => peer.isQuorum(has),
+      leaseMs: this.#leaseMs,
+      longestMs: this.#serviceMs,
+    })
+    if (pipeline().database.sessions.size === 0) earlier.dismiss()
+    earlier.joined(zab.me, this.#memory.notes(nowMs), nowMs)
+    return new LeaderLeases(epoch, earlier, {
+      tickMs: zab.tickTimeMs,
+      hasObserverMasters: zab.hasObserverMasters,
+      learners: this.#learners,
+      sessions: () => (peer.describe().isServing ? pipeline().sessions.global.all() : []),
+    })
+  }
+
+  #stopLeading({ earlier, epoch, lost }: LeaderLeases): void {
+    for (const link of this.#learners.keys()) this.#forget(link, true)
+    const granted = lost.lasting(this.#options.nowMs())
+    this.#leading = undefined
+    // The role has ended in the step that established it.
+    if (epoch < 0) return
+    this.#memory.inform(epoch, wholeMs(this.#leaseMs), earlier.endMs)
+    this.#memory.led({ epoch, granted, earlierEndMs: earlier.endMs })
   }
 
   #admit(link: LinkId, learner: LearnerLease, nowMs: number): void {
@@ -201,44 +319,65 @@ export class Leases {
     // The role has ended in the same step.
     if (id === undefined) return
     learner.upToDateSent(id, nowMs)
-    if (this.#role === 'leading') this.#earlier.joined(id, nowMs)
-    else if (this.isGranted && this.#listed.has(id)) this.#joined.push(id)
-    this.#renewByQuorum()
+    if (this.#role === 'leading') this.established()
+    else if (this.isGranted) this.#reportObserver(learner)
+    this.#leading?.earlier.joined(id, learner.introduction, nowMs)
+    this.#leading?.onPresent(learner, [], nowMs)
   }
 
-  #withGrant(sent: QuorumPacket, learner: LearnerLease): QuorumPacket {
+  /** The leader must know of an observer before it confirms a session that the observer serves. */
+  #reportObserver(observer: LearnerLease): void {
+    const { introduction, member } = observer
+    if (member === undefined || !this.#observers.add(observer, member)) return
+    if (this.#grantor?.readsNotices !== true) return
+    const notes = { ...introduction, notice: Notice.observerJoined, joined: [member] }
+    this.#options.send(this.#grantor.link, withNotes(packet(PacketType.ping), notes))
+  }
+
+  #exchangesNotices({ sendsNotices }: LearnerLease): boolean {
+    return sendsNotices && (this.#role === 'leading' || this.#grantor?.readsNotices === true)
+  }
+
+  #withGrant(sent: QuorumPacket, learner: LearnerLease, nowMs: number): QuorumPacket {
     const endMs = learner.grant(this.#endMs)
     if (endMs === undefined || (this.#role !== 'leading' && !this.isGranted)) return sent
-    if (learner.member !== undefined && !this.#listed.has(learner.member)) {
-      this.#unlistedEndMs = Math.max(this.#unlistedEndMs, learner.endMs)
-    }
-    return withNotes(sent, { 'lease-end': endMs })
+    const { member } = learner
+    if (member === undefined) return withNotes(sent, { 'lease-end': endMs })
+    const holders = this.#leading === undefined ? [member] : this.#leading.holders(learner)
+    if (holders?.every(id => this.#listed.has(id)) !== true)
+      this.#memory.unlistedUntil(learner.endMs)
+    if (!this.#exchangesNotices(learner)) return withNotes(sent, { 'lease-end': endMs })
+    const earlierMs = (this.#leading?.earlier.endMs ?? this.#memory.othersEndMs) - nowMs
+    // The answer to this ping may renew the lease of an unlisted member in full.
+    const unlistedMs = this.#memory.unlistedEndMs > nowMs ? this.#leaseMs : 0
+    return withNotes(sent, {
+      'lease-end': endMs,
+      'other-leases': wholeMs(Math.max(earlierMs, unlistedMs)),
+    })
   }
 
   #onReport(link: LinkId, notes: PingNotes, nowMs: number): void {
     const learner = this.#learners.get(link)
-    if (learner === undefined) return
-    for (const id of notes.joined ?? []) this.#earlier.joined(id, nowMs)
-    const lostMs = notes['lost-lease']
-    // The master's previous report still included the observer that it has lost.
-    if (lostMs !== undefined) this.#keepSessions(link, nowMs + lostMs, learner)
+    if (learner?.member === undefined) return
+    this.#leading?.onObservers(link, learner, notes, nowMs)
+    if (notes.notice === Notice.leaseReturned) this.#forget(link, false)
+    if (notes.notice !== undefined) return
     learner.pingAnswered(notes.clock, notes['observer-lag'] ?? 0, nowMs)
+    this.#leading?.onPresent(learner, notes.observer ?? [], nowMs)
     // Each sync causes pings, and most of those would add next to nothing.
     const gainMs = learner.followedAtMs + this.#leaseMs - this.#endMs
     if (gainMs > this.#options.zab.tickTimeMs / 8) this.#renewByQuorum()
   }
 
-  /** A lost member may serve the sessions of this link until `endMs`, and cannot report them. */
-  #keepSessions(link: LinkId, endMs: number, { reportedToMs }: LearnerLease): void {
-    const { sessions, zab } = this.#options
-    for (const session of sessions()) {
-      const { heardAtMs, links, timeoutMs } = session
-      if (!links.includes(link)) continue
-      if (!this.#learners.has(link)) session.links = links.filter(each => each !== link)
-      if (reportedToMs >= heardAtMs + provenSilenceMs(timeoutMs)) continue
-      const untilMs = endMs + moveTimeMs(timeoutMs, zab.tickTimeMs)
-      session.keptUntilMs = Math.max(session.keptUntilMs, untilMs)
-    }
+  #forget(link: LinkId, mayStillServe: boolean): void {
+    const learner = this.#learners.get(link)
+    this.#learners.delete(link)
+    if (learner?.member === undefined) return
+    // An archiver has neither a lease nor a server line, and no leader should wait for it.
+    const isLost = mayStillServe && (learner.takesLease || this.#listed.has(learner.member))
+    if (isLost) this.#observers.lose(learner)
+    else this.#observers.remove(learner)
+    this.#leading?.onGone(link, learner, isLost, this.#options.nowMs())
   }
 
   /** A later leader needs a voter of every quorum, so it began after a quorum last followed. */
@@ -283,9 +422,4 @@ export function concernsLeases(packet: QuorumPacket): boolean {
 
 function isIntroduction({ type }: QuorumPacket): boolean {
   return type === PacketType.followerInfo || type === PacketType.observerInfo
-}
-
-/** Notes hold whole numbers without a sign. A longer duration is the safe one. */
-function wholeMs(durationMs: number): number {
-  return Math.max(0, Math.ceil(durationMs))
 }

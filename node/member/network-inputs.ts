@@ -2,8 +2,9 @@
 import type { Log } from '../../lib/base/ports.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { readNotification } from '../../lib/wire/notification.ts'
-import { readPingNotes } from '../../lib/wire/records/ping-notes.ts'
+import { type PingNotes, readPingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import { onTouches } from '../pipeline/leader.ts'
 import { Comparison } from '../tree/continuation.ts'
 import type { Database } from '../tree/database.ts'
 import type { LinkId } from '../zab/inputs.ts'
@@ -30,7 +31,9 @@ export class NetworkInputs implements NetworkEvents {
 
   onNotification(from: PeerId, content: Uint8Array): void {
     const notification = readNotification(content)
-    if (notification !== undefined) this.#parts.input({ on: 'vote', from, notification })
+    if (notification === undefined) return
+    this.#parts.leases.onVote(from)
+    this.#parts.input({ on: 'vote', from, notification })
   }
 
   onPeerUp(peer: PeerId): void {
@@ -62,6 +65,11 @@ export class NetworkInputs implements NetworkEvents {
       for (let at = 0; at < packets.length; ) {
         const first = packets[at]!
         const notes = concernsLeases(first) ? readPingNotes(first.authinfo) : undefined
+        if (notes?.notice !== undefined && first.type === PacketType.ping) {
+          this.#onNotice(link, first, notes)
+          at++
+          continue
+        }
         if (notes !== undefined && !this.#parts.isStopped()) {
           if (first.type === PacketType.ping) this.#parts.shared.onPing(link, notes)
           this.#parts.leases.received(link, first, notes)
@@ -71,6 +79,14 @@ export class NetworkInputs implements NetworkEvents {
         this.#parts.input(input)
       }
     })
+  }
+
+  /** Consensus must not see a notice, because it would count it as the answer to a ping. */
+  #onNotice(link: LinkId, notice: QuorumPacket, notes: PingNotes): void {
+    const { leases, pipeline } = this.#parts
+    if (this.#parts.isStopped() || !leases.isAdmitted(link)) return
+    if (notice.data !== null) onTouches(pipeline, link, notice.data)
+    leases.received(link, notice, notes)
   }
 
   onSnapshot(link: LinkId, zxid: Zxid, database: Database): void {
@@ -119,7 +135,7 @@ export class NetworkInputs implements NetworkEvents {
     }
     this.#parts.onChange()
     this.#parts.shared.onLinkClosed(link)
-    this.#parts.leases.onLinkClosed(link)
+    this.#parts.leases.onLinkDown(link)
     this.#parts.input({ on: 'linkDown', link })
   }
 }

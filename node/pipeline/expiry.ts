@@ -107,9 +107,10 @@ export function expireSessions(pipeline: Pipeline): number {
   const { global, local } = pipeline.sessions
   const nowMs = ports.clock.monotonicMs()
   const marginMs = expiryMarginMs(config.tickTimeMs)
+  const waitMs = config.sessions.hasLockGuarantee ? marginMs : 0
   const mayExpire = (session: Session): boolean => {
     if (session.isClosing) return true
-    if (nowMs < session.heardAtMs + session.timeoutMs + marginMs) return false
+    if (nowMs < session.heardAtMs + session.timeoutMs + waitMs) return false
     return ports.ensemble?.mayExpire(session, nowMs) ?? true
   }
   const silent = global.dueBy(nowMs + config.tickTimeMs)

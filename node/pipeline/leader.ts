@@ -72,11 +72,14 @@ function onRequest(pipeline: Pipeline, link: number, packet: QuorumPacket): void
 }
 
 function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): void {
-  const { session: id, timeoutMs, isMove } = readRevalidate(packet.data ?? NOTHING)
+  const { session: id, timeoutMs, isMove, agoMs = 0 } = readRevalidate(packet.data ?? NOTHING)
   if (isMove) pipeline.metrics.revalidate_count.value++
   const session = pipeline.sessions.global.get(id)
   const isValid = session !== undefined && !session.isClosing
-  if (isValid) pipeline.sessions.global.add(id, timeoutMs, pipeline.time.nowMs).heardOn(link)
+  if (isValid) {
+    const heardAtMs = Math.max(session.heardAtMs, pipeline.time.nowMs - agoMs)
+    pipeline.sessions.global.add(id, timeoutMs, heardAtMs).heardOn(link)
+  }
   if (isValid && isMove) {
     session.owner = link
     // The session is now at the learner, so a connection of it here is stale.

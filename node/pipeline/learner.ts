@@ -173,7 +173,8 @@ function sendRevalidate(
   isMove: boolean,
 ): void {
   pipeline.sentToLeader.revalidating({ connection, id, timeoutMs, doubt: connection.doubt })
-  const data = encodeRevalidate({ session: id, timeoutMs, isMove })
+  const agoMs = pipeline.gate.assumedPingAgoMs(connection)
+  const data = encodeRevalidate({ session: id, timeoutMs, isMove, agoMs })
   const packet = { type: PacketType.revalidate, zxid: UNUSED_ZXID, data, authinfo: null }
   pipeline.ports.ensemble?.forward(packet)
 }

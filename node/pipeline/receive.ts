@@ -82,6 +82,7 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
     connection.refuse(`a request of ${sizeBytes} bytes while many large ones are on their way`)
     return false
   }
+  if (type === OpCode.ping) pipeline.gate.pinged(connection, session)
   pipeline.touch(connection, session)
   connection.retryOutput()
   const { subtrees } = connection

@@ -3,17 +3,30 @@ import { test } from 'node:test'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { type Keys, TestMember } from './testing/member.ts'
 
-/** A client with a timeout of 6 s watches, and is silent for this long before the znode appears. */
-function watchedAfter(silentMs: number, config: Keys = {}, paths = ['/a']) {
+const EPHEMERAL = 1
+
+/** A client with a timeout of 6 s and a lock. It has sent one ping after `pingMs`, if given. */
+function holder(member: TestMember, pingMs?: number) {
+  const client = member.connect(6000)
+  client.create('/lock', null, EPHEMERAL)
+  member.settle()
+  member.advance(pingMs ?? 0)
+  if (pingMs !== undefined) client.ping()
+  return client
+}
+
+/** A client watches, and is silent for this long before the znode appears. */
+function watchedAfter(silentMs: number, config: Keys = {}, paths = ['/a'], connect = (member: TestMember) => holder(member, 2000)) {
   const member = new TestMember({ config })
-  const [watcher, writer] = [member.connect(6000), member.connect(40_000)]
+  const watcher = connect(member)
+  const writer = member.connect(40_000)
   for (const path of paths) watcher.read(OpCode.exists, path, true)
   member.advance(silentMs)
   for (const path of paths) {
     writer.create(path)
     member.settle()
   }
-  return { member, watcher }
+  return { member, watcher, writer }
 }
 
 test('a client that pings after a third of its timeout gets notifications at once', () => {
@@ -41,6 +54,52 @@ test('session.holdNotifications=false sends to a silent client', () => {
   assert.equal(watcher.events.length, 1)
 })
 
+test('session.lockGuarantee=false sends to a silent client', () => {
+  assert.equal(watchedAfter(5000, { 'session.lockGuarantee': false }).watcher.events.length, 1)
+})
+
+test('a session without ephemerals is notified at once, and expires as usual', () => {
+  const { member, watcher } = watchedAfter(5900, {}, ['/a'], each => each.connect(6000))
+  assert.equal(watcher.events.length, 1)
+  member.advance(2100)
+  member.settle()
+  assert.ok(!member.database.sessions.has(watcher.session!))
+})
+
+for (const [kind, pingMs] of [['pings late', 4000], ['has not pinged yet', undefined]] as const) {
+  test(`a holder that ${kind} is notified at once, and its session outlasts its read timeout`, () => {
+    const { member, watcher } = watchedAfter(4150, {}, ['/a'], each => holder(each, pingMs))
+    assert.equal(watcher.events.length, 1)
+    member.advance(4400)
+    assert.equal(member.undelivered, 0)
+    member.advance(1500)
+    assert.equal(member.undelivered, 1)
+  })
+}
+
+test('only one ping is assumed in each silence', () => {
+  const { member, watcher, writer } = watchedAfter(3000, {}, ['/a'], each => {
+    const client = holder(each)
+    client.read(OpCode.exists, '/b', true)
+    return client
+  })
+  member.advance(1300)
+  writer.create('/b')
+  member.settle()
+  assert.equal(watcher.events.length, 1)
+})
+
+test('after the lease, a client is served until it takes a lock', () => {
+  const member = new TestMember()
+  const { clock, pipeline } = member
+  const client = member.connect()
+  pipeline.turn(() => pipeline.gate.openUntil(clock.nowMs, false, clock.nowMs + 1000))
+  const xid = client.read(OpCode.exists, '/')
+  client.create('/lock', null, EPHEMERAL)
+  member.settle()
+  assert.equal(client.last.xid, xid)
+})
+
 test('megabytes of withheld notifications count as unread, and all arrive in pieces', () => {
   const paths = Array.from({ length: 30 }, (_, i) => `/${i}${'x'.repeat(100_000)}`)
   const { watcher } = watchedAfter(3000, {}, paths)
@@ -53,7 +112,7 @@ test('megabytes of withheld notifications count as unread, and all arrive in pie
 
 test('a late reply is sent without a ping, and restarts the timeout', () => {
   const member = new TestMember()
-  const client = member.connect(6000)
+  const client = holder(member)
   const xid = client.create('/slow')
   member.advance(5000)
   member.settle()

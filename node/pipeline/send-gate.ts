@@ -1,16 +1,22 @@
 /**
  * Decides when output may go to a client (docs/internals/sessions.md). Every frame makes the client
  * believe for two thirds of its timeout that it is connected. So output leaves only while no leader
- * can expire the session within that time, and is withheld otherwise.
+ * can expire the session within that time, and is withheld otherwise. A session without ephemeral
+ * znodes holds no lock, and gets its output for as long as the member serves.
  */
+import { invariant } from '../../lib/base/invariant.ts'
 import type { Config } from '../config/config.ts'
 import { provenSilenceMs, sendWindowMs } from '../sessions/lease-times.ts'
-import type { Session } from '../sessions/tracker.ts'
+import { ENDING_TIMEOUT_MS, type Session, type SessionTracker } from '../sessions/tracker.ts'
+import type { Database } from '../tree/database.ts'
 import type { Connection } from './connection.ts'
 import type { TurnTime } from './turn.ts'
 
 interface GateOwner {
   readonly config: Config
+  readonly connections: Iterable<Connection>
+  readonly database: Database
+  readonly sessions: { readonly global: SessionTracker }
   readonly time: Pick<TurnTime, 'nowMs'>
   /** Restarts the timeout of the session, and calls `SendGate.touched`. */
   touch(connection: Connection, session: Session): void
@@ -23,8 +29,14 @@ export class SendGate {
   readonly #tickMs: number
   /** Connections with withheld output. */
   readonly #waiting = new Set<Connection>()
+  /** Connections whose last ping came within the send window, as those of the Java client do. */
+  readonly #punctual = new WeakSet<Connection>()
+  /** When the ping was due that this member has last assumed. */
+  readonly #assumedPingMs = new WeakMap<Connection, number>()
   /** The end of the member's lease. A standalone member needs none. */
   #endMs = Number.POSITIVE_INFINITY
+  /** Sessions that need no lease are served until then. */
+  #serviceEndMs = Number.POSITIVE_INFINITY
   /** This member is a learner, and its leader confirms sessions. */
   #asksLeader = false
 
@@ -37,15 +49,43 @@ export class SendGate {
     return this.#owner.time.nowMs < this.#endMs
   }
 
-  openUntil(endMs: number, asksLeader: boolean): void {
+  openUntil(endMs: number, asksLeader: boolean, serviceEndMs: number = endMs): void {
+    invariant(endMs <= serviceEndMs, 'a member serves for as long as its lease lasts')
     const hadLease = this.#hasLease
+    const hasLapsed = !hadLease && Number.isFinite(this.#endMs)
     this.#endMs = endMs
+    this.#serviceEndMs = serviceEndMs
     this.#asksLeader = asksLeader
+    // The leader doesn't wait for the reports of a member whose lease has ended.
+    if (hasLapsed && this.#hasLease) for (const each of this.#owner.connections) this.doubt(each)
     if (!hadLease) for (const connection of this.#waiting) connection.retryOutput()
   }
 
   close(): void {
     this.#endMs = Number.NEGATIVE_INFINITY
+    this.#serviceEndMs = Number.NEGATIVE_INFINITY
+  }
+
+  /** Whether the client may believe that it holds a lock, and has to be told before it is lost. */
+  needsLease({ id, isClosing }: Session): boolean {
+    const { config, database } = this.#owner
+    if (!config.sessions.hasLockGuarantee) return false
+    // A session with many ephemeral znodes loses them in several steps before it ends.
+    if (isClosing || database.sessions.get(id) === ENDING_TIMEOUT_MS) return true
+    return database.tree.ephemerals.countOf(id) > 0
+  }
+
+  /** A ping has arrived. Call this before it restarts the timeout. */
+  pinged(connection: Connection, session: Session): void {
+    const isInWindow = this.#isInWindow(connection.touchedAtMs, session)
+    if (isInWindow && !this.#isPingAssumed(connection)) this.#punctual.add(connection)
+    else this.#punctual.delete(connection)
+  }
+
+  /** How long ago the assumed ping was due, or 0 if the client has been heard since. */
+  assumedPingAgoMs(connection: Connection): number {
+    if (!this.#isPingAssumed(connection)) return 0
+    return Math.floor(this.#owner.time.nowMs - connection.touchedAtMs)
   }
 
   /** The timeout of the connection's session has restarted on this member. */
@@ -71,20 +111,22 @@ export class SendGate {
   isOpen({ doubt, session, touchedAtMs }: Connection): boolean {
     // Such a session owns no znode.
     if (session === undefined || session.isLocal || session.isGone) return true
-    if (!this.#hasLease || (doubt !== undefined && this.#asksLeader)) return false
-    return this.#isInWindow(touchedAtMs, session)
+    const isConfirmed = doubt === undefined || !this.#asksLeader
+    if (this.#hasLease && isConfirmed && this.#isInWindow(touchedAtMs, session)) return true
+    return this.#owner.time.nowMs < this.#serviceEndMs && !this.needsLease(session)
   }
 
   /**
    * Output is withheld: does what can open the gate, and returns whether it is open. A late reply
    * restarts the timeout, because some clients do not ping while they wait. A notification must
-   * not, or it would keep the session of a dead client alive. It waits for the next request.
+   * not, or it would keep the session of a dead client alive.
    */
   tryOpen(connection: Connection, hasReply: boolean): boolean {
     const { session } = connection
     if (session !== undefined && this.#hasLease && !this.isOpen(connection)) {
-      if (hasReply && !this.#isInWindow(connection.touchedAtMs, session)) {
-        this.#owner.touch(connection, session)
+      if (!this.#isInWindow(connection.touchedAtMs, session)) {
+        if (hasReply) this.#owner.touch(connection, session)
+        else this.#assumePing(connection, session)
       }
       const { doubt, touchedAtMs } = connection
       const mustAsk = this.#asksLeader && doubt?.isAsked === false
@@ -101,6 +143,26 @@ export class SendGate {
 
   forget(connection: Connection): void {
     this.#waiting.delete(connection)
+  }
+
+  /**
+   * Some clients, such as the Rust crate `zookeeper`, ping only after two thirds of their timeout.
+   * For them the member acts as if a ping had come at the end of the window, once per silence. The
+   * expiry moves by as much as the window does, so this is safe for any client. But it would delay
+   * the expiry for no gain if the client is known to ping in time.
+   */
+  #assumePing(connection: Connection, session: Session): void {
+    if (this.#punctual.has(connection) || this.#isPingAssumed(connection)) return
+    const dueMs = connection.touchedAtMs + sendWindowMs(session.timeoutMs, this.#tickMs)
+    if (session.isClosing || !this.#isInWindow(dueMs, session)) return
+    this.#owner.sessions.global.touch(session, Math.max(dueMs, session.heardAtMs))
+    this.#assumedPingMs.set(connection, dueMs)
+    connection.touchedAtMs = dueMs
+    connection.doubt = { isAsked: false }
+  }
+
+  #isPingAssumed(connection: Connection): boolean {
+    return this.#assumedPingMs.get(connection) === connection.touchedAtMs
   }
 
   #isInWindow(touchedAtMs: number, { timeoutMs }: Session): boolean {

@@ -1,38 +1,103 @@
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { NEVER } from './learner-lease.ts'
+import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
+import { FOR_EVER, NEVER } from './lease-times.ts'
+
+interface Start {
+  readonly epoch: number
+  readonly nowMs: number
+  /** The members of the configuration, including the leader. */
+  readonly listed: Iterable<PeerId>
+  readonly isQuorum: (has: (id: PeerId) => boolean) => boolean
+  /** The length of this leader's leases. */
+  readonly leaseMs: number
+  /** The length of the leases that version 0.2 grants. */
+  readonly longestMs: number
+}
+
+/** What a member has said about earlier leases (`LeaseMemory`), on the leader's clock. */
+interface Statement {
+  readonly unlistedEndMs: number
+  /** Undefined if the member has restarted, or if its last leader told it nothing. */
+  readonly informed: { readonly epoch: number; readonly endMs: number } | undefined
+}
+
+/** Leases end when all `holders` have joined or at `holdersEndMs`, but not before `othersEndMs`. */
+interface Outstanding {
+  readonly holders: readonly PeerId[]
+  readonly holdersEndMs: number
+  readonly othersEndMs: number
+}
 
 /**
- * Tells a new leader when the leases of earlier leaders have ended. They end one lease after its
- * own start at the latest. They end sooner if every member joins it, because a member gives up its
- * lease with its role. The leader cannot wait for members that no configuration lists, so each
- * member tells it how long the leases last that it has granted to those.
+ * Tells a new leader when the leases of earlier leaders have ended. A member gives up its lease
+ * before it joins, so the leader needs to know which members may hold one. It has three sources,
+ * and takes the earliest result:
+ *
+ * 1. The previous leader names the holders. That is the case after every hand-over.
+ * 2. Otherwise, every member of the configuration counts as a holder. The members say for how long
+ *    observers without a server line may hold leases.
+ * 3. No earlier leader had a quorum after this one began, so all leases end one lease later.
  */
 export class EarlierLeases {
+  readonly #start: Start
+  readonly #listed: readonly PeerId[]
   readonly #joinedAtMs = new Map<PeerId, number>()
-  #awaited: readonly PeerId[] = []
-  #latestEndMs = Number.POSITIVE_INFINITY
-  #knownEndMs = NEVER
+  readonly #statements = new Map<PeerId, Statement>()
+  #named: Outstanding | undefined = undefined
+  #endMs: number
 
-  /** `others`: the other members of the configuration. */
-  established(others: readonly PeerId[], nowMs: number, leaseMs: number): void {
-    this.#awaited = others
-    this.#latestEndMs = nowMs + leaseMs
-  }
-
-  joined(member: PeerId, nowMs: number): void {
-    if (!this.#joinedAtMs.has(member)) this.#joinedAtMs.set(member, nowMs)
-  }
-
-  /** A member without a server line may hold a lease until this time. */
-  heldUntil(endMs: number): void {
-    this.#knownEndMs = Math.max(this.#knownEndMs, endMs)
+  constructor(start: Start) {
+    this.#start = start
+    this.#listed = [...start.listed]
+    this.#endMs = start.nowMs + start.longestMs
   }
 
   get endMs(): number {
-    let endMs = this.#knownEndMs
-    for (const id of this.#awaited) {
-      endMs = Math.max(endMs, this.#joinedAtMs.get(id) ?? Number.POSITIVE_INFINITY)
+    return this.#endMs
+  }
+
+  /** The leader has inherited no session that an earlier lease could serve. */
+  dismiss(): void {
+    this.#endMs = NEVER
+  }
+
+  /** `notes`: those of the member's introduction. Only its first one in this epoch counts. */
+  joined(member: PeerId, notes: PingNotes, nowMs: number): void {
+    if (nowMs >= this.#endMs || this.#joinedAtMs.has(member)) return
+    const endOf = (ms = 0): number => (ms === 0 ? NEVER : nowMs + ms)
+    const epoch = notes['known-epoch']
+    this.#joinedAtMs.set(member, nowMs)
+    this.#statements.set(member, {
+      unlistedEndMs: endOf(notes['unlisted-lease']),
+      informed: epoch === undefined ? undefined : { epoch, endMs: endOf(notes['known-lease']) },
+    })
+    // After a gap in the epochs, another leader may have granted leases in between.
+    if (notes['led-epoch'] === this.#start.epoch - 1) {
+      this.#named = {
+        holders: notes.holder ?? [],
+        holdersEndMs: endOf(notes['holder-lease']),
+        othersEndMs: endOf(notes['unnamed-lease']),
+      }
     }
-    return Math.min(endMs, this.#latestEndMs)
+    const namedEndMs = this.#named === undefined ? FOR_EVER : this.#endOf(this.#named)
+    this.#endMs = Math.min(this.#endMs, namedEndMs, this.#endByStatements())
+  }
+
+  #endByStatements(): number {
+    const { epoch, isQuorum, leaseMs, nowMs } = this.#start
+    const all = [...this.#statements.values()]
+    const known = all.flatMap(({ informed }) => informed ?? [])
+    // Every earlier quorum then includes an informed voter, so the guesses of others add nothing.
+    const isCovered = !isQuorum(id => this.#statements.get(id)?.informed === undefined)
+    const counted = all.filter(({ informed }) => !isCovered || informed !== undefined)
+    const othersEndMs = Math.max(...counted.map(({ unlistedEndMs }) => unlistedEndMs))
+    const joinedMs = this.#endOf({ holders: this.#listed, holdersEndMs: FOR_EVER, othersEndMs })
+    if (!isCovered && !known.some(each => each.epoch === epoch - 1)) return joinedMs
+    return Math.min(joinedMs, Math.max(nowMs + leaseMs, ...known.map(({ endMs }) => endMs)))
+  }
+
+  #endOf({ holders, holdersEndMs, othersEndMs }: Outstanding): number {
+    const joinedMs = Math.max(...holders.map(id => this.#joinedAtMs.get(id) ?? FOR_EVER))
+    return Math.max(Math.min(joinedMs, holdersEndMs), othersEndMs)
   }
 }

@@ -4,7 +4,7 @@ import { LearnerLease } from './learner-lease.ts'
 
 /** The learner's clock is 50 s ahead. */
 function joined(): LearnerLease {
-  const lease = new LearnerLease(11_000, 51_000, 1000)
+  const lease = new LearnerLease(11_000, { clock: 51_000 }, 1000)
   lease.newLeaderSent(1000)
   lease.pingSent(1500)
   lease.upToDateSent(2, 2000)
@@ -34,5 +34,5 @@ test('a follower that acknowledges keeps its lease while pings wait behind propo
 })
 
 test('a learner that tells no clock gets no lease', () => {
-  assert.equal(new LearnerLease(11_000, undefined, 0).grant(1000), undefined)
+  assert.equal(new LearnerLease(11_000, {}, 0).grant(1000), undefined)
 })

@@ -1,28 +1,47 @@
+import { invariant } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-
-/** A time before all others. */
-export const NEVER: number = Number.NEGATIVE_INFINITY
+import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
+import { NEVER } from './lease-times.ts'
 
 /**
  * What a leader or an observer master knows about the lease of the learner on one link. All times
  * are those of its own monotonic clock.
  */
 export class LearnerLease {
+  /** The notes with which the learner introduced itself. */
+  readonly introduction: PingNotes
+  /** The observers to which the learner passes its lease on. */
+  readonly observers: Set<PeerId> = new Set()
   #member: PeerId | undefined = undefined
   /** When the pings without an answer were sent, oldest first. Answers keep that order. */
   readonly #pings = new Ring<number>()
   #followedAtMs = NEVER
+  #observedAtMs = NEVER
   #reportedToMs = NEVER
+  /** The latest end that was granted. */
+  #grantedToMs = NEVER
   #heardAtMs = NEVER
   /** The learner's clock is at least this far ahead. Undefined: the learner takes no lease. */
   #offsetMs: number | undefined
   readonly #leaseMs: number
 
-  /** `clockMs`: the learner's clock when it introduced itself. */
-  constructor(leaseMs: number, clockMs: number | undefined, nowMs: number) {
+  /** `leaseMs`: how long the learner may serve the owners of ephemeral znodes without a ping. */
+  constructor(leaseMs: number, introduction: PingNotes, nowMs: number) {
+    const { clock } = introduction
+    this.introduction = introduction
     this.#leaseMs = leaseMs
-    this.#offsetMs = clockMs === undefined ? undefined : clockMs - nowMs
+    this.#offsetMs = clock === undefined ? undefined : clock - nowMs
+  }
+
+  /** Apache's members take none. */
+  get takesLease(): boolean {
+    return this.#offsetMs !== undefined
+  }
+
+  /** Whether it hands its lease back and names its observers. Version 0.2 does neither. */
+  get sendsNotices(): boolean {
+    return this.introduction.notices !== undefined
   }
 
   /** Undefined before UPTODATE, while the learner serves no client. */
@@ -35,6 +54,11 @@ export class LearnerLease {
     return this.#followedAtMs
   }
 
+  /** Each observer in the learner's last report has answered a packet that is no older. */
+  get observedAtMs(): number {
+    return this.#observedAtMs
+  }
+
   /** The learner has reported every session that it or its observers heard before this time. */
   get reportedToMs(): number {
     return this.#reportedToMs
@@ -42,7 +66,9 @@ export class LearnerLease {
 
   /** No lease on this link lasts longer. */
   get endMs(): number {
-    return this.#heardAtMs + this.#leaseMs
+    const endMs = this.#heardAtMs + this.#leaseMs
+    invariant(this.#grantedToMs <= endMs, 'a grantor waits for every lease that it has granted')
+    return endMs
   }
 
   newLeaderSent(nowMs: number): void {
@@ -62,7 +88,7 @@ export class LearnerLease {
 
   /** Any packet counts, because pings reach a follower late while proposals queue before them. */
   heard(nowMs: number): void {
-    if (this.#member !== undefined) this.#heardAtMs = nowMs
+    if (this.#member !== undefined) this.#heardAtMs = Math.max(this.#heardAtMs, nowMs)
   }
 
   /** `lagMs`: how old the reports of the learner's observers were. */
@@ -70,7 +96,8 @@ export class LearnerLease {
     const sentAtMs = this.#pings.shift()
     if (sentAtMs === undefined) return
     this.#followedAtMs = sentAtMs
-    this.#reportedToMs = Math.max(this.#reportedToMs, sentAtMs - lagMs)
+    this.#observedAtMs = sentAtMs - lagMs
+    this.#reportedToMs = Math.max(this.#reportedToMs, this.#observedAtMs)
     this.heard(nowMs)
     if (clockMs !== undefined) this.#offsetMs = clockMs - nowMs
   }
@@ -81,6 +108,9 @@ export class LearnerLease {
    */
   grant(ownEndMs: number): number | undefined {
     if (this.#offsetMs === undefined) return undefined
-    return Math.max(0, Math.floor(Math.min(ownEndMs, this.endMs) + this.#offsetMs))
+    const endMs = Math.min(ownEndMs, this.endMs)
+    invariant(endMs <= ownEndMs, "a grant never outlasts the grantor's lease")
+    this.#grantedToMs = Math.max(this.#grantedToMs, endMs)
+    return Math.max(0, Math.floor(endMs + this.#offsetMs))
   }
 }

@@ -3,6 +3,10 @@
  * client and the leader that expires its session rely on each other, so both use these functions.
  */
 
+/** A time before all others. */
+export const NEVER: number = Number.NEGATIVE_INFINITY
+export const FOR_EVER: number = Number.POSITIVE_INFINITY
+
 /** A client gives up its connection when it has received nothing for this long. */
 export function readTimeoutMs(timeoutMs: number): number {
   return (timeoutMs * 2) / 3
@@ -41,9 +45,30 @@ export function moveTimeMs(timeoutMs: number, tickMs: number): number {
 export const RENEWAL_TICKS = 1.5
 
 /**
- * The length of a member's lease, from a ping that a quorum has answered. A learner gets it with
- * the next ping. So it serves for syncLimit after the last ping, as long as Apache's does.
+ * How long a member serves after a ping that a quorum has answered. A learner hears of that answer
+ * with the next ping. So it serves for syncLimit after the last ping, as long as Apache's does.
  */
-export function leaseMs(syncLimitTicks: number, tickMs: number): number {
+export function serviceMs(syncLimitTicks: number, tickMs: number): number {
   return (Math.max(syncLimitTicks, 2 * RENEWAL_TICKS) + 0.5) * tickMs
+}
+
+/** The syncLimit of Apache's sample configuration (decision 15). */
+const LEASE_MAX_TICKS = 5
+
+/** The first part of `serviceMs`, in which a member also serves the owners of ephemeral znodes. */
+export function leaseMs(syncLimitTicks: number, tickMs: number): number {
+  return serviceMs(Math.min(syncLimitTicks, LEASE_MAX_TICKS), tickMs)
+}
+
+/**
+ * After the lease has ended, an owner of ephemeral znodes may wait this long for a new one. The
+ * rest of `moveTimeMs` is left for reaching another member.
+ */
+export function renewalWaitMs(timeoutMs: number): number {
+  return timeoutMs / 2
+}
+
+/** Notes hold whole numbers without a sign. A longer duration is the safe one. */
+export function wholeMs(durationMs: number): number {
+  return Math.max(0, Math.ceil(durationMs))
 }

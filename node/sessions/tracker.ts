@@ -1,7 +1,9 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
+import type { LostLease } from './lost-leases.ts'
 
 const NO_LINKS: readonly number[] = []
+const NO_LEASES: readonly LostLease[] = []
 
 /**
  * A session that this member keeps alive. Its connection refers to it, which saves a look-up per
@@ -38,8 +40,8 @@ export class Session {
    * delayed packet may name a member that the client has left.
    */
   links: readonly number[] = NO_LINKS
-  /** Leader: it does not expire before this time, because a lost learner may have served it. */
-  keptUntilMs = 0
+  /** Leader: the leases under which a lost learner may still serve it. */
+  lostLeases: readonly LostLease[] = NO_LEASES
   /** Leader: it is older than the epoch, so a member may serve it under an earlier lease. */
   isInherited = false
 
@@ -118,6 +120,7 @@ export class SessionTracker {
     session.isGone = false
     session.expiresAtMs = 0
     session.links = NO_LINKS
+    session.lostLeases = NO_LEASES
     this.touch(session, nowMs)
   }
 

@@ -34,6 +34,8 @@ export function planOf(seed: number, isTracing: boolean): Plan {
   // With groups, two quorums may have only one member in common.
   const mayHarm = !hasApache && !isGrouped
   const faults = mayHarm ? FAULTS : FAULTS.filter(fault => !WRONG_DISKS.includes(fault))
+  // The lease then ends before a silent link does.
+  const longSyncLimit = seed % 4 === 0 ? ['syncLimit=12'] : []
   return {
     seed,
     isTracing,
@@ -42,7 +44,7 @@ export function planOf(seed: number, isTracing: boolean): Plan {
     voters,
     observers: random.pick([0, 0, 1]),
     clients: random.between(2, 5),
-    settings: [...settingsOf(random), ...(isGrouped ? groupsOf(voters) : [])],
+    settings: [...settingsOf(random), ...longSyncLimit, ...(isGrouped ? groupsOf(voters) : [])],
     historyCount: random.pick([undefined, 3, 20]),
     askEveryMs: random.pick([20, 60, 200]),
     faults: faults

@@ -34,10 +34,63 @@ export interface PingNotes {
   readonly 'lost-lease'?: number
   /** Observer master: the observers that have joined it since its last report, a note for each. */
   readonly joined?: readonly number[]
+  /** Observer master: the observers that `lost-lease` is about. */
+  readonly lost?: readonly number[]
+  /** Observer master: all observers that hold a lease of it. */
+  readonly observer?: readonly number[]
+  /** Leader: the length of its leases. A leader that states it also reads notices. */
+  readonly 'lease-length'?: number
+  /** Leader: how long the leases of earlier leaders and of unlisted members may last. */
+  readonly 'other-leases'?: number
+  /** Learner: 1 if it sends notices. */
+  readonly notices?: number
+  /** Learner: this PING answers no ping. The value is a `Notice`. */
+  readonly notice?: number
+  /** Learner: the last epoch whose leader sent it `other-leases`. */
+  readonly 'known-epoch'?: number
+  /** Learner: how long any lease of that epoch or an earlier one may last. */
+  readonly 'known-lease'?: number
+  /** Former leader: the last epoch that it has led. */
+  readonly 'led-epoch'?: number
+  /** Former leader: the members that held a lease at the end of that epoch. */
+  readonly holder?: readonly number[]
+  /** Former leader: how long their leases may last. */
+  readonly 'holder-lease'?: number
+  /** Former leader: how long the leases may last whose holders it cannot name. */
+  readonly 'unnamed-lease'?: number
 }
 
-const NOTE =
-  /^(tree-limit|snapshot-turn|write-rate|tree-rooms?|snapshot-ticket|lease-end|clock|unlisted-lease|observer-lag|lost-lease|joined)=(\d{1,15})$/
+export const Notice = { leaseReturned: 1, observerJoined: 2 } as const
+
+/** A list has one note for each of its numbers. */
+const KINDS: Readonly<Record<string, 'number' | 'list'>> = {
+  'tree-limit': 'number',
+  'snapshot-turn': 'number',
+  'write-rate': 'number',
+  'tree-room': 'number',
+  'snapshot-ticket': 'number',
+  'lease-end': 'number',
+  clock: 'number',
+  'unlisted-lease': 'number',
+  'observer-lag': 'number',
+  'lost-lease': 'number',
+  'lease-length': 'number',
+  'other-leases': 'number',
+  notices: 'number',
+  notice: 'number',
+  'known-epoch': 'number',
+  'known-lease': 'number',
+  'led-epoch': 'number',
+  'holder-lease': 'number',
+  'unnamed-lease': 'number',
+  'tree-rooms': 'list',
+  joined: 'list',
+  lost: 'list',
+  observer: 'list',
+  holder: 'list',
+} satisfies Record<keyof PingNotes, 'number' | 'list'>
+
+const NOTE = /^([a-z-]{1,32})=(\d{1,15})$/
 
 export function encodePingNotes(notes: PingNotes): Id[] {
   const ids: Id[] = []
@@ -58,9 +111,9 @@ export function readPingNotes(authinfo: readonly Id[] | null): PingNotes {
   const notes: Record<string, number> = {}
   const lists: Record<string, number[]> = {}
   for (const { scheme, id } of authinfo ?? []) {
-    const [, name, value] = (scheme === SCHEME && NOTE.exec(id)) || []
-    if (name === 'joined' || name === 'tree-rooms') (lists[name] ??= []).push(Number(value))
-    else if (name !== undefined) notes[name] = Number(value)
+    const [, name = '', value] = (scheme === SCHEME && NOTE.exec(id)) || []
+    if (KINDS[name] === 'list') (lists[name] ??= []).push(Number(value))
+    else if (KINDS[name] === 'number') notes[name] = Number(value)
   }
   return Object.assign(notes, lists)
 }

@@ -230,11 +230,19 @@ export function encodeTouches(touches: readonly SessionTouch[]): Uint8Array {
 interface Revalidate extends SessionTouch {
   /** False: the session does not move to the learner. Only a leader that grants leases reads it. */
   readonly isMove: boolean
+  /** Without a move: the timeout restarts as of this long ago. Version 0.2 ignores it. */
+  readonly agoMs?: number
 }
 
-export function encodeRevalidate({ session, timeoutMs, isMove }: Revalidate): Uint8Array {
-  const writer = new Writer(13).long(session).int(timeoutMs)
+export function encodeRevalidate({
+  session,
+  timeoutMs,
+  isMove,
+  agoMs = 0,
+}: Revalidate): Uint8Array {
+  const writer = new Writer(17).long(session).int(timeoutMs)
   if (!isMove) writer.boolean(false)
+  if (!isMove && agoMs > 0) writer.int(agoMs)
   return writer.copy()
 }
 
@@ -242,7 +250,9 @@ export function encodeRevalidate({ session, timeoutMs, isMove }: Revalidate): Ui
 export function readRevalidate(data: Uint8Array): Revalidate {
   const reader = new Reader(data)
   const [session, timeoutMs] = [sessionId(reader.long()), reader.int()]
-  return { session, timeoutMs, isMove: reader.remaining === 0 || reader.boolean() }
+  const isMove = reader.remaining === 0 || reader.boolean()
+  if (isMove || reader.remaining === 0) return { session, timeoutMs, isMove }
+  return { session, timeoutMs, isMove, agoMs: Math.max(0, reader.int()) }
 }
 
 /** Data of the leader's answer to REVALIDATE. */

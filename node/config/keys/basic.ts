@@ -78,9 +78,15 @@ export class SessionKeys {
   /** A local session becomes global when it creates an ephemeral node. */
   localUpgradingEnabled: Key<boolean> = zooCfg('localSessionsUpgradingEnabled', booleanValue(false))
   /**
-   * Notifications for a client that has sent nothing for a third of its timeout wait for its next
-   * request. `false` suits clients that ping less often, but a client whose requests are lost may
-   * then be told too late that it is disconnected.
+   * A client learns that it is disconnected before its ephemeral znodes are deleted. `false` gives
+   * Apache's timing: locks are released sooner after a member crashes, but a lock can have two
+   * holders during a network partition. Use the same value on all members. Not a key of Apache.
+   */
+  hasLockGuarantee: Key<boolean> = property('session.lockGuarantee', booleanValue(true))
+  /**
+   * If a client owns ephemeral znodes and its ping is overdue, its notifications wait for its next
+   * request. With `false`, a client whose requests are lost may be told too late that it is
+   * disconnected.
    */
   holdsNotifications: Key<boolean> = property('session.holdNotifications', booleanValue(true))
   /** The transaction that closes a session lists the ephemeral nodes it deletes. */

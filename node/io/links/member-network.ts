@@ -93,6 +93,6 @@ export class MemberNetwork extends QuorumLinks implements Network {
   async stop(): Promise<void> {
     this.#kerberos?.stop()
     this.#election.stop()
-    this.closeAll()
+    await this.finish()
   }
 }

@@ -2,6 +2,7 @@
  * Links on the quorum port (quorum.md "Packet types", 6): a leader accepts them, a learner opens
  * one. All packets sent in a turn of the event loop leave in one write per link.
  */
+import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
@@ -23,6 +24,8 @@ import { PLAINTEXT } from './link-security.ts'
 import { MovingPorts } from './moving-ports.ts'
 import { QuorumOutput } from './quorum-output.ts'
 import { QuorumReceiver } from './quorum-receiver.ts'
+
+const FINISH_MS = 500
 
 interface QuorumLinksOptions extends AddressOptions, NetworkMemory {
   readonly me: PeerId
@@ -88,6 +91,17 @@ export class QuorumLinks {
     this.#flushDirty()
     for (const link of this.#links.values()) link.socket.end()
     this.#links.clear()
+  }
+
+  /**
+   * As `closeAll`, and waits briefly until the other sides have closed too. A process that exits
+   * sooner resets its links, and a busy leader would lose the packet that hands the lease back.
+   */
+  async finish(): Promise<void> {
+    const signal = AbortSignal.timeout(FINISH_MS)
+    const closed = [...this.#links.values()].map(({ socket }) => once(socket, 'close', { signal }))
+    this.closeAll()
+    await Promise.allSettled(closed)
   }
 
   reconfigure(membership: Membership): void {

@@ -36,6 +36,10 @@ export class Client implements ClientEnd {
   readonly timeoutMs: number
   /** False: only a closed connection tells it, like kazoo while it sends. */
   noticesSilence = true
+  /** The part of its timeout after which it pings. */
+  pingsAfter: number = 1 / 3
+  /** How many notifications it has received. */
+  notifications = 0
   /** False: it reaches no member with a new connection. */
   canConnect = true
   /** 0: no session at present. */
@@ -65,6 +69,8 @@ export class Client implements ClientEnd {
   #alarm: Alarm | undefined = undefined
   /** The session that it has asked to close. */
   #givenUp = 0n
+  /** The last session in which it has created an ephemeral znode. */
+  #lockedIn = -1n
   #isClosing = false
   /** Apache's leaders answer a sync without asking a quorum (ZOOKEEPER-1675). */
   #isSyncConfirmed = true
@@ -97,9 +103,13 @@ export class Client implements ClientEnd {
     return this.#machine
   }
 
+  get hasLock(): boolean {
+    return this.session === this.#lockedIn
+  }
+
   /** Whether its application has no reason to doubt that it holds its locks. */
   get reliesOnSession(): boolean {
-    if (this.session === this.#givenUp) return false
+    if (!this.hasLock || this.session === this.#givenUp) return false
     return this.isConnected || this.#world.nowMs < this.#lostAtMs + REPORT_MS
   }
 
@@ -219,6 +229,7 @@ export class Client implements ClientEnd {
   #keepTime(): void {
     const { nowMs } = this.#world
     const thirdMs = this.timeoutMs / 3
+    const pingMs = this.timeoutMs * this.pingsAfter
     const waitsForEver = this.isConnected && !this.noticesSilence
     const leaveAtMs = waitsForEver ? Number.POSITIVE_INFINITY : this.#heardAtMs + 2 * thirdMs
     this.#alarm?.cancel()
@@ -227,8 +238,8 @@ export class Client implements ClientEnd {
       this.#disconnected()
       return
     }
-    if (this.isConnected && nowMs >= this.#sentAtMs + thirdMs) this.#send(Xid.ping, OpCode.ping)
-    const nextMs = Math.min(leaveAtMs, this.isConnected ? this.#sentAtMs + thirdMs : leaveAtMs)
+    if (this.isConnected && nowMs >= this.#sentAtMs + pingMs) this.#send(Xid.ping, OpCode.ping)
+    const nextMs = Math.min(leaveAtMs, this.isConnected ? this.#sentAtMs + pingMs : leaveAtMs)
     this.#alarm = this.#world.after(Math.ceil(nextMs - nowMs), () => this.#keepTime())
   }
 
@@ -275,6 +286,7 @@ export class Client implements ClientEnd {
   }
 
   #notified({ type, path }: proto.WatcherEvent): void {
+    this.notifications++
     const isOfChildren = type === EventType.nodeChildrenChanged
     const watches = isOfChildren ? this.#childWatches : this.#dataWatches
     if (watches.delete(path ?? '')) return
@@ -289,6 +301,7 @@ export class Client implements ClientEnd {
   #answer({ question, isWatched }: Pending, zxid: bigint, error: number, reader: Reader): void {
     const { kind, path } = question
     const reply = readReply(kind, error, reader)
+    if (kind === 'createEphemeral' && reply.error === ErrorCode.ok) this.#lockedIn = this.session
     const changesParent = kind === 'create' || kind === 'createEphemeral' || kind === 'delete'
     const isOfChildren = changesParent || kind === 'children'
     const watches = isOfChildren ? this.#childWatches : this.#dataWatches

@@ -31,7 +31,7 @@ export const LEASES: readonly Mutant[] = [
   },
   {
     name: 'a new leader does not wait for earlier leases',
-    file: 'node/member/leases.ts',
+    file: 'node/sessions/leader-leases.ts',
     find: 'isInherited && nowMs',
     replace: 'false && nowMs',
     scene: CUT_OFF,
@@ -39,22 +39,22 @@ export const LEASES: readonly Mutant[] = [
   {
     name: 'a new leader waits only for members with a server line',
     file: 'node/sessions/earlier-leases.ts',
-    find: 'let endMs = this.#knownEndMs',
-    replace: 'let endMs = NEVER',
+    find: 'notes.holder ?? []',
+    replace: 'this.#listed',
     scene: 'an unlisted observer misses a hand-over',
   },
   {
     name: 'a leader does not wait for the lease of a lost learner',
-    file: 'node/member/leases.ts',
-    find: 'if (nowMs < keptUntilMs) return false',
-    replace: '',
+    file: 'node/sessions/leader-leases.ts',
+    find: 'lostLeases.some(',
+    replace: '[].some(',
     scene: CUT_OFF,
   },
   {
     name: 'a leader expires sessions without a report of their member',
-    file: 'node/member/leases.ts',
-    find: 'return links.every(',
-    replace: 'return [].every(',
+    file: 'node/sessions/leader-leases.ts',
+    find: 'return links.some(',
+    replace: 'return [].some(',
     scene: CUT_OFF,
   },
   {
@@ -66,7 +66,7 @@ export const LEASES: readonly Mutant[] = [
   },
   {
     name: 'an observer master hides that it has lost an observer',
-    file: 'node/member/leases.ts',
+    file: 'node/sessions/leader-leases.ts',
     find: 'if (lostMs !== undefined)',
     replace: 'if (false)',
     scene: MASTERS,
@@ -120,4 +120,22 @@ export const LEASES: readonly Mutant[] = [
     replace: 'false',
     scene: 'clients stay through a short cut',
   },
+  {
+ name: 'a member that stops keeps its lease', file: 'node/member/ensemble.ts', find: 'this.#leases.handBack()', replace: '', scene: 'members stop one after the other' },
+  {
+ name: 'a lease is handed back without the last report', file: 'node/member/network-inputs.ts', find: 'notice.data !== null', replace: 'false', scene: 'a member stops right after a request' },
+  {
+ name: 'a member that has rejoined keeps its old lease', file: 'node/sessions/lost-leases.ts', find: 'lease.holders.size === 0', replace: 'false', scene: 'members crash and rejoin' },
+  {
+ name: 'the return of a master ends the leases of its observers', file: 'node/sessions/leader-leases.ts', find: '[member, ...observers]', replace: '[member]', scene: 'an observer misses the restart of its grantor' },
+  {
+ name: 'a master hands the leases of its observers back', file: 'node/member/leases.ts', find: 'this.#observers.loseAll()', replace: '', scene: 'an observer misses the restart of its grantor' },
+  {
+ name: 'a restarted leader forgets the lease of an unlisted observer', file: 'node/sessions/earlier-leases.ts', find: "endOf(notes['unlisted-lease'])", replace: 'NEVER', scene: 'an unlisted observer misses the restart of its grantor' },
+  {
+ name: 'a learner extends its lease to a late ping without asking', file: 'node/pipeline/send-gate.ts', find: 'dueMs\n    connection.doubt = { isAsked: false }', replace: 'dueMs', scene: 'clients ping late' },
+  {
+ name: 'lock holders are served beyond the lease', file: 'node/pipeline/send-gate.ts', find: ' && !this.needsLease(session)', replace: '', scene: 'members are cut off, and syncLimit is long' },
+  {
+ name: 'lock holders stay connected long after the lease', file: 'node/member/client-service.ts', find: 'this.#disconnectOwners(-leftMs)', replace: '', scene: 'clients do not notice silence, and syncLimit is long' },
 ]

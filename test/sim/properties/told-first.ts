@@ -1,7 +1,7 @@
 /**
- * The lease: when a member shows that a session has expired, the session's client knows that it is
- * disconnected. So no other client can take a lock that this one believes to hold. Apache's members
- * take no part in leases, so nothing is promised in an ensemble with one.
+ * The lease: when a member shows that a session with an ephemeral znode has expired, its client
+ * knows that it is disconnected. So no other client can take a lock that this one believes to hold.
+ * Apache's members take no part in leases, so nothing is promised in an ensemble with one.
  */
 import { type SessionId, sessionId } from '../../../lib/wire/ids.ts'
 import type { Client } from '../clients/client.ts'

@@ -3,68 +3,19 @@
  * bring sessions to the edge of their expiry, and check that they end neither too soon nor too
  * late.
  */
-import { sessionId } from '../../../lib/wire/ids.ts'
 import type { Client } from '../clients/client.ts'
 import { REGISTERS } from '../clients/workload.ts'
 import type { Ensemble } from '../ensemble.ts'
-import type { Machine } from '../machine/machine.ts'
-import { Violation } from '../violation.ts'
+import { calmDown, cutOff, DIRECT, expect, isAlive, LONG_MS, LONG_SYNC_LIMIT, MASTERS, size, SYNC_LIMIT_MS, TICK_MS, vanish, withLocks } from './lease-stage.ts'
 import type { Scene } from './scene.ts'
 import {
   anotherLeads,
-  connected,
   leaderOf,
   members,
   others,
-  scene,
   serve,
   within,
 } from './stage.ts'
-
-const TICK_MS = 200
-const SYNC_LIMIT_MS = 5 * TICK_MS
-/**
- * From the shortest timeout to half of the longest. Their number divides no size of an ensemble.
- */
-const TIMEOUTS_MS = [400, 400, 500, 600, 900, 1200, 2000]
-/** Every session that can expire has done so by then. */
-const LONG_MS = 4500
-
-function size(voters: number, observers: number, areAtHome: boolean): Scene['size'] {
-  const clients = 3 * (voters + observers)
-  return { voters, observers, clients, areAtHome, timeoutsMs: TIMEOUTS_MS }
-}
-
-function expect(holds: boolean, what: string): void {
-  if (!holds) throw new Violation('sessions in a partition', what)
-}
-
-function cutOff(ensemble: Ensemble, some: readonly Machine[], ways = ['in', 'out']): void {
-  for (const one of some) {
-    for (const other of others(ensemble, ...some)) {
-      if (ways.includes('out')) ensemble.net.cut(one.id, other.id)
-      if (ways.includes('in')) ensemble.net.cut(other.id, one.id)
-    }
-  }
-}
-
-function isAlive({ machines }: Ensemble, session: bigint): boolean {
-  return machines.some(({ serving }) => serving?.pipeline.database.sessions.has(sessionId(session)))
-}
-
-/** The client and its member hear nothing of each other, and the client reaches no other member. */
-function vanish(client: Client): void {
-  client.canConnect = false
-  client.socket?.silence()
-}
-
-async function calmDown(ensemble: Ensemble): Promise<void> {
-  for (const client of ensemble.clients) client.canConnect = true
-  ensemble.heal()
-  await serve(ensemble, ...ensemble.machines)
-  await connected(ensemble)
-  await ensemble.run(SYNC_LIMIT_MS + ensemble.world.random.int(SYNC_LIMIT_MS))
-}
 
 /** Each member in turn is cut off with its clients, which never learn of a close. */
 async function cutOffWithClients(ensemble: Ensemble): Promise<void> {
@@ -266,44 +217,109 @@ async function deadClients(ensemble: Ensemble): Promise<void> {
   }
 }
 
-const DIRECT = ['observerMasterPort=0']
-const MASTERS = ['observerMasterPort=2889']
+/** A client that pings late gets a notification at once, and is still told in time. */
+async function latePings(ensemble: Ensemble): Promise<void> {
+  const { clients, world } = ensemble
+  const [writer, ...watchers] = clients as [Client, ...Client[]]
+  const { timeoutMs } = writer
+  const path = REGISTERS[0]!
+  for (const client of watchers) client.pingsAfter = 0.64
+  for (let round = 0; round < 3; round++) {
+    await calmDown(ensemble)
+    await ensemble.run(timeoutMs)
+    const counts = watchers.map(({ notifications }) => notifications)
+    for (const client of watchers) {
+      client.ask({ kind: 'read', path, isWatched: true })
+      client.socket?.loseClose()
+      client.socket?.stallRequests(2 * timeoutMs)
+      client.canConnect = false
+    }
+    await ensemble.run(world.random.between(0.4 * timeoutMs, 0.58 * timeoutMs))
+    writer.ask({ kind: 'set', path, value: `late-${round}` })
+    await within(ensemble, 1.5 * TICK_MS, 'all are notified', () =>
+      watchers.every(({ notifications }, i) => notifications > counts[i]!),
+    )
+    await within(ensemble, timeoutMs + TICK_MS, 'the silent sessions end', () =>
+      watchers.every(({ session }) => !isAlive(ensemble, session)),
+    )
+    await ensemble.run(timeoutMs)
+  }
+}
+
+/** The leader pauses for longer than a lease, but not for syncLimit. */
+async function pauseBeyondLease(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  const clients = ensemble.clients.filter(({ machine }) => machine !== leader)
+  const pauseFor = async (ms: number): Promise<void> => {
+    const sockets = clients.map(({ socket }) => socket)
+    leader.process?.pause()
+    await ensemble.run(ms)
+    leader.process?.resume()
+    await ensemble.run(LONG_MS)
+    const isKept = clients.every(({ socket }, i) => socket === sockets[i])
+    expect(isKept, `a client lost its connection in a pause of ${ms} ms`)
+  }
+  await pauseFor(10 * TICK_MS)
+  // The new sessions hold no lock.
+  for (const client of clients) client.closeSession()
+  await ensemble.run(SYNC_LIMIT_MS)
+  await pauseFor(25 * TICK_MS)
+}
+
+/** Links come back at about the time when the leader stops waiting for their leases. */
+async function healsAfterLease(ensemble: Ensemble): Promise<void> {
+  const { clients, machines, world } = ensemble
+  for (const machine of [...machines, ...machines]) {
+    await calmDown(ensemble)
+    for (const { socket } of clients) socket?.loseClose()
+    if (world.random.chance(50)) machine.process?.pause()
+    else cutOff(ensemble, [machine], world.random.pick([['in'], ['out']]))
+    await ensemble.run(world.random.between(SYNC_LIMIT_MS, 3 * SYNC_LIMIT_MS))
+    machine.process?.resume()
+  }
+  await ensemble.rest()
+}
 
 export const LEASES: readonly Scene[] = [
-  scene('members are cut off with their clients', cutOffWithClients, {
+  withLocks('members are cut off with their clients', cutOffWithClients, {
     size: size(5, 1, true),
     settings: DIRECT,
     seeds: 2,
   }),
-  scene('observers and their masters are cut off with their clients', cutOffWithClients, {
+  withLocks('observers and their masters are cut off with their clients', cutOffWithClients, {
     size: size(3, 2, true),
     settings: MASTERS,
     seeds: 2,
   }),
-  scene('a paused minority wakes up', minorityWakesUp, { size: size(5, 0, true), seeds: 2 }),
-  scene('a follower is cut off after joining', cutOffAfterJoining, { size: size(3, 0, true) }),
-  scene('an unlisted observer misses a hand-over', unlistedObserver, {
+  withLocks('a paused minority wakes up', minorityWakesUp, { size: size(5, 0, true), seeds: 2 }),
+  withLocks('a follower is cut off after joining', cutOffAfterJoining, { size: size(3, 0, true) }),
+  withLocks('an unlisted observer misses a hand-over', unlistedObserver, {
     size: size(3, 1, true),
     settings: DIRECT,
   }),
-  scene('requests stall while notifications arrive', requestsStall, {
+  withLocks('requests stall while notifications arrive', requestsStall, {
     size: size(3, 1, true),
     seeds: 2,
   }),
-  scene('a late request meets a cut', lateRequest),
-  scene('clients do not notice silence', silenceIsMissed, { size: size(3, 1, true), seeds: 2 }),
-  scene('clients move away from a cut', clientsMove, { size: size(3, 1, false), seeds: 2 }),
-  scene('clients stay through a short cut', shortCut, {
+  withLocks('a late request meets a cut', lateRequest),
+  withLocks('clients do not notice silence', silenceIsMissed, { size: size(3, 1, true), seeds: 2 }),
+  withLocks('clients move away from a cut', clientsMove, { size: size(3, 1, false), seeds: 2 }),
+  withLocks('clients stay through a short cut', shortCut, {
     size: size(3, 0, true),
     settings: ['forceSnapshotSync=false'],
   }),
-  scene('a deposed leader meets a newer session', unknownSession, {
+  withLocks('a deposed leader meets a newer session', unknownSession, {
     size: { voters: 3, observers: 0, clients: 9 },
     settings: ['syncLimit=10'],
   }),
-  scene('clients stay while a leader that hangs is replaced', leaderHangs, {
+  withLocks('clients stay while a leader that hangs is replaced', leaderHangs, {
     size: { ...members(3, 0), timeoutsMs: [18_000] },
     settings: ['tickTime=2000', 'forceSnapshotSync=false'],
   }),
-  scene('sessions of dead clients end in time', deadClients, { size: size(3, 1, true) }),
+  withLocks('clients ping late', latePings, { size: { ...members(3, 1), clients: 5, timeoutsMs: [4000] } }),
+  withLocks('members are cut off, and syncLimit is long', cutOffWithClients, { size: size(3, 2, true), settings: [LONG_SYNC_LIMIT], seeds: 2 }),
+  withLocks('clients do not notice silence, and syncLimit is long', silenceIsMissed, { size: size(3, 1, true), settings: [LONG_SYNC_LIMIT], seeds: 2 }),
+  withLocks('a link heals after its lease', healsAfterLease, { size: size(3, 1, true), settings: [LONG_SYNC_LIMIT], seeds: 2 }),
+  withLocks('clients stay through a pause that outlasts the lease', pauseBeyondLease, { size: { ...members(3, 1), timeoutsMs: [4000] }, settings: [LONG_SYNC_LIMIT] }),
+  withLocks('sessions of dead clients end in time', deadClients, { size: size(3, 1, true) }),
 ]

@@ -10,6 +10,7 @@ import { foreignDisk } from './foreign-disk.ts'
 import { IN_FLIGHT } from './in-flight.ts'
 import { JOINING } from './joining.ts'
 import { LEADERS } from './leaders.ts'
+import { DEPARTURES } from './departures.ts'
 import { LEASES } from './leases.ts'
 import { lostDisk } from './lost-disk.ts'
 import { lostMajority } from './lost-majority.ts'
@@ -35,6 +36,7 @@ export const SCENES: readonly Scene[] = [
   apacheLeads,
   ...LEADERS,
   ...LEASES,
+  ...DEPARTURES,
   ...DISKS,
   ...IN_FLIGHT,
   ...JOINING,

@@ -1,0 +1,97 @@
+import type { PeerId } from '../../lib/wire/ids.ts'
+import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
+import type { EarlierLeases } from './earlier-leases.ts'
+import type { LearnerLease } from './learner-lease.ts'
+import { moveTimeMs, provenSilenceMs } from './lease-times.ts'
+import { type LostLease, LostLeases } from './lost-leases.ts'
+import type { Session } from './tracker.ts'
+
+interface LeaderLeasesOptions {
+  readonly tickMs: number
+  readonly hasObserverMasters: boolean
+  /** The learners by their links. */
+  readonly learners: ReadonlyMap<number, LearnerLease>
+  /** All global sessions, or none once the role has ended. */
+  readonly sessions: () => Iterable<Session>
+}
+
+/** Tells an established leader whether another member may still serve a silent session. */
+export class LeaderLeases {
+  readonly epoch: number
+  readonly earlier: EarlierLeases
+  readonly lost: LostLeases = new LostLeases()
+  readonly #options: LeaderLeasesOptions
+
+  constructor(epoch: number, earlier: EarlierLeases, options: LeaderLeasesOptions) {
+    this.epoch = epoch
+    this.earlier = earlier
+    this.#options = options
+  }
+
+  mayBeServed(session: Session, nowMs: number): boolean {
+    const { heardAtMs, isInherited, links, lostLeases, timeoutMs } = session
+    if (isInherited && nowMs < this.earlier.endMs + timeoutMs) return true
+    if (lostLeases.some(({ endMs }) => this.#mayMove(session, endMs, nowMs))) return true
+    const silentToMs = heardAtMs + provenSilenceMs(timeoutMs)
+    return links.some(link => {
+      const learner = this.#options.learners.get(link)
+      if (learner === undefined || learner.reportedToMs >= silentToMs) return false
+      return this.#mayMove(session, learner.endMs, nowMs)
+    })
+  }
+
+  /** Reads what an observer master says. Call this before `learner` counts the report. */
+  onObservers(link: number, learner: LearnerLease, notes: PingNotes, nowMs: number): void {
+    for (const id of notes.joined ?? []) {
+      learner.observers.add(id)
+      this.earlier.joined(id, notes, nowMs)
+    }
+    const lostMs = notes['lost-lease']
+    // The master's previous report still included the observers that it has lost.
+    if (lostMs !== undefined) {
+      this.#keepSessions(link, learner, this.lost.add(notes.lost, nowMs + lostMs, nowMs))
+    }
+  }
+
+  /** The learner has joined or has answered a ping. `observers`: all that it serves. */
+  onPresent(learner: LearnerLease, observers: readonly PeerId[], nowMs: number): void {
+    if (learner.member !== undefined) this.lost.present(learner.member, learner.followedAtMs, nowMs)
+    learner.observers.clear()
+    for (const id of observers) {
+      learner.observers.add(id)
+      this.lost.present(id, learner.observedAtMs, nowMs)
+    }
+  }
+
+  /** `isLost`: the learner has not handed its lease back. */
+  onGone(link: number, learner: LearnerLease, isLost: boolean, nowMs: number): void {
+    if (isLost) {
+      this.#keepSessions(link, learner, this.lost.add(this.holders(learner), learner.endMs, nowMs))
+    }
+    for (const session of this.#options.sessions()) {
+      if (session.links.includes(link)) session.links = session.links.filter(each => each !== link)
+    }
+  }
+
+  /** The learner and its observers. Undefined if it may have observers that it doesn't name. */
+  holders({ member, observers, sendsNotices }: LearnerLease): readonly PeerId[] | undefined {
+    if (member === undefined) return []
+    return sendsNotices || !this.#options.hasObserverMasters ? [member, ...observers] : undefined
+  }
+
+  /** The holders of `lease` may serve the sessions of this link, and cannot report them. */
+  #keepSessions(link: number, { reportedToMs }: LearnerLease, lease: LostLease): void {
+    for (const session of this.#options.sessions()) {
+      const { heardAtMs, links, lostLeases, timeoutMs } = session
+      if (!links.includes(link) || reportedToMs >= heardAtMs + provenSilenceMs(timeoutMs)) continue
+      const lasting = lostLeases.filter(({ endMs }) =>
+        this.#mayMove(session, endMs, lease.lostAtMs),
+      )
+      session.lostLeases = [...lasting, lease]
+    }
+  }
+
+  #mayMove({ timeoutMs }: Session, leaseEndMs: number, nowMs: number): boolean {
+    return nowMs < leaseEndMs + moveTimeMs(timeoutMs, this.#options.tickMs)
+  }
+}

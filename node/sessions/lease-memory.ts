@@ -1,0 +1,80 @@
+import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
+import { NEVER, wholeMs } from './lease-times.ts'
+import type { LostLease } from './lost-leases.ts'
+
+interface Led {
+  readonly epoch: number
+  readonly granted: readonly LostLease[]
+  readonly earlierEndMs: number
+}
+
+/**
+ * What a member remembers about leases from one role to the next. It tells each new leader, which
+ * draws the conclusions (`EarlierLeases`). Nothing of it is stored on disk.
+ */
+export class LeaseMemory {
+  /** The end of leases that the next leader cannot find by the server lines. */
+  #othersEndMs: number
+  /** The same, by what this member has seen itself. Its leader may not know of those yet. */
+  #unlistedEndMs = NEVER
+  /** The last leader, if it has described its leases. */
+  #informed: { readonly epoch: number; readonly leaseMs: number } | undefined = undefined
+  #led: Led | undefined = undefined
+
+  /** The previous process may have granted leases that last until `othersEndMs`. */
+  constructor(othersEndMs: number) {
+    this.#othersEndMs = othersEndMs
+  }
+
+  get unlistedEndMs(): number {
+    return this.#unlistedEndMs
+  }
+
+  get othersEndMs(): number {
+    return this.#othersEndMs
+  }
+
+  /** A member without a server line may hold a lease until this time. */
+  unlistedUntil(endMs: number): void {
+    this.#unlistedEndMs = Math.max(this.#unlistedEndMs, endMs)
+  }
+
+  /** An established leader also speaks for its predecessors, so this replaces what they said. */
+  inform(epoch: number, leaseMs: number, othersEndMs: number): void {
+    this.#informed = { epoch, leaseMs }
+    this.#othersEndMs = othersEndMs
+  }
+
+  /** This member joins a leader. `leaseMs` is undefined if that leader doesn't state it. */
+  follow(leaseMs: number | undefined): void {
+    if (leaseMs !== this.#informed?.leaseMs) this.#informed = undefined
+  }
+
+  /** This member's leadership has ended. */
+  led(led: Led): void {
+    this.#led = led
+  }
+
+  notes(nowMs: number): PingNotes {
+    const othersMs = wholeMs(this.#othersEndMs - nowMs)
+    const informed = this.#informed
+    return {
+      'unlisted-lease': Math.max(othersMs, wholeMs(this.#unlistedEndMs - nowMs)),
+      ...(informed && {
+        'known-epoch': informed.epoch,
+        'known-lease': Math.max(wholeMs(informed.leaseMs), othersMs),
+      }),
+      ...(this.#led && notesOfLeader(this.#led, nowMs)),
+    }
+  }
+}
+
+function notesOfLeader({ epoch, granted, earlierEndMs }: Led, nowMs: number): PingNotes {
+  const unnamed = granted.filter(({ holders }) => holders === undefined)
+  return {
+    'led-epoch': epoch,
+    holder: granted.flatMap(({ holders }) => [...(holders ?? [])]),
+    'holder-lease': wholeMs(Math.max(...granted.map(({ endMs }) => endMs)) - nowMs),
+    'unnamed-lease': wholeMs(Math.max(earlierEndMs, ...unnamed.map(({ endMs }) => endMs)) - nowMs),
+  }
+}

@@ -1,0 +1,37 @@
+import type { PeerId } from '../../lib/wire/ids.ts'
+
+/** The lease of learners whose link has ended. They may be cut off and still serve clients. */
+export interface LostLease {
+  readonly lostAtMs: number
+  /** The members that have not come back yet. Undefined if the leader doesn't know them all. */
+  readonly holders: Set<PeerId> | undefined
+  /** Moves forward to the moment when the last holder is back. */
+  endMs: number
+}
+
+/** The leases that a leader has to wait for, until they end or their holders rejoin. */
+export class LostLeases {
+  #leases: LostLease[] = []
+
+  add(holders: Iterable<PeerId> | undefined, endMs: number, nowMs: number): LostLease {
+    const lease = { lostAtMs: nowMs, holders: holders && new Set(holders), endMs }
+    this.#leases = [...this.lasting(nowMs), lease]
+    return lease
+  }
+
+  /**
+   * The member has answered a packet that was sent at `sinceMs`, on a link that still exists. A
+   * member gives up its lease before it opens another link. An answer to an older packet proves
+   * nothing, because it may belong to a link that the member used before the lost one.
+   */
+  present(member: PeerId, sinceMs: number, nowMs: number): void {
+    for (const lease of this.#leases) {
+      if (sinceMs < lease.lostAtMs || lease.holders?.delete(member) !== true) continue
+      if (lease.holders.size === 0) lease.endMs = Math.min(lease.endMs, nowMs)
+    }
+  }
+
+  lasting(nowMs: number): readonly LostLease[] {
+    return this.#leases.filter(({ endMs }) => endMs > nowMs)
+  }
+}
