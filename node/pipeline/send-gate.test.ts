@@ -16,7 +16,12 @@ function holder(member: TestMember, pingMs?: number) {
 }
 
 /** A client watches, and is silent for this long before the znode appears. */
-function watchedAfter(silentMs: number, config: Keys = {}, paths = ['/a'], connect = (member: TestMember) => holder(member, 2000)) {
+function watchedAfter(
+  silentMs: number,
+  config: Keys = {},
+  paths = ['/a'],
+  connect = (member: TestMember) => holder(member, 2000),
+) {
   const member = new TestMember({ config })
   const watcher = connect(member)
   const writer = member.connect(40_000)
@@ -66,7 +71,10 @@ test('a session without ephemerals is notified at once, and expires as usual', (
   assert.ok(!member.database.sessions.has(watcher.session!))
 })
 
-for (const [kind, pingMs] of [['pings late', 4000], ['has not pinged yet', undefined]] as const) {
+for (const [kind, pingMs] of [
+  ['pings late', 4000],
+  ['has not pinged yet', undefined],
+] as const) {
   test(`a holder that ${kind} is notified at once, and its session outlasts its read timeout`, () => {
     const { member, watcher } = watchedAfter(4150, {}, ['/a'], each => holder(each, pingMs))
     assert.equal(watcher.events.length, 1)

@@ -23,10 +23,10 @@ function waitMs(...introductions: PingNotes[]): number {
   return earlier.endMs
 }
 
-function informed(epoch: number, then = (_: LeaseMemory): void => {}): PingNotes {
+function informed(epoch: number, then?: (memory: LeaseMemory) => void): PingNotes {
   const memory = new LeaseMemory(LEASE_MS)
   memory.inform(epoch, LEASE_MS, 0)
-  then(memory)
+  then?.(memory)
   return memory.notes(0)
 }
 

@@ -22,8 +22,8 @@ npm run faults -- --leases [options]
   --seed N            (from the clock)
   --only NAME,...     only these scenes; an unknown name prints the list
   --peer KIND,...     ours, apache (ours,apache)
-  --tries N           a scene fails if it is worse than Apache in each of N plays (3)
-  --jobs N            how many scenes run at a time (3)
+  --plays N           a scene passes if it is no worse than Apache in the majority of N plays (3)
+  --jobs N            how many scenes run at a time (6)
   --sessions          prints the table of sessions also for a scene that passes
   --code FOLDER       runs the members of another checkout
 npm run faults -- --wrong-disks [options]
@@ -42,8 +42,8 @@ const options = readOptions(HELP, {
   members: '',
   'wrong-disks': false,
   leases: false,
-  tries: 3,
-  jobs: 3,
+  plays: 3,
+  jobs: 6,
   sessions: false,
   only: '',
   peer: 'ours,apache',

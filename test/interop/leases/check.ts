@@ -5,7 +5,9 @@ import { type ServerKind, startServer } from '../harness/server.ts'
 import { needProgram, run } from '../peers/command.ts'
 import { CLIENT_SCENES } from './client-scenes.ts'
 import { compare } from './compare.ts'
+import { DEPARTURE_SCENES } from './departure-scenes.ts'
 import { commandOf, LIBRARIES } from './libraries.ts'
+import { judge, type Verdict } from './majority.ts'
 import { MEMBER_SCENES } from './member-scenes.ts'
 import type { Outcome } from './outcome.ts'
 import { play, SetUpError } from './play.ts'
@@ -13,7 +15,7 @@ import { checkHistories } from './porcupine.ts'
 import type { Scene } from './scene.ts'
 import { LEGEND, summaryOf, tableOf } from './table.ts'
 
-const SCENES = [...MEMBER_SCENES, ...CLIENT_SCENES]
+const SCENES = [...MEMBER_SCENES, ...CLIENT_SCENES, ...DEPARTURE_SCENES]
 const KINDS: readonly ServerKind[] = ['ours', 'apache']
 
 /** See the help in ../faults/main.ts. */
@@ -21,7 +23,7 @@ interface Options {
   readonly seed: number
   readonly only: string
   readonly peer: string
-  readonly tries: number
+  readonly plays: number
   readonly jobs: number
   readonly sessions: boolean
   readonly code: string
@@ -36,13 +38,23 @@ export async function checkLeases(options: Options): Promise<boolean> {
   await install()
   console.log(LEGEND)
   const failed: string[] = []
+  const divided: string[] = []
+  let voidPlays = 0
   const waiting = scenes.values()
   const work = async (): Promise<void> => {
-    for (const scene of waiting) if (!(await passes(scene, kinds, options))) failed.push(scene.name)
+    for (const scene of waiting) {
+      const own: readonly ServerKind[] = scene.previous === undefined ? kinds : ['ours']
+      const { hasPassed, verdicts } = await playUntilSettled(scene, own, options)
+      if (!hasPassed) failed.push(scene.name)
+      else if (verdicts.includes('worse')) divided.push(scene.name)
+      voidPlays += verdicts.filter(verdict => verdict === 'void').length
+    }
   }
   await Promise.all(Array.from({ length: Math.max(1, options.jobs) }, work))
   if (failed.length > 0) console.log(`\nFailed: --seed ${options.seed} --only ${failed.join()}`)
-  console.log(`${scenes.length - failed.length} passed, ${failed.length} failed`)
+  if (divided.length > 0) console.log(`Worse in a minority of plays: ${divided.join()}`)
+  const passed = `${scenes.length - failed.length} passed (${divided.length} not in every play)`
+  console.log(`${passed}, ${failed.length} failed, ${voidPlays} void plays`)
   return failed.length === 0
 }
 
@@ -77,39 +89,47 @@ function select<T>(
   return all.filter(each => names.includes(nameOf(each)))
 }
 
-/**
- * A broken promise fails at once. A comparison depends on the clients' random waits, so it fails
- * only if the same measure is worse than Apache's in each play.
- */
-async function passes(
+async function playUntilSettled(
   scene: Scene,
   kinds: readonly ServerKind[],
   options: Options,
-): Promise<boolean> {
-  /** Undefined until a play could be compared. */
-  let alwaysWorse: readonly string[] | undefined
-  for (let round = 1; ; round++) {
-    const { outcomes, errors } = await playAll(scene, kinds, options)
-    const [ours, apache] = KINDS.map(kind => outcomes.get(kind))
-    const broken = [...(ours?.violations ?? []), ...lateOnApache(scene, apache)]
-    const worse = ours && apache ? compare(scene.expects, ours, apache) : new Map<string, string>()
-    if (errors.size === 0)
-      alwaysWorse = (alwaysWorse ?? [...worse.keys()]).filter(what => worse.has(what))
-    const isWell = broken.length === 0 && alwaysWorse?.length === 0
-    const isStuck = errors.has('ours') && !(errors.get('ours') instanceof SetUpError)
-    const hasFailed = broken.length > 0 || isStuck || (!isWell && round >= options.tries)
-    const verdict = isWell ? 'ok' : hasFailed ? 'FAILED' : 'is played again'
-    const lines = [
-      `\n${scene.name}, seed ${options.seed}, play ${round}: ${verdict}`,
-      ...[...outcomes].map(([kind, outcome]) => summaryOf(kind, outcome)),
-      ...[...errors.values()].map(String),
-      ...broken.map(line => `BROKEN ${line}`),
-      ...[...worse].map(([what, figures]) => `WORSE ${what}: ${figures}`),
-      ...(hasFailed || options.sessions ? tableOf(outcomes) : []),
-    ]
-    console.log(lines.join('\n  '))
-    if (isWell || hasFailed) return isWell
+): Promise<{ hasPassed: boolean; verdicts: readonly Verdict[] }> {
+  const isCompared = kinds.length > 1 && scene.expects !== 'told'
+  const verdicts: Verdict[] = []
+  for (;;) {
+    const verdict = await playOnce(scene, kinds, options, verdicts.length + 1)
+    verdicts.push(verdict)
+    const hasPassed = !isCompared && verdict === 'ok' ? true : judge(verdicts, options.plays)
+    if (hasPassed !== undefined) return { hasPassed, verdicts }
   }
+}
+
+async function playOnce(
+  scene: Scene,
+  kinds: readonly ServerKind[],
+  options: Options,
+  round: number,
+): Promise<Verdict> {
+  const { outcomes, errors } = await playAll(scene, kinds, options)
+  const [ours, apache] = KINDS.map(kind => outcomes.get(kind))
+  const broken = [...(ours?.violations ?? []), ...lateOnApache(scene, apache)]
+  const worse =
+    ours && apache ? [...compare(scene.expects, ours, apache, scene.endToleranceMs)] : []
+  const isStuck = errors.has('ours') && !(errors.get('ours') instanceof SetUpError)
+  let verdict: Verdict = worse.length > 0 ? 'worse' : 'ok'
+  if (errors.size > 0) verdict = 'void'
+  if (broken.length > 0 || isStuck) verdict = 'broken'
+  const showsTable = options.sessions || verdict === 'broken' || (verdict === 'worse' && round > 1)
+  const lines = [
+    `\n${scene.name}, seed ${options.seed}, play ${round}: ${verdict}`,
+    ...[...outcomes].map(([kind, outcome]) => summaryOf(kind, outcome)),
+    ...[...errors.values()].map(String),
+    ...broken.map(line => `BROKEN ${line}`),
+    ...worse.map(([what, figures]) => `WORSE ${what}: ${figures}`),
+    ...(showsTable ? tableOf(outcomes) : []),
+  ]
+  console.log(lines.join('\n  '))
+  return verdict
 }
 
 async function playAll(

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compare } from './compare.ts'
+import { judge } from './majority.ts'
 import type { Outcome, Row } from './outcome.ts'
 
 const UNDISTURBED: Row = {
@@ -39,4 +40,14 @@ void test('a longer pause and a later end count beyond their tolerances', () => 
     [...pauses, ...ends].map(worse => worse.size),
     [0, 1, 0, 1],
   )
+})
+
+void test('the majority of the plays decides, but one broken promise is enough', () => {
+  assert.equal(judge(['ok'], 3), undefined)
+  assert.equal(judge(['ok', 'ok'], 3), true)
+  assert.equal(judge(['worse', 'void', 'ok'], 3), undefined)
+  assert.equal(judge(['worse', 'ok', 'worse'], 3), false)
+  assert.equal(judge(['ok', 'broken'], 3), false)
+  assert.equal(judge(['void', 'ok', 'void', 'void'], 3), false)
+  assert.equal(judge(['ok', 'worse'], 2), false)
 })

@@ -14,6 +14,7 @@ export function compare(
   expects: Scene['expects'],
   ours: Outcome,
   apache: Outcome,
+  endToleranceMs: number = END_TOLERANCE_MS,
 ): Map<string, string> {
   const worse = new Map<string, string>()
   const check = (what: string, our = 0, their = 0, tolerance = 0): void => {
@@ -30,7 +31,7 @@ export function compare(
   }
   if (expects === 'ends') {
     const ends: Measure = rows => meanOf(rows.map(row => row.goneMs))
-    measure('mean time until an ephemeral is gone, in ms', ends, END_TOLERANCE_MS)
+    measure('mean time until an ephemeral is gone, in ms', ends, endToleranceMs)
   } else if (expects === 'stays') {
     measure('lost connections', rows => rows.filter(row => row.toldMs !== undefined).length)
     measure('sessions that missed events', rows => rows.filter(row => row.missedEvents > 0).length)

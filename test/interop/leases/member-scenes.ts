@@ -26,6 +26,15 @@ function sessions(members: readonly number[], random: Random): readonly SessionP
   ])
 }
 
+/** Kafka's and Solr's default timeouts, on a follower. */
+function patientSessions(): readonly SessionPlan[] {
+  return CONTENDERS.flatMap(library =>
+    [18_000, 30_000].map(
+      (timeoutMs): SessionPlan => ({ library, timeoutMs, home: 2, traffic: 'idle' }),
+    ),
+  )
+}
+
 type Fault = Scene['play']
 
 /** A scene whose fault lasts for a time. */
@@ -108,5 +117,17 @@ export const MEMBER_SCENES: readonly Scene[] = [
   timedFault('quorum-lost', 15, loseQuorum),
   timedFault('minority-of-five', 30, cut(4, 5), { voters: 5 }),
   timedFault('successor-vanished', 25, loseSuccessor, { voters: 5, silent: [4], startsIdle: true }),
+  // The pause is longer than a lease, and far shorter than syncLimit.
+  timedFault('leader-paused-sync-30', 14, suspend(3), {
+    syncLimit: 30,
+    expects: 'stays',
+    sessions: patientSessions,
+  }),
+  timedFault('previous-leader-cut', 30, cut(3), { syncLimit: 12, previous: [3], expects: 'told' }),
+  timedFault('previous-follower-cut', 25, cut(2), {
+    syncLimit: 12,
+    previous: [2],
+    expects: 'told',
+  }),
   timedFault('clients-killed', 0, killClients, { expects: 'ends' }),
 ]

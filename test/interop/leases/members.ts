@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { Ensemble, type Member, type MemberPlan } from '../ensemble/ensemble.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { poll } from '../harness/wait.ts'
+import { earlierRelease, PREVIOUS_RELEASE } from '../procedures/earlier-release.ts'
 import { addressOf, type Network } from './network.ts'
 import { idsOf, type Scene, votersOf } from './scene.ts'
 
@@ -27,7 +28,9 @@ export async function startMembers(
   code: string,
 ): Promise<void> {
   for (const member of ensemble.members) {
-    if (code !== '' && member.kind === 'ours') await ensemble.replace(member, 'ours', code)
+    const isPrevious = scene.previous?.includes(member.id) === true
+    const folder = isPrevious ? await earlierRelease(PREVIOUS_RELEASE) : code
+    if (folder !== '' && member.kind === 'ours') await ensemble.replace(member, 'ours', folder)
     writeFileSync(member.server.configFile, configOf(scene, ensemble, member))
   }
   // An observer chooses its master at random. Without a route to member 1, it chooses member 2.
@@ -53,7 +56,8 @@ function configOf(scene: Scene, ensemble: Ensemble, member: Member): string {
   return [
     'tickTime=2000',
     'initLimit=10',
-    'syncLimit=5',
+    `syncLimit=${scene.syncLimit ?? 5}`,
+    ...(scene.settings ?? []),
     `dataDir=${member.dataDir}`,
     `peerType=${member.plan.role}`,
     'maxClientCnxns=0',

@@ -101,14 +101,17 @@ async function strike(
       await Promise.all([witnesses.zk.setData(NEWS[news++]!, ''), pause(NEWS_INTERVAL_MS)])
     }
   }
+  const areGone = (): boolean => witnesses.goneMs.size === clients.holders.length
+  const locksReleased = (): Promise<void> =>
+    until('the locks are released', areGone, SETTLE_MS, 250)
   const fromMs = nowMs()
-  await scene.play({ ensemble, network, clients, notify })
+  await scene.play({ ensemble, network, clients, notify, locksReleased })
   await network.heal()
   for (const { id, server } of ensemble.members) {
     server.resume()
     await network.plug(id)
   }
-  await pause(AFTERMATH_MS)
+  if (!areGone()) await pause(AFTERMATH_MS)
   await Promise.all(clients.holders.map(holder => settle(holder, witnesses)))
   for (const member of ensemble.running) {
     await poll(`member ${member.id} serves again`, () => member.srvr(), SETTLE_MS, 250)

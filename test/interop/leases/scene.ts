@@ -11,6 +11,8 @@ export interface Stage {
   readonly clients: Clients
   /** Causes two notifications a second for each listener, for this time. */
   readonly notify: (durationMs: number) => Promise<void>
+  /** Waits until the ephemerals of all holders are gone. */
+  readonly locksReleased: () => Promise<void>
 }
 
 export interface Scene {
@@ -19,6 +21,12 @@ export interface Scene {
   readonly voters?: number
   /** One more member, with the next id. */
   readonly observer?: 'of the leader' | 'of member 2'
+  /** Default: 5. */
+  readonly syncLimit?: number
+  /** More lines for zoo.cfg. */
+  readonly settings?: readonly string[]
+  /** These members run the previous release, and the scene is not played on Apache. */
+  readonly previous?: readonly number[]
   /** Each session holds a lock of its own. */
   readonly sessions: (members: readonly number[], random: Random) => readonly SessionPlan[]
   /** The homes whose clients get no close from their member, and must notice silence. */
@@ -30,6 +38,8 @@ export interface Scene {
    * their connections and get their events as with Apache. `told`: only the promise counts.
    */
   readonly expects?: 'ends' | 'stays' | 'told'
+  /** For `ends`: how much later than with Apache the sessions may end, on average. */
+  readonly endToleranceMs?: number
   /** The fault. When it returns, the network heals and paused members go on. */
   readonly play: (stage: Stage) => Promise<void>
 }

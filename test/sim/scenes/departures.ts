@@ -3,7 +3,18 @@ import type { Client } from '../clients/client.ts'
 import { REGISTERS } from '../clients/workload.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
-import { calmDown, cutOff, DIRECT, isAlive, LONG_MS, LONG_SYNC_LIMIT, MASTERS, TICK_MS, vanish, withLocks } from './lease-stage.ts'
+import {
+  calmDown,
+  cutOff,
+  DIRECT,
+  isAlive,
+  LONG_MS,
+  LONG_SYNC_LIMIT,
+  MASTERS,
+  TICK_MS,
+  vanish,
+  withLocks,
+} from './lease-stage.ts'
 import type { Scene } from './scene.ts'
 import { anotherLeads, leaderOf, members, others, serve, within } from './stage.ts'
 
@@ -148,7 +159,19 @@ export const DEPARTURES: readonly Scene[] = [
   }),
   withLocks('members crash and rejoin', crashes('rejoins', AS_APACHE_MS), setting(3)),
   withLocks('hosts die', crashes('stays away', LEASE_MS + AS_APACHE_MS), setting(3)),
-  withLocks('hosts die, without the lock guarantee', crashes('stays away', AS_APACHE_MS), setting(3, 'session.lockGuarantee=false')),
-  withLocks('an observer misses the restart of its grantor', grantorRestarts, setting(3, ...MASTERS)),
-  withLocks('an unlisted observer misses the restart of its grantor', grantorOfUnlistedRestarts, setting(3, ...DIRECT)),
+  withLocks(
+    'hosts die, without the lock guarantee',
+    crashes('stays away', AS_APACHE_MS),
+    setting(3, 'session.lockGuarantee=false'),
+  ),
+  withLocks(
+    'an observer misses the restart of its grantor',
+    grantorRestarts,
+    setting(3, ...MASTERS),
+  ),
+  withLocks(
+    'an unlisted observer misses the restart of its grantor',
+    grantorOfUnlistedRestarts,
+    setting(3, ...DIRECT),
+  ),
 ]

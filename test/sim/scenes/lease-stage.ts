@@ -29,7 +29,11 @@ export function expect(holds: boolean, what: string): void {
   if (!holds) throw new Violation('sessions in a partition', what)
 }
 
-export function cutOff(ensemble: Ensemble, some: readonly Machine[], ways: readonly string[] = ['in', 'out']): void {
+export function cutOff(
+  ensemble: Ensemble,
+  some: readonly Machine[],
+  ways: readonly string[] = ['in', 'out'],
+): void {
   for (const one of some) {
     for (const other of others(ensemble, ...some)) {
       if (ways.includes('out')) ensemble.net.cut(one.id, other.id)

@@ -6,16 +6,23 @@
 import type { Client } from '../clients/client.ts'
 import { REGISTERS } from '../clients/workload.ts'
 import type { Ensemble } from '../ensemble.ts'
-import { calmDown, cutOff, DIRECT, expect, isAlive, LONG_MS, LONG_SYNC_LIMIT, MASTERS, size, SYNC_LIMIT_MS, TICK_MS, vanish, withLocks } from './lease-stage.ts'
-import type { Scene } from './scene.ts'
 import {
-  anotherLeads,
-  leaderOf,
-  members,
-  others,
-  serve,
-  within,
-} from './stage.ts'
+  calmDown,
+  cutOff,
+  DIRECT,
+  expect,
+  isAlive,
+  LONG_MS,
+  LONG_SYNC_LIMIT,
+  MASTERS,
+  SYNC_LIMIT_MS,
+  size,
+  TICK_MS,
+  vanish,
+  withLocks,
+} from './lease-stage.ts'
+import type { Scene } from './scene.ts'
+import { anotherLeads, leaderOf, members, others, serve, within } from './stage.ts'
 
 /** Each member in turn is cut off with its clients, which never learn of a close. */
 async function cutOffWithClients(ensemble: Ensemble): Promise<void> {
@@ -316,10 +323,27 @@ export const LEASES: readonly Scene[] = [
     size: { ...members(3, 0), timeoutsMs: [18_000] },
     settings: ['tickTime=2000', 'forceSnapshotSync=false'],
   }),
-  withLocks('clients ping late', latePings, { size: { ...members(3, 1), clients: 5, timeoutsMs: [4000] } }),
-  withLocks('members are cut off, and syncLimit is long', cutOffWithClients, { size: size(3, 2, true), settings: [LONG_SYNC_LIMIT], seeds: 2 }),
-  withLocks('clients do not notice silence, and syncLimit is long', silenceIsMissed, { size: size(3, 1, true), settings: [LONG_SYNC_LIMIT], seeds: 2 }),
-  withLocks('a link heals after its lease', healsAfterLease, { size: size(3, 1, true), settings: [LONG_SYNC_LIMIT], seeds: 2 }),
-  withLocks('clients stay through a pause that outlasts the lease', pauseBeyondLease, { size: { ...members(3, 1), timeoutsMs: [4000] }, settings: [LONG_SYNC_LIMIT] }),
+  withLocks('clients ping late', latePings, {
+    size: { ...members(3, 1), clients: 5, timeoutsMs: [4000] },
+  }),
+  withLocks('members are cut off, and syncLimit is long', cutOffWithClients, {
+    size: size(3, 2, true),
+    settings: [LONG_SYNC_LIMIT],
+    seeds: 2,
+  }),
+  withLocks('clients do not notice silence, and syncLimit is long', silenceIsMissed, {
+    size: size(3, 1, true),
+    settings: [LONG_SYNC_LIMIT],
+    seeds: 2,
+  }),
+  withLocks('a link heals after its lease', healsAfterLease, {
+    size: size(3, 1, true),
+    settings: [LONG_SYNC_LIMIT],
+    seeds: 2,
+  }),
+  withLocks('clients stay through a pause that outlasts the lease', pauseBeyondLease, {
+    size: { ...members(3, 1), timeoutsMs: [4000] },
+    settings: [LONG_SYNC_LIMIT],
+  }),
   withLocks('sessions of dead clients end in time', deadClients, { size: size(3, 1, true) }),
 ]
