@@ -121,7 +121,7 @@ function crashes(then: 'rejoins' | 'stays away', limitMs: number): Scene['play']
   }
 }
 
-/** The observer serves on, while the member that granted its lease stops or crashes, and rejoins. */
+/** The observer serves on, while the grantor of its lease stops or crashes, and rejoins. */
 async function grantorRestarts(ensemble: Ensemble): Promise<void> {
   const observer = ensemble.machines.at(-1)!
   for (const isPlanned of [true, false]) {
