@@ -69,7 +69,8 @@ public class Applications {
     deploy();
     for (int i = 0; i < Integer.getInteger("contenders"); i++) {
       Session session = new Session().add();
-      repeat(() -> contend(session.zk));
+      var version = new AtomicInteger();
+      repeat(() -> contend(session.zk, version));
     }
     for (int i = 0; i < Integer.getInteger("lockers"); i++) new Locker().add();
   }
@@ -117,17 +118,18 @@ public class Applications {
     publishedVersion = admin.zk.setData("/state", state, -1).getVersion();
   }
 
-  static void contend(ZooKeeper zk) throws Exception {
-    int version = zk.exists("/counter", false).getVersion();
-    Thread.sleep(ThreadLocalRandom.current().nextInt(80, 120));
+  /** Tries the version that it has seen last, as Kafka does, and reads only after a conflict. */
+  static void contend(ZooKeeper zk, AtomicInteger version) throws Exception {
     try {
       zk.multi(List.of(
-          Op.setData("/settings", new byte[100], -1), Op.setData("/counter", null, version)));
-    } catch (KeeperException.BadVersionException lostTheRace) {
+          Op.setData("/settings", new byte[100], -1), Op.setData("/counter", null, version.get())));
+    } catch (KeeperException.BadVersionException conflict) {
+      version.set(zk.exists("/counter", false).getVersion());
       return;
     }
-    acknowledgedVersion.accumulateAndGet(version + 1, Math::max);
+    acknowledgedVersion.accumulateAndGet(version.incrementAndGet(), Math::max);
     updates.incrementAndGet();
+    Thread.sleep(ThreadLocalRandom.current().nextInt(200, 600));
   }
 
   static void verify() throws Exception {

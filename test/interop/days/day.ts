@@ -18,7 +18,7 @@ export type Operation =
 
 /** Numbers of sessions, unless the name says otherwise. */
 export interface Workload {
-  /** They update one znode with optimistic locking, so most of their multis fail. */
+  /** They update one znode with optimistic locking, so half of their multis fail. */
   readonly contenders: number
   readonly watchers: number
   readonly watchedBytes: number

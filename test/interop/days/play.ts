@@ -83,6 +83,8 @@ class Shift {
 
   async #restart(member: Member, program: Program): Promise<void> {
     await this.#site.stop(member)
+    // A new pod takes a while, so its member misses some writes.
+    await this.#settle()
     await this.#site.start([member], program)
   }
 
