@@ -129,7 +129,7 @@ public class Applications {
     }
     acknowledgedVersion.accumulateAndGet(version.incrementAndGet(), Math::max);
     updates.incrementAndGet();
-    Thread.sleep(ThreadLocalRandom.current().nextInt(200, 600));
+    Thread.sleep(ThreadLocalRandom.current().nextInt(2 * Integer.getInteger("updatePauseMs")));
   }
 
   static void verify() throws Exception {

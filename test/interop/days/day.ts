@@ -26,6 +26,7 @@ export interface Workload {
   readonly registrationsPerService: number
   readonly lockers: number
   readonly sessionTimeoutMs: number
+  readonly updatePauseMs: number
 }
 
 export interface Day {
@@ -70,6 +71,8 @@ export function dayOf(seed: number): Day {
       lockers: random.between(2, 5),
       // The defaults of Kafka, and of Solr and ClickHouse, and a common shorter value.
       sessionTimeoutMs: random.pick([18_000, 30_000, 10_000]),
+      // A member that has missed few writes catches up from memory, and otherwise from the log.
+      updatePauseMs: random.pick([2000, 2000, 200]),
     },
     operations: [...arrival, ...shuffled, ...rollback],
   }
