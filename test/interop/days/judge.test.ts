@@ -15,7 +15,11 @@ const QUIET: Step = {
 const day = (change: Partial<Step> = {}): Outcome => ({ steps: [{ ...QUIET, ...change }] })
 
 function verdict(ours: Outcome[], apache: Outcome = day()): Promise<boolean> {
-  return passes(async kind => (kind === 'ours' ? ours.shift()! : apache), 3, () => {})
+  return passes(
+    async kind => (kind === 'ours' ? ours.shift()! : apache),
+    3,
+    () => {},
+  )
 }
 
 void test('one more disconnect, expiry or failure than on Apache is worse', () => {
