@@ -119,8 +119,12 @@ ensembleSuite('read-only mode', READ_ONLY_MODE, item => {
     const client = await connect(follower)
     // Creating an ephemeral node turns a local session into a global one.
     ok(await client.create('/t211', EPHEMERAL))
+    const local = await connect(follower)
     await awaitReadOnly(follower, leader)
     await assert.rejects(connect(follower, { ...client.credentials, readOnly: true }), ClosedError)
+    // A local session has ended with the role, and its client must learn that to open a new one.
+    const again = await connect(follower, { ...local.credentials, readOnly: true })
+    assert.equal(again.session.timeOut, 0)
   })
 })
 
