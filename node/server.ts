@@ -100,6 +100,7 @@ export class Server {
   #log: LogWriter | undefined = undefined
   /** See `StandaloneDisk`. Undefined once it was called. */
   #onFirst: StandaloneDisk['onFirst'] = undefined
+  #lastLogged: StandaloneDisk['lastLogged'] = undefined
 
   /** Recovers the data in the directories. Rejects with StorageError. */
   static async open(config: Config, ports: ServerPorts): Promise<Server> {
@@ -118,7 +119,7 @@ export class Server {
     const { bufferBytes } = memoryShares(config, ports.system.memory.limitBytes())
     const recent = { count: config.storage.commitLogCount, bytes: bufferBytes }
     const member = config.quorum === undefined ? undefined : await openMemberDisk(timed, recent)
-    const { recovered, lastProposed, onFirst }: StandaloneDisk =
+    const { recovered, lastLogged, lastProposed, onFirst }: StandaloneDisk =
       member === undefined
         ? await openStandaloneDisk(timed, () => freshId(ports.random))
         : { ...member, lastProposed: member.recovered.database.lastZxid }
@@ -140,6 +141,7 @@ export class Server {
     const server = new Server(config, ports, recovery, metrics, recovered, member)
     server.pipeline.lastProposed = lastProposed
     server.#onFirst = onFirst
+    server.#lastLogged = lastLogged
     return server
   }
 
@@ -265,6 +267,7 @@ export class Server {
     await this.#until(() => drain.poll(clock.monotonicMs()))
     if (this.ensemble === undefined) await this.#log?.close()
     else await this.ensemble.stop()
+    await this.#lastLogged?.close()
     await this.snapshots.stop()
   }
 
@@ -363,7 +366,10 @@ export class Server {
 
   /** On a standalone member, what is durable is committed. */
   #standalone(lastZxid: Zxid): Proposals {
-    const log = this.#openLog(lastZxid, upTo => deliver(this.pipeline, upTo))
+    const log = this.#openLog(lastZxid, upTo => {
+      deliver(this.pipeline, upTo)
+      this.#lastLogged?.advance(upTo)
+    })
     return {
       propose: ({ txn }) => {
         this.#onFirst?.(txn)

@@ -236,8 +236,10 @@ export class ClientService {
     const { features, tickTimeMs } = pipeline.config
     if (!features.readOnlyMode) return
     this.#wait('readOnly', Math.max(READ_ONLY_GRACE_MS, tickTimeMs), () => {
-      const { role, phase, lastLogged, question } = this.#peer.describe()
+      const { role, phase, lastLogged, question, hasHole } = this.#peer.describe()
       if (role !== 'looking' || phase !== 'looking' || lastLogged < 0n) return
+      // Without its log, the member's tree may be far older than what clients have seen, or empty.
+      if (hasHole) return
       // The ensemble shows another tree.
       if (question !== undefined && question.kind !== 'data is lost') return
       if (this.#state === 'lingering') {

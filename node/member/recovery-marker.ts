@@ -5,7 +5,7 @@ import { type Disk, readText } from '../storage/disk.ts'
 import { StorageError } from '../storage/storage-error.ts'
 import type { AdminOperations } from './admin-operations.ts'
 
-const NAME = 'recover'
+export const RECOVER_MARKER = 'recover'
 const FILE_MAX_BYTES = 4096
 
 interface Recoverable {
@@ -28,7 +28,7 @@ export async function startOrRecover(
   { disk, log }: { readonly disk: Disk; readonly log: Log },
   dataDir: string,
 ): Promise<void> {
-  const file = `${dataDir}/${NAME}`
+  const file = `${dataDir}/${RECOVER_MARKER}`
   const content = await readText(disk, file, FILE_MAX_BYTES)
   if (content === undefined) return await ensemble.start()
   // Digits in UTF-16 have a zero byte beside them, and a byte order mark is no ASCII.

@@ -8,15 +8,18 @@ import { type Txn, writeTxn } from '../../lib/wire/records/txn.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { DiskRecords } from '../storage/disk-records.ts'
 import { EPOCH_FILES, readEpoch, writeEpoch } from '../storage/epoch-files.ts'
-import { type Recovered, type RecoveryOptions, recover } from '../storage/recovery.ts'
+import type { LastLogged } from '../storage/last-logged.ts'
+import type { Recovered, RecoveryOptions } from '../storage/recovery.ts'
 import { confirmedId } from '../zab/disks/ensemble-id.ts'
 import { withTerm } from '../zab/disks/terms.ts'
 import { ReplayedTerms } from './replayed-terms.ts'
+import { recoverStandalone } from './standalone-recovery.ts'
 
 export interface StandaloneDisk {
   readonly recovered: Recovered
   /** The next transaction follows this zxid. */
   readonly lastProposed: Zxid
+  readonly lastLogged?: LastLogged | undefined
   /** Takes the first transaction of a run that begins a history of its own. */
   readonly onFirst?: (txn: Txn) => void
 }
@@ -29,7 +32,8 @@ export async function openStandaloneDisk(
   const { disk, dirs, log } = recovery
   const dir = dirs.snapshots
   const terms = new ReplayedTerms()
-  const recovered = await recover({
+  const records = await DiskRecords.load(disk, dir, log)
+  const { recovered, lastLogged } = await recoverStandalone(records, {
     ...recovery,
     onReplayed: (txn, record) => {
       terms.add(record)
@@ -37,8 +41,7 @@ export async function openStandaloneDisk(
     },
   })
   const { lastZxid } = recovered
-  const records = await DiskRecords.load(disk, dir, log)
-  if (records.ensembleId === undefined) return { recovered, lastProposed: lastZxid }
+  if (records.ensembleId === undefined) return { recovered, lastLogged, lastProposed: lastZxid }
   const accepted = await readEpoch(disk, dir, EPOCH_FILES.accepted).catch(() => undefined)
   const epoch = Math.max(accepted ?? 0, epochOf(lastZxid)) + 1
   const lastProposed = makeZxid(epoch, 0)
@@ -63,5 +66,5 @@ export async function openStandaloneDisk(
         log.warn('the lineage cannot be written', { error: String(error) }),
       )
   }
-  return { recovered, lastProposed, onFirst }
+  return { recovered, lastLogged, lastProposed, onFirst }
 }

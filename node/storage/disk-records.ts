@@ -191,11 +191,10 @@ export class DiskRecords {
     if (committed === undefined) return
     if (committed === this.#noted && (this.#isNoteDurable || !sync)) return
     this.#isNoteDurable = false
-    const line = `0x${committed.toString(16).padStart(16, '0')}`
     // Written in place: this needs no disk space, and a power loss cannot take the previous note as
     // well. A torn write shows as two lines that differ.
     const path = `${this.#dir}/${RECORD_FILES.committed}`
-    await this.#disk.overwrite(path, bytesOf(`${line}\n${line}`), { sync })
+    await this.#disk.overwrite(path, printNote(committed), { sync })
     this.#noted = committed
     this.#isNoteDurable = sync
     if (sync) this.#syncedEpoch = epochOf(committed)
@@ -209,7 +208,12 @@ function readId(text: string, dir: string): bigint {
   throw new StorageError('corrupt', `${dir}/${RECORD_FILES.ensemble}`, undefined, what)
 }
 
-function readNote(text: string): Zxid | undefined {
+export function printNote(noted: Zxid): Uint8Array {
+  const line = `0x${noted.toString(16).padStart(16, '0')}`
+  return bytesOf(`${line}\n${line}`)
+}
+
+export function readNote(text: string): Zxid | undefined {
   const [, first, second] = /^(0x[0-9a-f]{16})\n(0x[0-9a-f]{16})\n$/.exec(text) ?? []
   return first === undefined || first !== second ? undefined : zxid(BigInt(first))
 }

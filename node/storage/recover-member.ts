@@ -8,6 +8,7 @@ import { discardAll } from './discard.ts'
 import type { DiskRecords } from './disk-records.ts'
 import { listLogs, listSnapshots } from './file-names.ts'
 import { forgetHole, readHole, recordHole } from './hole.ts'
+import { findLostLog } from './lost-log.ts'
 import { loadSnapshot, type Recovered, type RecoveryOptions, recover } from './recovery.ts'
 import { setAside } from './set-aside.ts'
 import { checkSnapshot } from './snapshot.ts'
@@ -26,15 +27,30 @@ export async function recoverMember(
   for (;;) {
     const options = { ...attempt(), servedZxid: records.committed }
     const { disk, dirs } = options
+    await recordLostLog(options, records)
     try {
       const recovered = await recover(options)
       if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
       await records.compareWith(recovered.lastZxid)
-      return { ...recovered, holeUpTo: await readHole(disk, dirs.snapshots) }
+      // The hole is closed if an administrator has put the missing log back.
+      const hole = await readHole(disk, dirs.snapshots)
+      const isOpen = hole !== undefined && hole > recovered.lastZxid
+      return { ...recovered, holeUpTo: isOpen ? hole : undefined }
     } catch (error) {
       if (!(error instanceof StorageError && (await repair(options, records, error)))) throw error
     }
   }
+}
+
+/** A lost log volume counts as a hole: the member elects no leader that lacks those writes too. */
+async function recordLostLog(options: RecoveryOptions, records: DiskRecords): Promise<void> {
+  const { disk, dirs } = options
+  const { committed = NO_ZXID } = records
+  const loss = await findLostLog(options, committed)
+  if (loss === undefined) return
+  if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
+  await recordHole(disk, dirs.snapshots, committed)
+  await records.lose(`${loss}: ${dirs.logs}`)
 }
 
 /** Returns false if it has changed nothing. */

@@ -30,7 +30,7 @@ import { type LogRecord, scanLogs } from './txn-log.ts'
 const SNAPSHOT_CANDIDATES_MAX = 100
 /** The tree cannot grow by much more than its log between two checks of its free memory. */
 const COMPACTED_EVERY_BYTES: number = 64 << 10
-const MARKER = 'initialize'
+export const INITIALIZE_MARKER = 'initialize'
 
 export interface RecoveryOptions {
   readonly disk: Disk
@@ -369,7 +369,7 @@ async function removeInterrupted(disk: Disk, dir: string): Promise<void> {
 
 /** The marker is valid for one start (disk.md "Recovery"). */
 async function takeMarker(disk: Disk, dir: string): Promise<boolean> {
-  const path = `${dir}/${MARKER}`
+  const path = `${dir}/${INITIALIZE_MARKER}`
   if ((await disk.size(path)) === undefined) return false
   await disk.remove(path)
   await disk.syncDir(dir)

@@ -6,9 +6,11 @@ import type { Zxid } from '../../lib/wire/ids.ts'
  * io: the system refused (full disk, EIO), or a directory is missing;
  * corrupt: the bytes contradict themselves; gap: transactions are missing;
  * missing: a file that must be there is not; misplaced: a file is in the wrong directory;
- * truncate: the history cannot be cut where asked.
+ * truncate: the history cannot be cut where asked; lostLog: the log's volume was replaced.
  */
-type StorageErrorKind = 'io' | 'corrupt' | 'gap' | 'missing' | 'misplaced' | 'truncate'
+type StorageErrorKind = 'io' | 'corrupt' | 'gap' | 'missing' | 'misplaced' | 'truncate' | 'lostLog'
+
+export const LOST_LOG_PAGE = 'docs/troubleshooting/startup.md#the-transaction-log-is-missing'
 
 /**
  * The disk is damaged or an operation failed. The member must not acknowledge anything that builds
@@ -41,6 +43,13 @@ export class StorageError extends Error {
 /** What the administrator can do about files that do not load; undefined: they are not damaged. */
 export function adviceFor(error: StorageError, hasOthers: boolean): string | undefined {
   const { kind, file, offset } = error
+  if (kind === 'lostLog') {
+    return (
+      'Reattach the volume that held dataLogDir: `docker volume ls -f dangling=true` lists the ' +
+      'volumes of removed containers. To accept the loss and continue from the snapshot, create ' +
+      `an empty file named recover in dataDir (${LOST_LOG_PAGE})`
+    )
+  }
   if (kind !== 'corrupt' && kind !== 'gap' && kind !== 'missing') return undefined
   if (hasOthers) {
     const where = 'without version-2, neither in dataDir nor in dataLogDir'

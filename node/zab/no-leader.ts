@@ -38,6 +38,12 @@ export function statusFacts({ me, members }: Core, statuses: ElectionStatuses): 
   return { ...facts, remedy: `start more voters; if they are lost for good: ${command}` }
 }
 
+const MISSING_LOG =
+  'Acknowledged writes are missing from the transaction log of every member that was heard. If the ' +
+  'volume of dataLogDir was replaced, as after `docker compose down`, stop the members and reattach ' +
+  'the old volumes (docs/troubleshooting/startup.md#the-transaction-log-is-missing). Otherwise ' +
+  'restore a backup, or accept the loss with `zk recover`'
+
 interface ElectionContext {
   /** A quorum follows a leader with the id of this member. */
   readonly isLed: boolean
@@ -94,6 +100,9 @@ export function questionOf(
   const holder =
     away.length === 0 ? '' : `, and ${named(away)} may hold newer data but cannot be heard`
   const what = `the data of ${named(lost)} is missing or incomplete${holder}`
+  if (core.disk.hasHoleBeyond([...core.disks().values()].map(({ last }) => last))) {
+    return ask('data is lost', `no leader is elected: ${what}. ${MISSING_LOG}`)
+  }
   const marker =
     'Such a member votes anyway if it finds a file `initialize` in dataLogDir at its start'
   return ask('data is lost', `no leader is elected: ${what}. ${marker}`)

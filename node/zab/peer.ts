@@ -67,6 +67,8 @@ export interface PeerDescription {
   readonly hasUnprovenVoters: boolean
   /** Identity of the ensemble that the data belongs to; 0: none is known. */
   readonly ensembleId: bigint
+  /** The log has lost acknowledged transactions, and no leader has sent them again yet. */
+  readonly hasHole: boolean
   /** Why this member waits for an administrator, and what the administrator can do. */
   readonly question: Question | undefined
   /** This member serves, and so does a second ensemble: what the administrator can do. */
@@ -202,6 +204,7 @@ export class Peer {
       lastSeenConfig: members.lastSeen,
       hasUnprovenVoters: members.hasUnprovenVoters,
       ensembleId: disk.ensembleId,
+      hasHole: disk.hasHoleBeyond([]),
       question: survey.question,
       split: this.#splitWatch?.text,
       isChosen: disk.isChosen,

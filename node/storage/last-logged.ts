@@ -1,0 +1,73 @@
+/**
+ * The file `lastLogged`: how far the log of a standalone server reaches. It lies beside the
+ * snapshots, so that it outlives a separate log volume (`lost-log.ts`). `lastCommitted` cannot serve
+ * here, because elections take that file as proof that the data comes from an ensemble.
+ */
+import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
+import { readText } from './disk.ts'
+import { printNote, readNote } from './disk-records.ts'
+import type { RecoveryOptions } from './recovery.ts'
+
+const NAME = 'lastLogged'
+const FILE_MAX_BYTES = 64
+const INTERVAL_MS = 1000
+
+type Options = Pick<RecoveryOptions, 'disk' | 'dirs' | 'timers' | 'log'>
+
+/** 0 if the file is missing or torn. */
+export async function readLastLogged({ disk, dirs }: Options): Promise<Zxid> {
+  const text = await readText(disk, `${dirs.snapshots}/${NAME}`, FILE_MAX_BYTES)
+  return readNote(text ?? '') ?? NO_ZXID
+}
+
+export class LastLogged {
+  readonly #options: Options
+  #last: Zxid
+  #isPausing = false
+  #isClosed = false
+  #hasWarned = false
+  #writing: Promise<void> = Promise.resolve()
+
+  private constructor(options: Options, last: Zxid) {
+    this.#options = options
+    this.#last = last
+  }
+
+  /** Replaces the record at once, because a restore may have shortened the history. */
+  static async open(options: Options, last: Zxid): Promise<LastLogged> {
+    const record = new LastLogged(options, last)
+    await record.#write(true)
+    return record
+  }
+
+  /** The log is durable up to `last`. The file follows within a second, and no reply waits for it. */
+  advance(last: Zxid): void {
+    this.#last = last
+    if (this.#isPausing || this.#isClosed) return
+    this.#isPausing = true
+    void this.#write(false)
+    this.#options.timers.after(INTERVAL_MS, () => {
+      this.#isPausing = false
+      if (this.#last !== last) this.advance(this.#last)
+    })
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    return this.#write(true)
+  }
+
+  /** The record may lag behind, so a failure does not stop the server. */
+  #write(sync: boolean): Promise<void> {
+    const { disk, dirs, log } = this.#options
+    const file = `${dirs.snapshots}/${NAME}`
+    this.#writing = this.#writing
+      .then(() => disk.overwrite(file, printNote(this.#last), { sync }))
+      .catch((error: unknown) => {
+        if (this.#hasWarned) return
+        this.#hasWarned = true
+        log.warn('the last commit cannot be recorded', { file, error: String(error) })
+      })
+    return this.#writing
+  }
+}
