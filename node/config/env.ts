@@ -3,6 +3,7 @@ import type { Config } from './config.ts'
 import { myIdPath, type ReadFile } from './ensemble.ts'
 import { bitnamiLayout } from './image/bitnami.ts'
 import { BitnamiVariables } from './image/bitnami-variables.ts'
+import { checkForeignVariables } from './image/foreign-variables.ts'
 import { checkKnownPlaces, type ListFolder } from './image/known-places.ts'
 import {
   type Environment,
@@ -86,6 +87,7 @@ export function checkStart(
   const variables = new BitnamiVariables(environment, readFile, findings)
   checkProtections(config, variables, findings)
   checkKnownPlaces(config, environment, list, findings)
+  checkForeignVariables(config, environment, list, findings)
   findings.throwIfAny()
   warnOfAnonymous(config, variables, findings)
   return { ...config, warnings: [...config.warnings, ...findings.listed] }

@@ -82,8 +82,10 @@ function accessProperties(
     properties.set('zookeeper.authProvider.sasl', SASL_PROVIDER)
     properties.set('zookeeper.sasl.rootUsers', variables.list('ZOO_SERVER_USERS').join(','))
   } else if (!variables.flag('ALLOW_ANONYMOUS_LOGIN') && !variables.flag('ALLOW_EMPTY_PASSWORD')) {
-    findings.problem(
-      'clients would not authenticate: expected ZOO_ENABLE_AUTH=yes, or ALLOW_ANONYMOUS_LOGIN=yes',
+    // Some of Bitnami's images start without these variables, so their replacement must too.
+    findings.warn(
+      'Clients can connect without authentication. Set ZOO_ENABLE_AUTH=yes to enable it, or ' +
+        'ALLOW_ANONYMOUS_LOGIN=yes to silence this warning.',
     )
   }
   return properties

@@ -1,5 +1,6 @@
 import { deepEqual, doesNotMatch, equal, match, throws } from 'node:assert/strict'
 import { test } from 'node:test'
+import { parse } from 'yaml'
 import type { Config } from '../config.ts'
 import { checkStart, configFromEnvironment } from '../env.ts'
 
@@ -117,7 +118,6 @@ test('variables that the newest image accepts admit no client that it refuses', 
 })
 
 for (const [variables, reason] of [
-  [{ ZK_STANDS_IN_FOR: 'bitnami' }, /or ALLOW_ANONYMOUS_LOGIN=yes/],
   [{ ...BITNAMI, ZOO_ENABLE_AUTH: 'yse' }, /expected yes or no/],
   [{ ...BITNAMI, ...AUTH, ZOO_SERVER_PASSWORDS: 'one' }, /one password for each/],
   [{ ...BITNAMI, ...AUTH, ZOO_FIPS_MODE: 'yes' }, /expected ZOO_FIPS_MODE=no/],
@@ -173,4 +173,96 @@ test('a member starts neither empty nor without its log beside known data', () =
   equal(start({ ...BITNAMI, ZOO_DATA_LOG_DIR: logs }, apart).dataLogDir, logs)
   equal(start(BITNAMI, unused).dataDir, DATA)
   equal(start({}, { ...apart, ...file('/datalog', 'log.1') }).dataDir, '/data')
+})
+
+test("Bitnami's drop-in warns if no variable allows anonymous clients", () => {
+  match(start({ ZK_STANDS_IN_FOR: 'bitnami' }).warnings.join(), /ALLOW_ANONYMOUS_LOGIN=yes/)
+})
+
+const WITHOUT_PORTS = 'server.1=a:2888:3888 server.2=b:2888:3888'
+
+test('the variables of zookeeper:3.4 open a client port, but never beside a configured one', () => {
+  const old = { ZOO_SERVERS: WITHOUT_PORTS }
+  const portOf = (variables: Texts) => start(variables).client.plain?.port
+  equal(portOf(old), 2181)
+  equal(portOf({ ...old, ZOO_PORT: '2182' }), 2182)
+  equal(portOf({ ZOO_PORT: '2182' }), 2182)
+  equal(portOf({ ZOO_PORT: 'tcp://10.0.0.1:2182' }), 2181)
+  equal(portOf({ ZOO_PORT: '2182', ZOO_SERVERS: 'server.1=a:2888:3888;2183' }), 2183)
+  equal(portOf({ ...old, ZOO_CFG_EXTRA: 'clientPort=2184' }), 2184)
+  const ZOO_CFG_EXTRA = 'secureClientPort=2281 ssl.keyStore.location=/k.jks'
+  equal(portOf({ ...old, ZOO_PORT: '2182', ZOO_CFG_EXTRA }), undefined)
+})
+
+/** Expects a refusal, and returns the settings that it prints. */
+function equivalentsOf(variables: Texts, files: Texts = {}): Texts {
+  let lines: string[] = []
+  throws(
+    () => start(variables, files),
+    ({ message }: Error) => {
+      lines = message.split('\n').slice(1)
+      return message.startsWith('Refusing to start')
+    },
+  )
+  return parse(lines.join('\n')) as Texts
+}
+
+test("a file for Confluent's image is refused with settings that give the same ensemble", () => {
+  const confluent = {
+    ZOOKEEPER_SERVER_ID: '2',
+    ZOOKEEPER_SERVERS: 'a:2888:3888;b:2888:3888',
+    ZOOKEEPER_CLIENT_PORT: '22181',
+    ZOOKEEPER_TICK_TIME: '3000',
+  }
+  const volume = { '/var/lib/zookeeper/data': '' }
+  const settings = equivalentsOf(confluent, volume)
+  equal(settings['ZOO_SERVERS'], WITHOUT_PORTS)
+  const { quorum, client, tickTimeMs, dataDir } = start({ ...confluent, ...settings }, volume)
+  deepEqual(
+    [quorum?.serverId, client.plain?.port, tickTimeMs, dataDir],
+    [2, 22181, 3000, '/var/lib/zookeeper/data'],
+  )
+})
+
+test("Confluent's TLS settings are translated without a password or a plaintext port", () => {
+  const confluent = {
+    ZOOKEEPER_SECURE_CLIENT_PORT: '2182',
+    ZOOKEEPER_SSL_KEYSTORE_LOCATION: '/k.jks',
+    ZOOKEEPER_SSL_KEYSTORE_PASSWORD: 'hush',
+  }
+  const settings = JSON.stringify(equivalentsOf(confluent))
+  doesNotMatch(settings, /hush/)
+  const { client } = start({
+    ...confluent,
+    ...(JSON.parse(settings.replace(/<.*>/, 'hush')) as Texts),
+  })
+  deepEqual([client.plain, client.secure?.port], [undefined, 2182])
+})
+
+test('each variable that would change the ensemble, port, folder or security stops the start', () => {
+  for (const [variables, equivalent] of [
+    [{ ZOOKEEPER_SERVERS: 'a:1:2;b:1:2' }, 'ZOO_SERVERS'],
+    [{ ZOO_SERVERS: WITHOUT_PORTS, ZOOKEEPER_SERVER_ID: '2' }, 'ZOO_MY_ID'],
+    [{ ...THREE, ZOO_MY_ID: '2' }, 'ZOO_MY_ID'],
+    [{ ZOOKEEPER_CLIENT_PORT: '32181' }, 'ZOO_PORT'],
+    [{ ZOO_PORT_NUMBER: '2182' }, 'ZOO_PORT'],
+    [{ ZOOKEEPER_DATA_DIR: '/mnt' }, 'ZOO_DATA_DIR'],
+    [{ KAFKA_OPTS: '-Djava.security.auth.login.config=/jaas.conf' }, 'SERVER_JVMFLAGS'],
+    [{ ZOOKEEPER_SSL_QUORUM: 'true' }, 'ZOO_CFG_EXTRA'],
+  ] as const) {
+    deepEqual(Object.keys(equivalentsOf(variables)), [equivalent])
+  }
+})
+
+test('foreign variables that change nothing essential do not stop the start', () => {
+  for (const variables of [
+    { ZOOKEEPER_CLIENT_PORT: '2181', ZOOKEEPER_TICK_TIME: '3000', ZOOKEEPER_SERVER_ID: '7' },
+    { ZOOKEEPER_SERVERS: 'a:2888:3888', ZOOKEEPER_SSL_QUORUM: 'false' },
+    { ZOOKEEPER_SERVERS: 'a:2181,b:2181' },
+    { ZOOKEEPER_CLIENT_PORT: 'tcp://10.0.0.1:2181', ZOOKEEPER_CLIENT_SERVICE_PORT: '2181' },
+    { KAFKA_OPTS: '-Dzookeeper.4lw.commands.whitelist=ruok' },
+  ] as Texts[]) {
+    for (const image of [{}, BITNAMI])
+      equal(start({ ...image, ...variables }).client.plain?.port, 2181)
+  }
 })

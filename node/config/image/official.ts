@@ -20,8 +20,10 @@ export const VARIABLES: readonly (readonly [string, string, string])[] = [
   ['ZOO_ADMINSERVER_ENABLED', 'true', 'admin.enableServer'],
 ]
 
-const SERVERS = 'server.1=localhost:2888:3888;2181'
+export const ONLY_SERVER = 'server.1=localhost:2888:3888'
 const CLIENT_PORT = '2181'
+/** Lines of zoo.cfg that decide where clients connect. */
+const NAMES_CLIENT_PORT = /^(server\.\d+=.*;|(clientPort|secureClientPort|dynamicConfigFile)=)/
 
 /** Variables that go into a generated zoo.cfg. They are ignored if a zoo.cfg exists. */
 const WRITTEN: readonly string[] = [
@@ -47,33 +49,40 @@ export function officialLayout(environment: Environment, findings: Findings): La
   const confDir = confDirOf(environment)
   const dataDir = variable('ZOO_DATA_DIR', DATA_DIR)
   const dataLogDir = variable('ZOO_DATA_LOG_DIR', DATA_LOG_DIR)
+  // Kubernetes sets ZOO_PORT to a URL if there is a Service named zoo.
+  const isLink = variable('ZOO_PORT', '').includes('://')
+  const port = isLink ? CLIENT_PORT : variable('ZOO_PORT', CLIENT_PORT).trim()
+  const text = generate(variable, port)
+  const isPortUsed = [';', 'clientPort='].some(before => text.includes(`${before}${port}\n`))
   return {
     dataDir,
     directories: [confDir, dataDir, dataLogDir, variable('ZOO_LOG_DIR', '/logs')],
-    zooCfg: { path: `${confDir}/zoo.cfg`, text: generate(variable) },
+    zooCfg: { path: `${confDir}/zoo.cfg`, text },
     files: [],
     systemProperties: systemPropertiesOf(environment, findings),
     ids: ['ZOO_MY_ID', 'ZOO_SERVER_ID'].map(name => [name, variable(name, '')]),
-    written: WRITTEN,
-    isRead: name => READ.has(name),
+    written: isLink ? WRITTEN : [...WRITTEN, 'ZOO_PORT'],
+    isRead: name => READ.has(name) || (name === 'ZOO_PORT' && isPortUsed),
     title: 'the official image',
   }
 }
 
-function generate(variable: (name: string, otherwise: string) => string): string {
+function generate(variable: (name: string, otherwise: string) => string, port: string): string {
   const lines = VARIABLES.map(([name, otherwise, key]) => `${key}=${variable(name, otherwise)}`)
-  lines.push(...serverLines(variable('ZOO_SERVERS', SERVERS)))
+  lines.push(...serverLines(variable('ZOO_SERVERS', `${ONLY_SERVER};${port}`), port))
   const words = variable('ZOO_4LW_COMMANDS_WHITELIST', '')
   if (words !== '') lines.push(`4lw.commands.whitelist=${words}`)
   lines.push(...variable('ZOO_CFG_EXTRA', '').split(/\s+/).filter(Boolean))
+  // The image of ZooKeeper 3.4 takes the port from ZOO_PORT, and its server lines have none.
+  if (!lines.some(line => NAMES_CLIENT_PORT.test(line))) lines.push(`clientPort=${port}`)
   return `${lines.join('\n')}\n`
 }
 
 /**
  * Server lines, separated by blanks. The format of another image is accepted as well:
- * `host:2888:3888::1`, separated by commas or blanks. Its clients connect to port 2181.
+ * `host:2888:3888::1`, separated by commas or blanks. Its clients connect to `port`.
  */
-function serverLines(text: string): string[] {
+function serverLines(text: string, port: string): string[] {
   if (/\bserver\.\d+\s*=/.test(text)) return text.split(/\s+/).filter(Boolean)
   return text
     .split(/[\s,]+/)
@@ -81,6 +90,6 @@ function serverLines(text: string): string[] {
     .map((item, i) => {
       const match = /^(.*)::(\d+)$/.exec(item)
       const [address, id] = match === null ? [item, String(i + 1)] : [match[1]!, match[2]!]
-      return `server.${id}=${address}${address.includes(';') ? '' : `;${CLIENT_PORT}`}`
+      return `server.${id}=${address}${address.includes(';') ? '' : `;${port}`}`
     })
 }

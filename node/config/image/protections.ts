@@ -100,7 +100,7 @@ export function warnOfAnonymous(
   )
 }
 
-function protectsAccess(name: string): boolean {
+export function protectsAccess(name: string): boolean {
   const { auth, audit, tls, memberTls, quorumTls, quorumSasl, client, admin } = TABLES
   const single = [client.tlsRequired, admin.forceHttps, admin.needClientAuth]
   const key = findKey(name)
@@ -109,6 +109,6 @@ function protectsAccess(name: string): boolean {
   )
 }
 
-function configured({ configText, properties }: Config, key: string): string | undefined {
+export function configured({ configText, properties }: Config, key: string): string | undefined {
   return parseProperties(configText).entries.get(key) ?? properties.get(`zookeeper.${key}`)
 }
