@@ -42,7 +42,9 @@ export function buildAdmin({ admin, dashboard: keys }: Read): AdminConfig {
   const port = keys.port || undefined
   const isReachable = admin.enabled || port !== undefined
   const memberUrls = keys.memberUrls.filter(entry => MEMBER_URL.test(entry))
-  const dashboard = keys.isEnabled && isReachable ? { ...keys, port, memberUrls } : undefined
+  const linkUrls = keys.linkUrls.filter(entry => MEMBER_URL.test(entry))
+  const dashboard =
+    keys.isEnabled && isReachable ? { ...keys, port, memberUrls, linkUrls } : undefined
   const hasPort = admin.enabled || dashboard !== undefined
   return { ...admin, dashboard, hasTls: hasPort && (admin.forceHttps || admin.portUnification) }
 }

@@ -96,6 +96,7 @@ const OWN: ReadonlySet<string> = new Set([
   'dashboard.port',
   'dashboard.hosts',
   'dashboard.members',
+  'dashboard.links',
   'dashboard.compression',
   'memoryLimitInMb',
   'client.tlsRequired',

@@ -322,10 +322,15 @@ function commandUrlIsPath({ config, findings }: Facts): void {
 }
 
 function dashboardMembersHaveUrls({ config, read, findings }: Facts): void {
-  const used = config.admin.dashboard?.memberUrls
-  for (const entry of read.dashboard.memberUrls) {
-    if (used === undefined || used.includes(entry)) continue
-    findings.warn(`dashboard.members=${entry} is ignored: expected entries like 2=http://host:8080`)
+  for (const [key, field] of [
+    ['dashboard.members', 'memberUrls'],
+    ['dashboard.links', 'linkUrls'],
+  ] as const) {
+    const used = config.admin.dashboard?.[field]
+    for (const entry of read.dashboard[field]) {
+      if (used === undefined || used.includes(entry)) continue
+      findings.warn(`${key}=${entry} is ignored: expected entries like 2=http://host:8080`)
+    }
   }
 }
 

@@ -63,6 +63,11 @@ export class DashboardKeys {
    * member's.
    */
   memberUrls: Key<readonly string[]> = property('dashboard.members', list())
+  /**
+   * Where a browser finds each member's AdminServer, `2=http://localhost:8082`, if the members use
+   * other addresses among themselves, as with ports that Docker publishes.
+   */
+  linkUrls: Key<readonly string[]> = property('dashboard.links', list())
   /** Allow compressed messages (permessage-deflate): for slow networks, at the cost of CPU. */
   isCompressed: Key<boolean> = property('dashboard.compression', booleanValue(false))
 }

@@ -101,7 +101,7 @@ export class Gateway {
     })
     if (member.ensemble !== undefined) member.ensemble.onChange = () => this.#live.changed()
     const hosts = (): readonly string[] => {
-      const urls = this.#hasOwnPort ? [] : [...probe.adminUrls().values()]
+      const urls = this.#hasOwnPort ? [] : probe.pageUrls()
       return urls.flatMap(url => URL.parse(url)?.hostname ?? [])
     }
     this.#pages = new DashboardPages(inPackage('dist/dashboard/'), log, hosts)

@@ -32,6 +32,7 @@ export class MemberProbe {
   readonly #config: AdminConfig
   readonly #urls: ReadonlyMap<number, string>
   /** The last two counts of each member, older first. */
+  readonly #links: ReadonlyMap<number, string>
   readonly #counts = new Map<number, readonly Counts[]>()
   /**
    * Members whose answer is outstanding, and whether to ask again then, because it may be outdated.
@@ -43,12 +44,8 @@ export class MemberProbe {
   constructor(view: AdminView, config: AdminConfig) {
     this.#view = view
     this.#config = config
-    this.#urls = new Map(
-      (config.dashboard?.memberUrls ?? []).map(entry => {
-        const at = entry.indexOf('=')
-        return [Number(entry.slice(0, at)), entry.slice(at + 1)]
-      }),
-    )
+    this.#urls = urlsById(config.dashboard?.memberUrls)
+    this.#links = urlsById(config.dashboard?.linkUrls)
   }
 
   /** The present state of this member. */
@@ -78,6 +75,11 @@ export class MemberProbe {
   adminUrls(): ReadonlyMap<number, string> {
     const members = this.#view.quorum()?.members ?? []
     return new Map(members.map(member => [member.id, this.#known(member).admin ?? '']))
+  }
+
+  /** The same AdminServers as a browser reaches them. */
+  pageUrls(): readonly string[] {
+    return [...this.adminUrls()].map(([id, url]) => this.#links.get(id) ?? url)
   }
 
   /** Where this member's commands are, as those of all others. */
@@ -149,7 +151,8 @@ export class MemberProbe {
     if (now !== undefined && (last === undefined || ageMs(last) >= RATE_MIN_MS)) {
       this.#counts.set(known.id, [...counts.slice(-1), now])
     }
-    return this.#withLead(memberOf(known, answers, before, now))
+    const admin = this.#links.get(known.id) ?? known.admin
+    return this.#withLead(memberOf({ ...known, admin }, answers, before, now))
   }
 
   /** With `leaderServes=no`, the leader accepts no clients, and reports no role. */
@@ -192,4 +195,14 @@ async function roleBySrvr({ host, port }: HostAndPort): Promise<Role | 'hung'> {
   const mode = srvrMode(text)
   if (mode !== undefined || saysNotServing(text)) return roleOfMode(mode)
   return wasConnected ? 'unknown' : 'down'
+}
+
+/** Reads entries such as `2=http://host:8080`. */
+function urlsById(entries: readonly string[] = []): ReadonlyMap<number, string> {
+  return new Map(
+    entries.map(entry => {
+      const at = entry.indexOf('=')
+      return [Number(entry.slice(0, at)), entry.slice(at + 1)]
+    }),
+  )
 }
