@@ -13,6 +13,7 @@ import {
 } from '../release/programs.ts'
 import { sourceDigest } from '../source-digest.ts'
 import { type Choice, type LocalTool, loadCommand } from './choice.ts'
+import { askToInstall } from './consent.ts'
 
 export interface Cluster {
   /** kubectl with the options that select this cluster. */
@@ -50,9 +51,9 @@ export function kubectlFor(context: string): Command {
   return ['kubectl', `--context=${context}`]
 }
 
-export function provide(choice: Choice, options: ImageOptions): Cluster {
+export function provide(choice: Choice, options: ImageOptions, mayInstall: boolean): Cluster {
   mkdirSync(join(ROOT, STATE), { recursive: true })
-  if (choice.way === 'throw-away') return throwAway()
+  if (choice.way === 'throw-away') return throwAway(mayInstall)
   // Changed sources get a new tag, so that a second run upgrades. No release has such a tag.
   const images = new Images(options, `quickstart-${sourceDigest().slice(0, 12)}`)
   if (choice.way !== 'new-kind') {
@@ -96,7 +97,7 @@ function deliver(images: Images, kubectl: Command, load?: Load): (target: Target
   return target => images.nameOf(target)
 }
 
-function throwAway(): Cluster {
+function throwAway(mayInstall: boolean): Cluster {
   if (!exists(`${THROW_AWAY}/cp.pid`)) {
     const obstacle = run([`${SCRIPTS}/obstacle.sh`]).trim()
     if (obstacle !== '') {
@@ -105,8 +106,11 @@ function throwAway(): Cluster {
           `-- --context NAME\nThis machine cannot run the throw-away cluster: ${obstacle}.`,
       )
     }
+    if (!mayInstall) askToInstall()
     say('Starting a throw-away Kubernetes in namespaces of this machine. The first time, this')
-    say('installs packages with apt-get and compiles Kubernetes, which takes about ten minutes.')
+    say(
+      'installs packages with apt-get. Without micromamba it also compiles Kubernetes for ten minutes.',
+    )
     const name = process.env['E2E_NAME'] ?? `zkq${process.pid}`
     runShown([...IN_THROW_AWAY, `E2E_NAME=${name}`, 'E2E_NODES=1', 'test/e2e/run.sh', '--up'])
   }

@@ -16,7 +16,8 @@ import { checkOwnership, install, NAMESPACE, remove, writeAndRead, zkIn } from '
 
 const USAGE = `npm run quickstart -- [options]: runs the operator and an ensemble on Kubernetes
   --context NAME        a context of kubectl. Without it, a new cluster is created
-  --throw-away          the new cluster is the project's own, even if kind is installed
+  --throw-away          the new cluster is the project's own, even if kind is installed.
+                        Installs the system packages that it needs without asking
   --remove              removes what the quickstart has created
 ${IMAGE_USAGE}`
 
@@ -37,7 +38,7 @@ runMain(USAGE, () => {
     hasKind: isInstalled('kind'),
     clustersOf,
   })
-  const { kubectl, provideImages } = provide(choice, values)
+  const { kubectl, provideImages } = provide(choice, values, values['throw-away'])
   checkOwnership(kubectl)
   install(kubectl, provideImages())
   writeAndRead(kubectl)
