@@ -2,6 +2,7 @@
  * `npm start`: a trial ensemble on one machine, with a process for each member. A member that dies
  * is restarted, so `kill -9` shows how an ensemble recovers.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -11,6 +12,7 @@ import { DirectoryLocks } from '../disk/directory-lock.ts'
 import { makeDirs } from '../disk/make-dirs.ts'
 import { EXIT_DATA_DIR } from '../process/exit-codes.ts'
 import { onHangUp } from '../process/hang-up.ts'
+import { connectCommand } from './connect-command.ts'
 import { isFree } from './free-ports.ts'
 
 export interface LaptopOptions {
@@ -172,7 +174,7 @@ function printAddresses(members: readonly LaptopMember[], options: LaptopOptions
   print(`${options.voters} voters and ${observers} are starting,`)
   print(`their data and logs are in ${resolve(options.dataDir)}`)
   print('')
-  print(`connect:  zkCli.sh -server ${hosts}`)
+  print(`connect:  ${connectCommand(hosts)}`)
   print(`look:     http://127.0.0.1:${portOf(first, 'admin')}/dashboard/`)
   print(
     `admin:    http://127.0.0.1:${portOf(first, 'admin')}/commands (one port more for each member)`,

@@ -1,0 +1,4 @@
+/** The command in the start banner. If npm started the server, `zk` is not on the user's PATH. */
+export function connectCommand(servers: string): string {
+  return `${process.env['npm_execpath'] === undefined ? 'zk' : 'npx zk'} -server ${servers}`
+}
