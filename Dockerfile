@@ -2,7 +2,7 @@
 # member with Kerberos. `as-bitnami` and `as-official` stand in for other images (docs/migrate/image.md).
 # BASE is any image with Node.js 24.9 or newer as `node`. BUILDER also needs npm and the network,
 # unless `npm run build && npm run stage:images` has prepared build/images/ from the same sources.
-ARG BASE=node:24-bookworm-slim
+ARG BASE=node:26-bookworm-slim
 ARG BUILDER=${BASE}
 
 # The result is only JavaScript, so images for other processors need no emulation.
@@ -45,8 +45,8 @@ ENV NODE_ENV=production \
     PATH="${PATH:-/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin}:/app/bin"
 # Otherwise the C library keeps the memory of deleted znodes (docs/troubleshooting/memory.md).
 ENV GLIBC_TUNABLES=glibc.malloc.mmap_threshold=393216:glibc.malloc.trim_threshold=8388608
-# /data, /datalog, /conf and /logs. Their group may write, and is root's: OpenShift runs containers
-# as any user of that group.
+# Any user may write to /data, /datalog and /logs. Root's group may also write to /conf, because
+# OpenShift runs containers as any user of that group.
 COPY --from=content --chown=1000:0 /folders/ /
 COPY --from=content /entrypoint/ /
 COPY --from=content /node/ /app/
@@ -55,8 +55,10 @@ USER 1000:1000
 VOLUME ["/data", "/datalog", "/logs"]
 EXPOSE 2181 2888 3888 7000 8080
 STOPSIGNAL SIGTERM
-HEALTHCHECK --interval=10s --timeout=5s --start-period=30s --retries=3 \
-  CMD ["node", "/app/dist/node/main.js", "--health"]
+# The member tells the health check its port in this folder, which is writable even with --read-only.
+ENV ZK_HEALTH_DIR=/dev/shm
+HEALTHCHECK --interval=10s --timeout=15s --start-period=30s --retries=3 \
+  CMD ["/docker-healthcheck.sh"]
 # Arguments configure the member, or name another program to run.
 ENTRYPOINT ["node", "/app/dist/node/main.js"]
 CMD []
@@ -101,8 +103,8 @@ CMD ["zkServer.sh", "start-foreground"]
 FROM stand-in AS as-bitnami
 ENV ZK_STANDS_IN_FOR=bitnami HOME=/
 COPY --from=content /as-bitnami/ /
-RUN install -d -m 775 -o 1001 -g 0 /bitnami/zookeeper /bitnami/zookeeper/data \
-      /opt/bitnami/zookeeper/conf /opt/bitnami/zookeeper/logs
+RUN install -d -m 777 -o 1001 -g 0 /bitnami/zookeeper /bitnami/zookeeper/data \
+ && install -d -m 775 -o 1001 -g 0 /opt/bitnami/zookeeper/conf /opt/bitnami/zookeeper/logs
 USER 1001
 ENTRYPOINT ["/opt/bitnami/scripts/zookeeper/entrypoint.sh"]
 CMD ["/opt/bitnami/scripts/zookeeper/run.sh"]

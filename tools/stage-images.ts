@@ -17,6 +17,7 @@ import { createRequire } from 'node:module'
 import { dirname, join, relative, resolve } from 'node:path'
 import { buildSync } from 'esbuild'
 import { STAGED_DIGEST, sourceDigest } from './source-digest.ts'
+import { stageScript } from './stage-script.ts'
 import { stageStandIns } from './stage-stand-ins.ts'
 
 const ROOT: string = resolve(import.meta.dirname, '..')
@@ -202,9 +203,10 @@ stageStandIns(OUT)
 for (const name of ['data', 'datalog', 'conf', 'logs']) {
   const folder = join(OUT, 'folders', name)
   mkdirSync(folder, { recursive: true })
-  chmodSync(folder, 0o775)
+  // A new volume inherits this mode, and `--user` may name any user. /conf can hold scripts.
+  chmodSync(folder, name === 'conf' ? 0o775 : 0o777)
 }
-const entryPoint = join(OUT, 'entrypoint', 'docker-entrypoint.sh')
-copy(join(ROOT, 'tools', 'docker-entrypoint.sh'), entryPoint)
-chmodSync(entryPoint, 0o755)
+for (const name of ['docker-entrypoint.sh', 'docker-healthcheck.sh']) {
+  stageScript(join(ROOT, 'tools', name), join(OUT, 'entrypoint', name))
+}
 writeFileSync(STAGED_DIGEST, sourceDigest())

@@ -1,6 +1,7 @@
 /** The scripts and links that the Dockerfile's targets as-bitnami and as-official add. */
-import { chmodSync, cpSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { stageScript } from './stage-script.ts'
 
 const BITNAMI_SCRIPTS = '/opt/bitnami/scripts/zookeeper'
 
@@ -20,6 +21,5 @@ export function stageStandIns(out: string): void {
 }
 
 function copyScript(name: string, to: string): void {
-  cpSync(join(import.meta.dirname, 'stand-ins', name), to)
-  chmodSync(to, 0o755)
+  stageScript(join(import.meta.dirname, 'stand-ins', name), to)
 }

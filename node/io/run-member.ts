@@ -15,6 +15,7 @@ import { Server } from '../server.ts'
 import { dataDirs } from '../storage/file-names.ts'
 import { adviceFor, StorageError } from '../storage/storage-error.ts'
 import { systemClock, systemRandom, systemTimers } from './clock.ts'
+import { connectCommand } from './dev/connect-command.ts'
 import { configFilesOf } from './disk/config-files.ts'
 import { DirectoryLocks } from './disk/directory-lock.ts'
 import { diskSpace } from './disk/disk-space.ts'
@@ -24,6 +25,7 @@ import { fileOracle } from './disk/oracle-file.ts'
 import { TreeLimitsFile } from './disk/tree-limits-file.ts'
 import { systemCrc32, systemHash } from './hash.ts'
 import type { PodFacts } from './http/health-pages.ts'
+import { signalReadiness } from './image/readiness.ts'
 import type { MemberKerberos } from './kerberos/load.ts'
 import { MemberNetwork } from './links/member-network.ts'
 import {
@@ -177,6 +179,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     )
   }
   announce(member, listeners)
+  if (settings.pod === undefined) signalReadiness(member, listeners)
 }
 
 /** A broken invariant stops the member, and the log shows the reason. */
@@ -337,7 +340,7 @@ function announce({ isLaptop, config, server, log }: OpenMember, listeners: List
     [
       '',
       `  ZooKeeper is serving on 127.0.0.1:${port}, its data is in ${config.dataDir}`,
-      `  connect:  zkCli.sh -server 127.0.0.1:${port}`,
+      `  connect:  ${connectCommand(`127.0.0.1:${port}`)}`,
       `  look:     http://127.0.0.1:${listeners.adminPort}/dashboard/`,
       `  admin:    http://127.0.0.1:${listeners.adminPort}/commands`,
       `  metrics:  http://127.0.0.1:${listeners.metricsPort}/metrics`,

@@ -1,5 +1,5 @@
 # Clients for the tests (test/e2e/load.ts). Node.js runs the sources as they are.
-ARG BASE=node:24-bookworm-slim
+ARG BASE=node:26-bookworm-slim
 FROM ${BASE}
 COPY build/images/load/ /app/
 USER 1000:1000

@@ -98,7 +98,8 @@ void describe('a registry', () => {
         assert.equal(image.architecture, arch)
         assert.equal(image.rootfs.diff_ids[0], base.rootfs.diff_ids[0], `Node.js for ${arch}`)
         assert.equal(image.config.Labels['org.opencontainers.image.version'], VERSION)
-        if (target === 'node') assert.equal(image.config.Healthcheck?.Test.at(-1), '--health')
+        if (target === 'node')
+          assert.equal(image.config.Healthcheck?.Test.at(-1), '/docker-healthcheck.sh')
       }
     }
   })

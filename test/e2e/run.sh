@@ -57,9 +57,9 @@ reason="$(test/e2e/cluster/obstacle.sh)"
 
 missing=()
 case "${E2E_BASE:=tiny}" in
-tiny) export BASE=localhost/node-tiny:24-bookworm-slim ;;
+tiny) export BASE=localhost/node-tiny:26-bookworm-slim ;;
 slim)
-  export BASE=localhost/node:24-bookworm-slim
+  export BASE=localhost/node:26-bookworm-slim
   [ -x /usr/sbin/debootstrap ] || missing+=(debootstrap) ;;
 *) echo "E2E_BASE=$E2E_BASE: expected tiny or slim" >&2; exit 2 ;;
 esac

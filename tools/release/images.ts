@@ -32,7 +32,7 @@ export const IMAGE_USAGE = `  --registry HOST/PATH  push there; log in with the 
   --base IMAGE          another base image with Node.js 24.9 or newer`
 
 /** With its registry, because buildah and podman do not assume one. */
-const BASE = 'docker.io/library/node:24-bookworm-slim'
+const BASE = 'docker.io/library/node:26-bookworm-slim'
 
 export function builderOf({ builder }: ImageOptions): string | undefined {
   if (builder === undefined) return BUILDERS.find(isInstalled)

@@ -1,4 +1,7 @@
-/** The HEALTHCHECK of the image. `zk health` runs it too, also with Node.js 20. */
+/**
+ * The health check that works for every configuration. The image's HEALTHCHECK falls back on it
+ * (tools/docker-healthcheck.sh), and `zk health` runs it too, also with Node.js 20.
+ */
 import { readFileSync } from 'node:fs'
 import { get as getHttp } from 'node:http'
 import { get as getHttps } from 'node:https'

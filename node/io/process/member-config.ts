@@ -192,10 +192,10 @@ export function writeImageFiles(environment: ReadonlyMap<string, string>): Confi
       makeDirs(dirname(file.path))
       writeWhole(file.path, file.text, file.isSecret === true ? 0o600 : undefined)
     } catch (error) {
-      // In a read-only container, only volumes are writable, and zoo.cfg is generated at
-      // each start anyway.
+      // The container may be read-only, or run as a user that cannot write to /conf. The member
+      // does not need the file, because it can generate zoo.cfg again at each start.
       const { code } = error as NodeJS.ErrnoException
-      if (code !== 'EROFS' || file.path !== config.configPath) throw error
+      if ((code !== 'EROFS' && code !== 'EACCES') || file.path !== config.configPath) throw error
     }
   }
   return config

@@ -1,0 +1,63 @@
+/** Tells the tools around a container that the member's ports are open. */
+import { readlinkSync } from 'node:fs'
+import { isAnyHost } from '../../../lib/wire/config-string.ts'
+import { standsInFor } from '../../config/image/layout.ts'
+import { configured } from '../../config/image/protections.ts'
+import { writeWhole } from '../disk/whole-file.ts'
+import type { Listeners, OpenMember } from '../listening.ts'
+import { environmentOf } from '../process/member-config.ts'
+
+export function signalReadiness(member: OpenMember, listeners: Listeners): void {
+  const environment = environmentOf(process.env)
+  const folder = environment.get('ZK_HEALTH_DIR')
+  if (folder) announceHealthPort(folder, member, listeners)
+  if (standsInFor(environment) !== undefined) logApacheLines(member, listeners)
+}
+
+/** Writes the file that tools/docker-healthcheck.sh reads. */
+function announceHealthPort(
+  folder: string,
+  { config, log }: OpenMember,
+  listeners: Listeners,
+): void {
+  const { admin, client } = config
+  // The AdminServer is preferred, because its requests do not show in the clients' statistics.
+  const hasHttp = listeners.adminPort !== undefined && !admin.forceHttps
+  const address = hasHttp ? { ...admin.address, port: listeners.adminPort } : client.plain
+  if (address === undefined) return
+  const host = isAnyHost(address.host) ? '127.0.0.1' : address.host
+  try {
+    // Containers can share /dev/shm, but each has a mount namespace of its own.
+    const file = `${folder}/zkcluster-${readlinkSync('/proc/self/ns/mnt')}`
+    writeWhole(file, `${hasHttp ? 'http' : 'srvr'} ${host} ${address.port}\n`)
+  } catch (error) {
+    log.debug('the health check has to start Node.js', { error: String(error) })
+  }
+}
+
+/**
+ * Testcontainers and start scripts wait for these lines of Apache's log. Like Apache, a member of an
+ * ensemble logs them before it has a quorum, because a test may start the next member only then.
+ */
+function logApacheLines({ config, log }: OpenMember, { adminPort }: Listeners): void {
+  const { admin, client, quorum } = config
+  for (const [key, address] of [
+    ['clientPort', client.plain],
+    ['secureClientPort', client.secure],
+  ] as const) {
+    if (address === undefined) continue
+    // Java prints a name before the slash for the wildcard address of a bare port.
+    const name = isAnyHost(address.host) && configured(config, key) ? address.host : ''
+    log.info(`binding to port ${name}/${address.host}:${address.port}`)
+  }
+  if (adminPort !== undefined) {
+    log.info(
+      `Started AdminServer on address ${admin.address.host}, port ${adminPort} and command URL ${admin.commandUrl}`,
+    )
+  }
+  if (quorum === undefined) {
+    log.info(
+      `PrepRequestProcessor (sid:0) started, reconfigEnabled=${config.features.reconfigEnabled}`,
+    )
+  }
+}

@@ -1,0 +1,99 @@
+/** A Compose project that belongs to one test, and is removed with its volumes afterwards. */
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { promisify } from 'node:util'
+import { until } from '../interop/harness/wait.ts'
+
+export const NODE = 'zkcluster-node:test'
+export const OFFICIAL = 'zkcluster-as-official:test'
+export const BITNAMI = 'zkcluster-as-bitnami:test'
+
+const WAIT_SECONDS = 180
+
+export async function docker(...args: readonly string[]): Promise<string> {
+  return (await promisify(execFile)('docker', args, { maxBuffer: 64 << 20 })).stdout.trim()
+}
+
+/** The services zoo1, zoo2 and zoo3. */
+export function three(service: (id: number) => object): Record<string, object> {
+  return Object.fromEntries([1, 2, 3].map(id => [`zoo${id}`, service(id)]))
+}
+
+interface Container {
+  readonly Mounts: readonly { readonly Name?: string; readonly Destination: string }[]
+  readonly State: { readonly Running: boolean; readonly ExitCode: number }
+}
+
+export class Project {
+  readonly #name: string
+  readonly #file: string
+  /** `down` leaves anonymous volumes behind, and a later `down --volumes` does not find them. */
+  readonly #volumes = new Set<string>()
+
+  constructor(t: TestContext, existing?: { readonly name: string; readonly file: string }) {
+    const folder = mkdtempSync(join(tmpdir(), 'zkcluster-test-'))
+    this.#name = existing?.name ?? basename(folder).toLowerCase()
+    this.#file = existing?.file ?? join(folder, 'compose.json')
+    t.after(async () => {
+      if (!t.passed) t.diagnostic(await this.compose('logs', '--tail=30'))
+      await this.compose('down', '--volumes', '--timeout=0')
+      if (this.#volumes.size > 0) await docker('volume', 'rm', '--force', ...this.#volumes)
+      rmSync(folder, { recursive: true })
+    })
+  }
+
+  define(services: Record<string, object>, volumes: Record<string, object> = {}): this {
+    writeFileSync(this.#file, JSON.stringify({ services, volumes }))
+    return this
+  }
+
+  compose(...args: readonly string[]): Promise<string> {
+    return docker('compose', '--project-name', this.#name, '--file', this.#file, ...args)
+  }
+
+  /** Resolves when Docker reports every service as healthy. */
+  async up(): Promise<void> {
+    await this.compose('up', '--wait', `--wait-timeout=${WAIT_SECONDS}`)
+  }
+
+  async down(...services: readonly string[]): Promise<void> {
+    for (const { Mounts } of await this.inspect(...services)) {
+      for (const { Name } of Mounts) if (Name !== undefined) this.#volumes.add(Name)
+    }
+    await this.compose('down', ...services)
+  }
+
+  exec(service: string, ...command: readonly string[]): Promise<string> {
+    return this.compose('exec', '-T', service, ...command)
+  }
+
+  zk(service: string, line: string): Promise<string> {
+    return this.exec(service, 'zk', ...line.split(' '))
+  }
+
+  async inspect(...services: readonly string[]): Promise<readonly Container[]> {
+    const ids = await this.compose('ps', '--all', '--quiet', ...services)
+    return JSON.parse(await docker('inspect', ...ids.split('\n'))) as Container[]
+  }
+
+  logOf(service: string): Promise<string> {
+    return this.compose('logs', '--no-log-prefix', service)
+  }
+
+  awaitLog(service: string, line: RegExp): Promise<void> {
+    return eventually(`${service} logs ${line}`, async () => line.test(await this.logOf(service)))
+  }
+
+  async exitCodeOf(service: string): Promise<number | undefined> {
+    const state = async () => (await this.inspect(service))[0]?.State
+    await eventually(`${service} ends`, async () => (await state())?.Running === false)
+    return (await state())?.ExitCode
+  }
+}
+
+export function eventually(what: string, isSo: () => Promise<boolean>): Promise<void> {
+  return until(what, () => isSo().catch(() => false), WAIT_SECONDS * 1000, 1000)
+}

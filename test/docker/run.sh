@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# `npm run test:docker`: builds the images, and tests them with the engine that `docker` uses.
+#   -- build          only builds, which needs the network
+#   -- test [NAME]    only runs the tests, or those of the file NAME.test.ts
+# It needs buildx and Compose. The test of compose.yaml needs that file's ports on this machine.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+step="${1:-all}"
+case "$step" in all | build | test) ;; *) echo "$step: expected build or test" >&2; exit 2 ;; esac
+docker info > /dev/null && docker compose version > /dev/null ||
+  { echo 'These tests need a running Docker engine with Compose.' >&2; exit 1; }
+if [ "$step" != test ]; then
+  for target in node as-official as-bitnami; do
+    docker build --target "$target" --tag "zkcluster-$target:test" .
+  done
+  docker compose --project-name zkcluster-test build
+fi
+[ "$step" = build ] ||
+  exec node --test --test-concurrency=1 --test-timeout=900000 "test/docker/${2:-*}.test.ts"
