@@ -58,7 +58,7 @@ void describe('the npm package', () => {
   void test('it holds built JavaScript, its types, and no test', () => {
     const paths = packed?.files.map(({ path }) => path) ?? []
     const strange =
-      /^(package\.json|README\.md|LICENSE|NOTICE|dist\/.*(\.c?js|types\/package\.json|\.d\.ts|NOTICES\.txt)|dist\/dashboard\/.*)$/
+      /^(package\.json|README\.md|LICENSE|NOTICE|bin\/.*\.js|dist\/.*(\.c?js|types\/package\.json|\.d\.ts|NOTICES\.txt)|dist\/dashboard\/.*)$/
     assert.ok(paths.length > 20)
     assert.deepEqual(
       paths.filter(path => !strange.test(path) || /\btest-|\.test\./.test(path)),
