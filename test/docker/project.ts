@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { promisify } from 'node:util'
+import { promisify, stripVTControlCharacters } from 'node:util'
 import { until } from '../interop/harness/wait.ts'
 
 export const NODE = 'zkcluster-node:test'
@@ -80,7 +80,7 @@ export class Project {
   }
 
   logOf(service: string): Promise<string> {
-    return this.compose('logs', '--no-log-prefix', service)
+    return this.compose('logs', '--no-log-prefix', service).then(stripVTControlCharacters)
   }
 
   awaitLog(service: string, line: RegExp): Promise<void> {

@@ -3,7 +3,7 @@
 # member recognises the format of a store by its content, so OpenSSL is enough.
 set -eu
 refuse() {
-  echo "keytool: $1. This image has no Java; create the stores elsewhere (docs/migrate/image.md)" >&2
+  echo "keytool: $1. This image has no Java; create the stores elsewhere (docs/reference/images.md)" >&2
   exit 1
 }
 action='' from='' to='' from_password='' to_password=''
