@@ -1,4 +1,4 @@
-/** The images under Compose files that were written for other images, and in restricted containers. */
+/** The images under Compose files for other images, and in restricted containers. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'

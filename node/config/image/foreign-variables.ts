@@ -19,7 +19,7 @@ interface Translation {
   /** The variable of the official image. ZOO_CFG_EXTRA collects the values of many sources. */
   readonly variable: string
   readonly value: string
-  /** The member would run with another ensemble, port, folder or security than the source asks for. */
+  /** Ignoring the source would change the ensemble, its port, its folder or its security. */
   readonly isMissed: boolean
 }
 
