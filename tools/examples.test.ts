@@ -78,3 +78,22 @@ test('all fields and values of the examples are valid', () => {
   ok(seen > 10, 'the check found nothing to check')
   deepEqual(wrong, [])
 })
+
+test('all fields and values of the manifests in the manual are valid', () => {
+  const wrong: string[] = []
+  let seen = 0
+  for (const file of globSync(['README.md', 'docs/**/*.md'], { cwd: inRepository('') })) {
+    const blocks = readFileSync(inRepository(file), 'utf8').matchAll(/^```yaml\n(.*?)^```/gms)
+    for (const document of [...blocks].flatMap(([, text = '']) => parseAllDocuments(text))) {
+      deepEqual(document.errors, [], file)
+      // A block with only a spec is a part of a ZkCluster.
+      const { kind = ZK_CLUSTER.kind, spec } = document.toJSON() as JsonObject
+      const resource = RESOURCES.find(each => each.kind === kind)
+      if (resource === undefined || spec === undefined) continue
+      seen++
+      wrong.push(...problems(resource.spec, spec, `${file} spec`))
+    }
+  }
+  ok(seen > 10, 'the check found nothing to check')
+  deepEqual(wrong, [])
+})

@@ -1,4 +1,4 @@
-/** The archiver's HTTP port (backup-restore.md "Watching it"). It shows no data of znodes. */
+/** The archiver's HTTP port (backups.md "Status and metrics"). It shows no data of znodes. */
 import { createServer, type IncomingMessage } from 'node:http'
 import { type ArchiverStatus, BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'

@@ -1,4 +1,4 @@
-/** The Kerberos tickets of a client (kerberos.md "The client for Node.js"). */
+/** The Kerberos tickets of a client (security.md "Kerberos clients"). */
 import { canonicalHost } from '../../lib/kerberos/io/canonical-host.ts'
 import { Tickets } from '../../lib/kerberos/io/tickets.ts'
 import { withHost } from '../../lib/kerberos/names.ts'

@@ -107,7 +107,7 @@ test('the new voters get a block of ids that no old member uses', () => {
 })
 
 test('the manual explains every obstacle', () => {
-  const page = readFileSync(new URL('../../docs/migrate/live.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/reference/migration.md', import.meta.url), 'utf8')
   const names = [...ACCEPTABLE, ...CASES.flatMap(([each]) => each.match(/\w+/g) ?? [])]
   for (const name of names) match(page, new RegExp(`\`${name}\``))
 })

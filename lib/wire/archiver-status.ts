@@ -1,4 +1,4 @@
-/** What the archiver answers at /status (backup-restore.md "Watching it"). Times are in ISO 8601. */
+/** What the archiver answers at /status (backups.md "Status and metrics"). Times are in ISO 8601. */
 
 export interface CopyStatus {
   readonly timeline: string

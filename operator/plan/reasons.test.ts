@@ -21,9 +21,7 @@ test('conditions.md explains every reason', () => {
     .filter(name => name !== 'Wait' && name !== 'Refused')
   const reasons = new Set([...steps, ...[...source.matchAll(REASON)].map(([, reason]) => reason)])
   ok(reasons.size > 60, 'the check found nothing to check')
-  const page = ['reference/conditions', 'kubernetes/authentication']
-    .map(name => read(`../../docs/${name}.md`))
-    .join()
+  const page = read('../../docs/reference/conditions.md')
   deepEqual(
     [...reasons].filter(reason => !page.includes(`\`${reason}\``)),
     [],

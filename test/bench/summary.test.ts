@@ -26,19 +26,12 @@ test('paired rounds count instead of the short ones, also where they are worse',
   const run = RUNS.find(({ loads, isBusy }) => loads.length > 20 && isBusy !== true)!
   const rounds = { ours: { p99Us: [90, 90] }, Apache: { p99Us: [10, 10] } }
   const runs = [{ ...run, paired: [{ name: 'set-at-500', command: '', rounds }] }]
-  assert.match(headline(runs), /all loads .*9\.00 \(set-at-500\)/)
+  assert.match(headline(runs), /worst .* at 500 writes per second .*\n.* 9\.00 times/)
   assert.match(missedGoals(runs), /set-at-500: p99 latency \| 9\.00 \(9\.00 to 9\.00\)/)
 })
 
-test('a range begins with the worst load', () => {
-  const run = RUNS.find(({ loads, isBusy }) => loads.length > 20 && isBusy !== true)!
-  const rangeOf = (row: string): number[] => {
-    const found = new RegExp(`${row}.*?([\\d.]+) \\([\\w-]+\\) to ([\\d.]+)`).exec(headline([run]))
-    return [Number(found?.[1]), Number(found?.[2])]
-  }
-  const [slowest, fastest] = rangeOf('writes per second')
-  const [longest, shortest] = rangeOf('p99')
-  assert.ok(slowest! < fastest! && longest! > shortest!)
+test('every figure of the pages has been measured', () => {
+  for (const [path, text] of summaryPages()) assert.doesNotMatch(text, /NaN/, path)
 })
 
 test('a run replaces the loads and scenarios that it has measured, and keeps the others', () => {

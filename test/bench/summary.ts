@@ -1,13 +1,14 @@
 /**
- * Writes the headline figures of the README and the list of missed goals from results/.
+ * Writes the figures of the README and the sizing guide, and the list of missed goals from results/.
  * `npm run bench` and `npm run docs` run this.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { figureGoal, isRead, loadGoal } from './goals.ts'
+import { figureGoal, loadGoal } from './goals.ts'
 import { type Workload, workloadNamed } from './load/workloads.ts'
 import { estimate, type PairedLoad, printEstimate, readPaired } from './paired-results.ts'
 import { configurationOf, digits, loadRatio, type NumberField, type Results } from './report.ts'
+import { median } from './statistics.ts'
 import { readResults } from './stored-results.ts'
 
 const RESULTS = join(import.meta.dirname, 'results')
@@ -21,6 +22,9 @@ export interface Run extends Results {
   /** Loads that also have paired rounds. Those figures count, because they are more exact. */
   readonly paired?: readonly PairedLoad[]
 }
+
+type Field = NumberField | 'rssBytes'
+type Kind = 'ours' | 'apache'
 
 interface Load {
   readonly run: Run
@@ -113,86 +117,92 @@ export function missedGoals(runs: readonly Run[]): string {
   return tableOf(['run', 'figure', 'result', 'goal'], rows)
 }
 
-const WRITES: ReadonlySet<string> = new Set(['set', 'create', 'createdelete', 'multi'])
-const isWrite = ({ kind }: Workload): boolean => WRITES.has(kind)
+/** The value of a load on three voters: the median of its rounds, and of the paired ones if any. */
+function measured(runs: readonly Run[], name: string, field: Field, kind: Kind): number {
+  const voters = runs.filter(run => configurationOf(run) === '3 voters')
+  const paired = voters.map(run => findPaired(run, name)).find(each => each !== undefined)
+  const rounds = voters
+    .flatMap(({ loads }) => loads)
+    .filter(load => load.kind === kind && load.result.name === name)
+    .map(({ result }) => result[field])
+  return median(paired?.rounds[kind === 'ours' ? 'ours' : 'Apache']?.[field] ?? rounds)
+}
 
-const RANGES: readonly (readonly [string, NumberField, (workload: Workload) => boolean])[] = [
-  ['reads per second', 'operationsPerSecond', load => isRead(load.kind) && load.rate === 0],
-  ['writes per second', 'operationsPerSecond', load => isWrite(load) && load.rate === 0],
-  ['CPU per read', 'cpuUs', load => isRead(load.kind)],
-  ['CPU per write', 'cpuUs', isWrite],
-  ['p99 latency, all loads', 'p99Us', () => true],
+/** Two significant digits, because equal runs differ by more than the third. */
+const rounded = (value: number): string => Number(value.toPrecision(2)).toLocaleString('en-US')
+const perSecond = (value: number): string => `${rounded(value)} per second`
+const milliseconds = (us: number): string => `${rounded(us / 1000)} ms`
+const perMember = (bytes: number): string => `${rounded(bytes / 3 / 2 ** 20)} MiB`
+
+/** The rows of the README: words, load, field, unit. */
+const RESULT_ROWS: readonly (readonly [string, string, Field, (n: number) => string])[] = [
+  ['Reads from 500 clients', 'get-500s', 'operationsPerSecond', perSecond],
+  ['Pipelined writes from 16 clients', 'set-d16', 'operationsPerSecond', perSecond],
+  ['Writes from one client, one at a time', 'set-1x1', 'operationsPerSecond', perSecond],
+  ['CPU time per write, at 500 writes per second', 'set-at-500', 'cpuUs', milliseconds],
+  ['Memory per server, at 500 writes per second', 'set-at-500', 'rssBytes', perMember],
 ]
 
-/** The words of the README for figures of scenarios: scenario, figure, words. */
-const EVENTS: readonly (readonly [string, string, string])[] = [
-  [
-    'failover',
-    'longest time without a write, ms',
-    '`kill -9` of the leader: pause of writes, median, ms',
-  ],
-  ['failover', 'worst of all trials, ms', 'the same, worst kill, ms'],
-  ['failover', 'lost requests per kill', 'requests without an answer per kill, median'],
-  [
-    'rolling',
-    'longest time without a write, ms',
-    'one rolling restart: longest pause of writes, ms',
-  ],
-  ['rolling', 'lost requests', 'its requests without an answer'],
-  ['dataset', 'memory per znode, bytes', 'memory per znode, standalone, bytes'],
-]
+/** Plain words for the loads that come close to being the worst. */
+const LOAD_WORDS: Readonly<Record<string, string>> = {
+  storm: 'when clients connect and disconnect as fast as they can',
+  'set-at-500': 'at 500 writes per second',
+}
 
-/** The words of the README for figures of paired rounds: load, field, words. */
-const LIGHT: readonly (readonly [string, string, string])[] = [
-  ['set-at-500', 'p99Us', '500 writes a second: p99 latency'],
-  ['set-at-500', 'cpuUs', 'the same: CPU'],
-  ['idle-1000', 'cpuUs', '1,000 idle sessions: CPU'],
-  ['idle-1000', 'rssBytes', 'the same: memory'],
-]
-
-/** From the worst load to the best. */
-function rangeOf(loads: readonly Load[], field: NumberField): string {
-  const sorted = loads
-    .map(({ run, workload: { name } }) => ({ name, ratio: ratioOf(run, name, field) }))
-    .sort((a, b) => (field === 'operationsPerSecond' ? a.ratio - b.ratio : b.ratio - a.ratio))
-  const [worst, best] = [sorted[0], sorted.at(-1)]
-  if (worst === undefined || best === undefined) return '-'
-  const first = `${digits(worst.ratio)} (${worst.name})`
-  return worst === best ? `${first}, the only load` : `${first} to ${digits(best.ratio)}`
+function worstLatency(runs: readonly Run[]): string {
+  const [worst] = loadsOf(runs.filter(run => HEADLINES.includes(configurationOf(run))))
+    .map(({ run, workload: { name } }) => ({ run, name, ratio: ratioOf(run, name, 'p99Us') }))
+    .sort((a, b) => b.ratio - a.ratio)
+  if (worst === undefined) throw new Error('results/ has no loads for the README')
+  const words = LOAD_WORDS[worst.name] ?? `under the load \`${worst.name}\``
+  return (
+    `Our worst latency result is ${words} (${configurationOf(worst.run)}):\n` +
+    `the 99th percentile is ${digits(worst.ratio)} times Apache's.`
+  )
 }
 
 export function headline(runs: readonly Run[]): string {
-  const loads = loadsOf(runs)
-  const ranges = RANGES.map(([words, field, counts]) => [
+  const loads = RESULT_ROWS.map(([words, name, field, print]) => [
     words,
-    ...HEADLINES.map(size => {
-      const chosen = loads.filter(
-        ({ run, workload }) => configurationOf(run) === size && counts(workload),
-      )
-      return rangeOf(chosen, field)
-    }),
+    print(measured(runs, name, field, 'ours')),
+    print(measured(runs, name, field, 'apache')),
   ])
-  const light = LIGHT.map(([name, field, words]) => [
-    words,
-    ...HEADLINES.map(size => {
-      const run = runs.find(each => configurationOf(each) === size)
-      const paired = run && findPaired(run, name)
-      return paired === undefined ? '-' : printEstimate(estimate(paired, field))
-    }),
-  ]).filter(([, ...cells]) => cells.some(cell => cell !== '-'))
-  const figures = figuresOf(runs).filter(({ run }) => HEADLINES.includes(configurationOf(run)))
-  const events = EVENTS.flatMap(([scenario, name, words]) =>
-    figures
-      .filter(figure => figure.scenario === scenario && figure.name === name)
-      .map(({ ours, apache }) => [words, ...[ours, apache].map(n => Math.round(n).toString())]),
-  )
-  return [
-    tableOf(['zkcluster ÷ Apache, worst load to best', ...HEADLINES], ranges),
-    ...(light.length === 0
-      ? []
-      : [tableOf(['zkcluster ÷ Apache, with 95 % interval', ...HEADLINES], light)]),
-    tableOf(['figure', 'zkcluster', 'Apache'], events),
-  ].join('\n\n')
+  const failover = figuresOf(runs.filter(run => configurationOf(run) === '3 voters'))
+    .filter(({ scenario, name }) => scenario === 'failover' && name === 'worst of all trials, ms')
+    .map(({ ours, apache }) => [
+      'Longest pause in writes after `kill -9` of the leader',
+      `${rounded(ours)} ms`,
+      `${rounded(apache)} ms`,
+    ])
+  const table = tableOf(['Three servers', 'zkcluster', 'Apache'], [...loads, ...failover])
+  return `${table}\n\n${worstLatency(runs)}`
+}
+
+/** The rows of the sizing guide: words, load, share of writes. */
+const SIZING_ROWS: readonly (readonly [string, string, number])[] = [
+  ['Steady writes from 64 clients', 'set-at-500', 1],
+  ['Reads from 500 clients', 'get-500s', 0],
+  ['Pipelined requests from 16 clients, half of them writes', 'mixed-50', 0.5],
+]
+
+/** For a value of 100 bytes (sizing.md "Disk"). */
+const LOG_BYTES_PER_WRITE = 227
+
+function sizing(runs: readonly Run[]): string {
+  const rows = SIZING_ROWS.map(([words, name, writeShare]) => {
+    const ours = (field: Field): number => measured(runs, name, field, 'ours')
+    const rate = workloadNamed(name).rate || ours('operationsPerSecond')
+    return [
+      words,
+      perSecond(rate),
+      milliseconds(ours('p99Us')),
+      `${rounded((rate * ours('cpuUs')) / 3e6)} cores`,
+      perMember(ours('rssBytes')),
+      `${rounded((rate * writeShare * LOG_BYTES_PER_WRITE) / 1e6)} MB/s`,
+    ]
+  })
+  const resources = ['CPU per member', 'Memory per member', 'Log written']
+  return tableOf(['Workload', 'Requests', 'p99 latency', ...resources], rows)
 }
 
 const GENERATED = /(?<=<!-- written by test\/bench\/summary\.ts -->\n)[^]*?(?=<!-- end -->)/
@@ -203,6 +213,7 @@ export function summaryPages(): ReadonlyMap<string, string> {
   const parts = [
     [join(import.meta.dirname, '..', '..', 'README.md'), headline(runs)],
     [join(import.meta.dirname, 'README.md'), missedGoals(runs)],
+    [join(import.meta.dirname, '..', '..', 'docs', 'operate', 'sizing.md'), sizing(runs)],
   ] as const
   return new Map(
     parts.map(([path, part]) => {

@@ -46,8 +46,10 @@ const LEGACY = {
   },
 }
 
-function commands(heading: string): string {
-  const [block = ''] = commandBlocks('migrate/volumes.md', heading)
+const PAGE = 'migrate/volumes.md'
+
+/** The first block, for the ensemble of this test. */
+function adapted([block = '']: readonly string[]): string {
   return block.replaceAll(/\bzk\b/g, NAME)
 }
 
@@ -71,7 +73,12 @@ void describe('the volumes of a StatefulSet', () => {
     using terminal = new Terminal()
     await terminal.type(`sed 's/name: zk/name: ${NAME}/; s/{}/{voters: 1}/' \
       manifests/examples/three-voters.yaml > ${NAME}.yaml`)
-    await terminal.type(commands('From another StatefulSet').replace(/data-.*-2/, CLAIMS.join(' ')))
+    await terminal.type(
+      adapted(commandBlocks(PAGE, 'From another StatefulSet')).replace(
+        /data-.*-2/,
+        CLAIMS.join(' '),
+      ),
+    )
     await awaitCondition('Degraded', 'True', /^claim log-demo-0 .*storage\.log/)
     assert.deepEqual(await pods(VOTERS), [])
     await kubectl('delete', 'zk', NAME, `--timeout=${STEP_MS}ms`)
@@ -83,7 +90,7 @@ void describe('the volumes of a StatefulSet', () => {
     const volume = (): Promise<string> =>
       kubectl('get', 'pvc', claim, '-o=jsonpath={.spec.volumeName}')
     const first = await volume()
-    const rename = commands('Claims with other names')
+    const rename = adapted(commandBlocks(PAGE, 'Claims with other names'))
     const names = new RegExp(`\\bold\\b|${claim}`, 'g')
     await terminal.type(rename.replace(names, name => (name === claim ? 'old' : claim)))
     await terminal.type(rename)

@@ -33,11 +33,17 @@ import { Terminal } from './terminal.ts'
 
 const CHANGE_MS: number = 4 * STEP_MS
 
-const blocks = (heading: string): readonly string[] => commandBlocks('migrate/volumes.md', heading)
+const PAGE = 'migrate/volumes.md'
 
-const [LABEL, BY_CHART, BY_MANIFEST, CHECK, REMOVE, BACK] = blocks("From Bitnami's chart")
-const [PROTECT, CREATE, CHECK_PRAVEGA, DELETE, LEAVE] = blocks("From pravega's operator")
-const [CHOWN] = blocks('Files of another user')
+const [LABEL, BY_CHART, BY_MANIFEST, CHECK, REMOVE, BACK] = commandBlocks(
+  PAGE,
+  "From Bitnami's chart",
+)
+const [PROTECT, CREATE, CHECK_PRAVEGA, DELETE, LEAVE] = commandBlocks(
+  PAGE,
+  "From pravega's operator",
+)
+const [CHOWN] = commandBlocks(PAGE, 'Files of another user')
 
 /** An old ensemble in its namespace, and the ZkCluster that takes its place. */
 class Site {

@@ -61,7 +61,7 @@ void describe('Kerberos', () => {
     kdc = await Kdc.start({ address: await kubectl('get', 'endpointslice/kubernetes', '-o', path) })
     process.env['KRB5_CONFIG'] = kdc.configPath
     userKeytab = await kdc.add('alice')
-    const [commands = ''] = commandBlocks('kubernetes/authentication.md', 'Turn it on')
+    const [commands = ''] = commandBlocks('kubernetes/authentication.md', 'Kerberos')
     const ours = commands.replaceAll('zk.apps', `${NAME}.default`).replace('-n apps ', '')
     await terminal.type(`kadmin() { ${kdc.adminCommand} "$@"; }\n${ours}`)
     await installOperator()

@@ -9,8 +9,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { commandBlocks } from '../../tools/manual.ts'
+import { KEYS } from '../interop/backups/s3-server.ts'
 import { until } from '../interop/harness/wait.ts'
-import { clustersIn, isArchiving } from './backups.ts'
+import { clustersIn, isArchiving, startStore } from './backups.ts'
 import { apply, awaitSettled, isReady, kubectl, pods } from './kube.ts'
 import { STEP_MS, zkIn } from './members.ts'
 import { assertUnnoticed, installOperator, OPERATOR_NAMESPACE, underLoad } from './scene.ts'
@@ -77,7 +78,7 @@ void describe('the manual', () => {
   })
 
   void test('creates an ensemble, and finds its address', async () => {
-    await terminal.follow(LIFE, 'Create')
+    await terminal.follow('kubernetes/install.md', '3. Create an ensemble')
     const address = await terminal.follow(
       'kubernetes/connect.md',
       'Connecting clients on Kubernetes',
@@ -157,8 +158,9 @@ void describe('the manual', () => {
     await patch({ backup: ARCHIVE })
     await awaitStatus('zk', isArchiving)
     t.after(() => kubectl('delete', 'zkbackup/before-upgrade', '--ignore-not-found'))
-    await terminal.follow(BACKUP, 'Backups on Kubernetes')
-    await terminal.follow('kubernetes/backup-restore.md', 'Under the same name')
+    assert.match(await terminal.follow(BACKUP, 'Check the backups'), /the right digests/)
+    await terminal.follow(BACKUP, 'Take a full backup now')
+    await terminal.follow(BACKUP, 'Restore under the same name')
     await create('zk', { backup: ARCHIVE, restore: {}, update: { minReadySeconds: 1 } })
     await ready()
     assert.match(await zk('get', '/kept'), /^value$/m)
@@ -172,13 +174,30 @@ void describe('the manual', () => {
     assert.equal(await kubectl('get', 'pvc', '-l', VOTERS, names), 'data-zk-0 data-zk-1 data-zk-2')
   })
 
+  void test('creates the ensemble of the production checklist', async t => {
+    const s3 = await startStore()
+    t.after(async () => {
+      await removeEnsemble()
+      await kubectl('delete', 'secret/s3-keys')
+      await s3.stop()
+    })
+    const file = 'manifests/examples/production.yaml'
+    const [commands = ''] = commandBlocks('kubernetes/production.md', '3. Create the ensemble')
+    const keys = Object.entries(KEYS).map(pair => pair.join('='))
+    // The nodes share one small machine.
+    await terminal.type(`${keys.join(' ')}
+      sed 's|region: .*|endpoint: ${s3.endpoint}|; s|cpu: "1"|cpu: 100m|' ${file} > adapted.yaml
+      ${commands.replace(file, 'adapted.yaml')}`)
+    await awaitStatus('zk', isArchiving)
+  })
+
   void test('gives an application its user and subtree', async t => {
     t.after(async () => {
       await kubectl('delete', 'zkuser/orders', 'zknode/orders')
       await removeEnsemble()
     })
-    await terminal.follow(APPLICATIONS, 'Users and subtrees for applications')
-    assert.match(await terminal.follow(APPLICATIONS, 'The cluster'), /\borders\b/)
+    await terminal.follow(APPLICATIONS, 'Create a user and a subtree')
+    assert.match(await terminal.follow(APPLICATIONS, 'Log in as an administrator'), /\borders\b/)
   })
 
   void test('installs the chart with a user', async t => {
@@ -187,7 +206,7 @@ void describe('the manual', () => {
         helm uninstall zk --wait
         kubectl delete pvc -l zkcluster.dev/cluster=$name --timeout=2m`),
     )
-    await terminal.follow(APPLICATIONS, 'The chart')
+    await terminal.follow(APPLICATIONS, 'With the Helm chart')
     const users = await kubectl('wait', 'zkuser', '--all', '--for=condition=Ready', '--timeout=3m')
     assert.match(users, /-user-kafka condition met/)
   })
@@ -214,7 +233,7 @@ void describe('the manual', () => {
 
   void test('begins a migration with a check that creates nothing', async t => {
     t.after(removeEnsemble)
-    await terminal.follow('migrate/live.md', 'Live migration from Apache ZooKeeper')
+    await terminal.follow('migrate/live.md', '1. Check')
     await awaitStatus('zk', ({ migration }) => migration?.obstacles?.[0]?.name === 'NoAnswer')
     assert.deepEqual(await pods(MEMBERS), [])
   })

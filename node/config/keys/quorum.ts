@@ -136,7 +136,7 @@ export class QuorumKeys {
   dynamicConfigPath: Key<string | undefined> = zooCfg('dynamicConfigFile', optional('path'))
   /**
    * File whose first character, 1, lets one of exactly two voters continue without the other. It
-   * can lose acknowledged writes: see [two voters and an oracle](../servers/reconfig.md).
+   * can lose acknowledged writes: see [two voters and an oracle](ensemble.md).
    */
   oraclePath: Key<string | undefined> = zooCfg('oraclePath', optional('path'))
   multiAddress: MultiAddressKeys = new MultiAddressKeys()

@@ -3,7 +3,7 @@
  * members. Only the paths, ports and moments of the examples are replaced.
  */
 import assert from 'node:assert/strict'
-import { cpSync, globSync, readFileSync, rmSync } from 'node:fs'
+import { globSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { freePorts } from '../../../tools/free-ports.ts'
@@ -30,7 +30,9 @@ function machineOf(ensemble: Ensemble, { dataDir, ports, server }: Member): Repl
   return {
     '/data/set-aside/2026-12-22T01-18-36Z': setAside,
     '/data': dataDir,
-    '/conf/zoo.cfg': server.configFile,
+    '/var/lib/zookeeper': dataDir,
+    '/etc/zookeeper/zoo.cfg': server.configFile,
+    'chown -R zookeeper': 'chown -R $(id -u)',
     'zoo.cfg': `${server.configFile} --admin-port ${adminPorts}`,
     8080: ports.admin,
   }
@@ -75,10 +77,13 @@ async function allServe(ensemble: Ensemble, names: readonly string[]): Promise<v
 void test('the commands of the manual repair an ensemble', async t => {
   const s3 = await S3Server.start('rclone')
   t.after(() => s3.stop())
-  const [sparePort = 0] = await freePorts(1)
+  const [sparePort = 0, statusPort = 0] = await freePorts(2)
   await withEnsemble([MEMBER, MEMBER, MEMBER], {}, async ensemble => {
     const env = { ...s3.env, ZK_SERVER: ensemble.member(1).server.connectString }
-    await using shell = new Shell({ 12181: sparePort }, env)
+    await using shell = new Shell(
+      { 12181: sparePort, '0.0.0.0:9180': `127.0.0.1:${statusPort}` },
+      env,
+    )
     const type = (member: Member, commands: string | undefined): Promise<string> =>
       shell.run(commands, machineOf(ensemble, member))
     const [one, two, three] = [ensemble.member(1), ensemble.member(2), ensemble.member(3)]
@@ -131,8 +136,9 @@ void test('the commands of the manual repair an ensemble', async t => {
       assert.doesNotMatch(JSON.stringify(said), /nothing to decide/)
     })
     await t.test('a deleted subtree returns from an archive', async () => {
-      const [archive, list] = commandBlocks(BACKUPS, 'Backups')
-      await type(one, archive)
+      const [unit = ''] = commandBlocks(BACKUPS, 'Start the archiver', 'ini')
+      const [list] = commandBlocks(BACKUPS, 'Check the backups')
+      await type(one, `${/zk archive .*/.exec(unit)?.[0]} &`)
       const hasCopy = async (): Promise<boolean> => (await shell.capture(list)).code === 0
       await until('the archive has a copy', hasCopy, START_MS, POLL_MS)
       await undoDeletion(shell, one)
@@ -143,18 +149,14 @@ void test('the commands of the manual repair an ensemble', async t => {
       backup: ['saved'],
       'zk.snapshot': ['saved'],
     }
-    const restores = commandBlocks(BACKUPS, 'On machines').join('').split('\n')
+    const [restore, install] = commandBlocks(BACKUPS, 'Restore an ensemble')
     for (const [source, names] of Object.entries(sources)) {
       await t.test(`all members are restored from ${source}`, async () => {
         await create(one, '/unsaved')
+        await shell.run(restore, { 's3://backups/zk': source })
         await ensemble.killAll()
-        const files = ({ dataDir }: Member): string => join(dataDir, 'version-2')
-        for (const member of ensemble.members) rmSync(files(member), { recursive: true })
-        await type(
-          one,
-          restores.find(line => line.startsWith(`zk restore ${source} `)),
-        )
-        for (const member of [two, three]) cpSync(files(one), files(member), { recursive: true })
+        for (const member of ensemble.members) await type(member, install)
+        rmSync(join(shell.folder, 'restored'), { recursive: true })
         for (const member of ensemble.members) await member.server.launch()
         await allServe(ensemble, names)
       })

@@ -14,12 +14,10 @@ export type Replacements = Readonly<Record<string, string | number>>
 const REPOSITORY = join(import.meta.dirname, '..', '..', '..')
 const MAIN = join(REPOSITORY, 'node', 'main.ts')
 const PROGRAMS = { zk: 'zk.ts', 'zkCli.sh': 'zk-cli.ts' }
-/** The sources take the place of a build. */
+/** The sources take the place of an installation. */
 const FROM_SOURCES: Replacements = {
-  'npm run build': 'true',
-  'npx zk': 'zk',
+  'sudo ': '',
   '/opt/zkcluster/dist/node/main.js': MAIN,
-  'dist/node/main.js': MAIN,
 }
 const COMMANDS_MS = 90_000
 
