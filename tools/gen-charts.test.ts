@@ -35,3 +35,9 @@ test('the thresholds of the charts are those of the alerts', () => {
   const { notReadyMinutes } = operator.metrics.prometheusRule
   deepEqual({ ...thresholds, notReadyMinutes }, THRESHOLDS)
 })
+
+test('every value of the charts has a description', () => {
+  for (const chart of CHARTS) {
+    deepEqual(read(`charts/${chart}/README.md`).match(/^\| `\S+` \| +\|/gm), null, chart)
+  }
+})

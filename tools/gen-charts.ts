@@ -228,7 +228,6 @@ function renderReadme(
 
 function leaves(value: Value): readonly Value[] {
   if (value.inner === undefined) return [value]
-  // The comment of a group also describes its first value.
   return value.inner.flatMap(leaves)
 }
 

@@ -1,6 +1,7 @@
 global:
   # Registry of the members' image.
   imageRegistry: ""
+  # Secrets with credentials for the registry, in addition to `image.pullSecrets`.
   imagePullSecrets: []
   # StorageClass, unless persistence.storageClass is set.
   defaultStorageClass: ""
@@ -9,10 +10,13 @@ global:
       # Let OpenShift choose the users of pods, as it requires: auto (only on OpenShift), force or disabled.
       adaptSecurityContext: auto
 
+# Replaces `zookeeper` in the default name of the ZkCluster, `<release>-zookeeper`.
 nameOverride: ""
+# Name of the ZkCluster, and therefore of its Service and pods.
 fullnameOverride: ""
-# For the ZkCluster object.
+# Additional labels for the ZkCluster.
 commonLabels: {}
+# Annotations for the ZkCluster.
 commonAnnotations: {}
 # Additional objects, as templates.
 extraDeploy: []
@@ -27,99 +31,114 @@ stopped: false
 rebalanceClients: false
 
 image:
-  # Without registry, repository, tag and digest: the image of the operator's chart.
+  # Registry of the members' image. If you set no registry, repository, tag or digest, the operator chooses the image.
   registry: ""
-  # Absent: zkcluster-node.
+  # Repository of the members' image. Default: zkcluster-node.
   repository: ""
-  # Absent: the chart's appVersion.
+  # Image tag. Default: the chart's appVersion.
   tag: ""
+  # Image digest, such as `sha256:…`. It takes precedence over the tag.
   digest: ""
+  # When nodes pull the image: IfNotPresent, Always or Never.
   pullPolicy: IfNotPresent
+  # Secrets with credentials for the image's registry.
   pullSecrets: []
 
-# Keys of zoo.cfg with the same names.
+# Length of a tick in milliseconds. Timeouts between members are counted in ticks.
 tickTime: 2000
+# Ticks that a follower may take to connect to the leader and get in sync.
 initLimit: 10
+# Ticks after which the leader and a follower give up waiting for each other.
 syncLimit: 5
+# Maximum number of connections from one IP address to one member. 0 means no limit.
 maxClientCnxns: 60
+# Longest session timeout that clients can get, in milliseconds.
 maxSessionTimeout: 40000
+# Approximate number of transactions between snapshots.
 snapCount: 100000
+# Size in KiB by which a transaction log file grows.
 preAllocSize: 65536
+# Four-letter words to allow besides srvr, ruok, isro, mntr, conf, stat, wchs and dirs, separated by commas.
 fourlwCommandsWhitelist: ""
 autopurge:
+  # Number of snapshots to keep, together with their transaction logs.
   snapRetainCount: 3
+  # Hours between purges of old files. Members also purge after each snapshot. 0 turns purging off.
   purgeInterval: 1
 # All other keys of zoo.cfg: `config: {maxCnxns: 5000}`.
 config: {}
-# trace, debug, info, warn or error.
+# Log level: trace, debug, info, warn or error.
 logLevel: info
 # System properties, such as `-Djute.maxbuffer=4194304`. Flags for Java itself have no effect.
 jvmFlags: ""
 
 persistence:
-  # If false, data is lost with the pods.
+  # Store the data on PVCs. If false, the data is lost with the pods.
   enabled: true
-  # `-`: volumes without a class, which you create yourself. A change moves the voters to new claims.
+  # StorageClass of the PVCs, or `-` for volumes without a class. A change moves the voters to new PVCs.
   storageClass: ""
-  # Absent: the current size, in a new cluster 8Gi.
+  # Size of each voter's data volume. Default: the current size, or 8Gi in a new ensemble.
   size: ""
-  # For all claims.
+  # Annotations for all PVCs.
   annotations: {}
   # VolumeSnapshot from which a new ensemble starts.
   restoreFrom: ""
-  # The claim of the first voter. It must be called `data-<full name>-0`.
+  # The PVC of the first voter. It must be called `data-<full name>-0`.
   existingClaim: ""
   dataLogDir:
-    # The same for its transaction logs.
+    # An existing PVC with the first voter's transaction logs.
     existingClaim: ""
-    # With a size, transaction logs get a separate volume.
+    # If set, transaction logs get a separate volume of this size. It can't be added or removed later.
     size: ""
+    # StorageClass of the log volumes. Default: that of the data volumes.
     storageClass: ""
+    # VolumeSnapshot of the log volume, to go with `persistence.restoreFrom`.
     restoreFrom: ""
-  # Retain or Delete the volumes of a removed release, and of a removed voter.
+  # Whether to Retain or Delete the PVCs when the release is uninstalled.
   whenDeleted: Retain
+  # Whether to Retain or Delete the PVCs of a removed voter.
   whenScaled: Retain
 
-# Bitnami, Pinot or Pravega: take over the claims of an Apache ZooKeeper with the same full name (docs/migrate/volumes.md).
+# Bitnami, Pinot or Pravega: take over the PVCs of an Apache ZooKeeper with the same full name (docs/migrate/volumes.md).
 # Keep the value afterwards. With Bitnami, `minServerId` and `dataLogDir` count, and members run as its user.
 adoptFrom: ""
 
 backup:
-  # Continuous backups, from which a new ensemble can start at any moment.
+  # Make continuous backups, from which you can restore any point in time.
   enabled: false
   # The archive, as in spec.backup.destination: `url`, `endpoint`, `secretName` and so on, or `claimName`.
   destination: {}
   # When full copies are taken: five fields of cron, in UTC.
   schedule: "0 0 * * *"
-  # Every moment of this window stays restorable.
+  # How far back you can restore, such as 12h or 30d.
   retention: 7d
-  # How long a transaction waits before its upload.
+  # Seconds between uploads of new transactions.
   intervalSeconds: 5
-  # Of the archiver. Absent: those of a member.
+  # Resource requests and limits of the archiver. Default: the same as for a member.
   resources: {}
 
 restore:
-  # A new ensemble starts from a backup. One that exists is not changed.
+  # Start a new ensemble from a backup. This has no effect on an existing ensemble.
   enabled: false
-  # The archive. Absent: backup.destination, which may be empty.
+  # The archive to restore from. Default: `backup.destination`. If that has no backup yet, the ensemble starts empty.
   source: {}
-  # A time or a zxid. Absent: the newest state.
+  # The time or zxid to restore. Default: the latest state.
   at: ""
-  # A zxid: the state just before it.
+  # Restore the state just before the transaction with this zxid.
   before: ""
-  # Needed only if several timelines hold that moment.
+  # The timeline to restore from. You need it only if the restore asks you to choose one.
   timeline: ""
-  # Instead of an archive, this snapshot file in the source.
+  # Restore the snapshot file with this name in the source, instead of a continuous backup.
   snapshot: ""
 
 migrateFrom:
   # Connect string of a running ensemble that this new one takes over: docs/migrate/live.md.
   servers: ""
-  # Check, Shadow, Switch or Finish. From Switch, Shadow is the way back.
+  # Stage of the migration: Check, Shadow, Switch or Finish. To roll back from Switch, set Shadow.
   stage: Check
   # Secret with `username` and `password` of a digest user that may reconfigure the old ensemble.
   superUserSecret: ""
-  # Secret with `username` and `password` for a log-in by SASL.
+  # Secret with `username` and `password` for a login by SASL.
   saslSecret: ""
   # Secret with `ca.crt`, and optionally `tls.crt` and `tls.key`, if `servers` names ports for TLS.
   tlsSecret: ""
@@ -133,88 +152,125 @@ migrateFrom:
 observers:
   # Create a pool of observers.
   enabled: false
-  # Absent: an autoscaler or kubectl scale sets it in the ZkObservers.
+  # Number of observers. With null, an autoscaler or `kubectl scale` sets the number.
   replicaCount: 1
-  # Pinned or Dynamic.
+  # Whether `/zookeeper/config` lists the observers (Dynamic) or not (Pinned).
   membership: Pinned
   # Number or percentage of observers that may be down at the same time.
   maxUnavailable: 34%
+  # Resource requests and limits of each observer. Observers need as much memory as voters.
   resources: {}
-  # The next six work as for voters, see below.
+  # Run the observers on different nodes: soft (if possible), hard (always) or none.
   podAntiAffinityPreset: soft
+  # Labels that a node must have to run the observers.
   nodeSelector: {}
+  # Tolerations for the observers.
   tolerations: []
+  # Affinity rules for the observers. They replace the default spreading over nodes.
   affinity: {}
+  # Topology spread constraints for the observers. They replace the default spreading over zones.
   topologySpreadConstraints: []
+  # PriorityClass for the observers.
   priorityClassName: ""
-  # The Service for clients of the pool. Its values work as for voters, see below.
   service:
+    # Type of the observers' Service: ClusterIP, NodePort or LoadBalancer.
     type: ClusterIP
+    # Annotations of the observers' Service, for example for external-dns or a cloud load balancer.
     annotations: {}
     nodePorts:
+      # Node port for clients. Default: Kubernetes chooses one.
       client: ""
+    # IP ranges that may connect through the load balancer.
     loadBalancerSourceRanges: []
+    # Cluster or Local. With Local, members see the clients' own IP addresses.
     externalTrafficPolicy: ""
+    # IP family policy of the observers' Service: SingleStack, PreferDualStack or RequireDualStack.
     ipFamilyPolicy: ""
+    # IP families of the observers' Service, such as `[IPv6, IPv4]`.
     ipFamilies: []
-  # A Service for each observer. Its values work as for voters, see below.
   memberServices:
+    # Create a Service for each observer, for clients outside Kubernetes that choose a member themselves.
     enabled: false
+    # Type of these Services: LoadBalancer or NodePort.
     type: LoadBalancer
+    # Host name that clients use for each observer, such as `$(POD).zk.example.com`. Default: the Service's address.
     host: ""
+    # Annotations of these Services, for example for external-dns or a cloud load balancer.
     annotations: {}
+    # Node port of the first observer. The others get the following ports. Default: Kubernetes chooses them.
     firstNodePort: ""
+    # Class of the load balancers. It can't be changed later.
     loadBalancerClass: ""
+    # IP ranges that may connect through the load balancer.
     loadBalancerSourceRanges: []
+    # Cluster or Local. With Local, members see the clients' own IP addresses.
     externalTrafficPolicy: Cluster
+    # IP family policy of these Services: SingleStack, PreferDualStack or RequireDualStack.
     ipFamilyPolicy: ""
+    # IP families of these Services, such as `[IPv6, IPv4]`.
     ipFamilies: []
   autoscaling:
+    # Let the operator choose the number of observers: docs/kubernetes/observers.md.
     enabled: false
+    # Smallest number of observers.
     minReplicas: 1
+    # Largest number of observers.
     maxReplicas: 5
+    # Target number of client connections for each observer.
     connectionsPerObserver: 500
-    # Above this 99th percentile of read latency, one observer is added. Absent: never.
+    # Above this 99th percentile of read latency, one observer is added. Default: never.
     readLatencyMs: ""
+    # The operator removes an observer after the pool has been larger than necessary for this many seconds.
     scaleDownAfterSeconds: 300
 
 service:
-  # ClusterIP, NodePort or LoadBalancer.
+  # Type of the client Service: ClusterIP, NodePort or LoadBalancer.
   type: ClusterIP
+  # Annotations of the client Service, for example for external-dns or a cloud load balancer.
   annotations: {}
   nodePorts:
+    # Node port for clients. Default: Kubernetes chooses one.
     client: ""
+  # IP ranges that may connect through the load balancer.
   loadBalancerSourceRanges: []
+  # Cluster or Local. With Local, members see the clients' own IP addresses.
   externalTrafficPolicy: ""
-  # SingleStack, PreferDualStack or RequireDualStack, and a list of IPv4 and IPv6.
+  # IP family policy of the client Service: SingleStack, PreferDualStack or RequireDualStack.
   ipFamilyPolicy: ""
+  # IP families of the client Service, such as `[IPv6, IPv4]`.
   ipFamilies: []
   # With `tls.client`: clients must use TLS, and only the operator may use port 2181.
   disableBaseClientPort: false
 
 headlessService:
-  # For the DNS names of the pods.
+  # IP family policy of the Service for the pods' DNS names: SingleStack, PreferDualStack or RequireDualStack.
   ipFamilyPolicy: ""
+  # IP families of the Service for the pods' DNS names, such as `[IPv6, IPv4]`.
   ipFamilies: []
 
 # Further Services for clients, such as that of a former ensemble: `[{name: old-zookeeper}]`.
 extraServices: []
 
 memberServices:
-  # A Service for each voter, for clients outside Kubernetes that choose a member themselves.
+  # Create a Service for each voter, for clients outside Kubernetes that choose a member themselves.
   enabled: false
-  # LoadBalancer or NodePort.
+  # Type of these Services: LoadBalancer or NodePort.
   type: LoadBalancer
-  # Host name of a member for clients: `$(POD).zk.example.com`. Absent: the address of the Service.
+  # Host name that clients use for each voter, such as `$(POD).zk.example.com`. Default: the Service's address.
   host: ""
+  # Annotations of these Services, for example for external-dns or a cloud load balancer.
   annotations: {}
-  # Port on the nodes for the first voter. The next voters have the next ports.
+  # Node port of the first voter. The others get the following ports. Default: Kubernetes chooses them.
   firstNodePort: ""
+  # Class of the load balancers. It can't be changed later.
   loadBalancerClass: ""
+  # IP ranges that may connect through the load balancer.
   loadBalancerSourceRanges: []
+  # Cluster or Local. With Local, members see the clients' own IP addresses.
   externalTrafficPolicy: Cluster
-  # SingleStack, PreferDualStack or RequireDualStack, and a list of IPv4 and IPv6.
+  # IP family policy of these Services: SingleStack, PreferDualStack or RequireDualStack.
   ipFamilyPolicy: ""
+  # IP families of these Services, such as `[IPv6, IPv4]`.
   ipFamilies: []
 
 auth:
@@ -267,23 +323,32 @@ dashboard:
   # Allow changes of znodes, as far as their ACLs permit them.
   writable: false
   service:
+    # Type of the dashboard's Service: ClusterIP, NodePort or LoadBalancer.
     type: ClusterIP
+    # Annotations of the dashboard's Service, for example for external-dns or a cloud load balancer.
     annotations: {}
+    # Node port of the dashboard's Service. Default: Kubernetes chooses one.
     nodePort: ""
+    # IP ranges that may connect through the load balancer.
     loadBalancerSourceRanges: []
+    # Cluster or Local. With Local, members see the clients' own IP addresses.
     externalTrafficPolicy: ""
+    # IP family policy of the dashboard's Service: SingleStack, PreferDualStack or RequireDualStack.
     ipFamilyPolicy: ""
+    # IP families of the dashboard's Service, such as `[IPv6, IPv4]`.
     ipFamilies: []
 
 networkPolicy:
+  # Create a NetworkPolicy that protects the quorum ports and the AdminServer.
   enabled: true
   # If false, only pods with the label zkcluster.dev/client: <name> can reach the client port, and the
   # peers in the next three values.
   allowExternal: true
   # Peers as in a NetworkPolicy: `[{namespaceSelector: {matchLabels: {team: orders}}}]`.
   clientsFrom: []
-  # Labels of namespaces. The next value selects pods in them.
+  # Admit clients from the namespaces with these labels.
   ingressNSMatchLabels: {}
+  # Admit only the pods with these labels from those namespaces.
   ingressNSPodMatchLabels: {}
   # Additional peers for the AdminServer.
   adminFrom: []
@@ -301,9 +366,10 @@ tls:
   quorum:
     # TLS between members. In a running ensemble, three rounds of restarts enable or disable it.
     enabled: false
-    # The same kind of Secret, from an authority that certifies only members.
+    # Secret with `tls.key`, `tls.crt` and `ca.crt`, from a CA that issues certificates only to members.
     existingSecret: ""
 
+# Resource requests and limits of each voter: docs/operate/sizing.md.
 resources:
   requests:
     cpu: 100m
@@ -311,37 +377,52 @@ resources:
   limits:
     memory: 1Gi
 
-# Run voters on different nodes: soft (if possible), hard (always) or none.
+# Run the voters on different nodes: soft (if possible), hard (always) or none.
 podAntiAffinityPreset: soft
+# Labels that a node must have to run the voters.
 nodeSelector: {}
+# Tolerations for the voters.
 tolerations: []
+# Affinity rules for the voters. They replace the default spreading over nodes.
 affinity: {}
+# Topology spread constraints for the voters. They replace the default spreading over zones.
 topologySpreadConstraints: []
+# PriorityClass for the voters.
 priorityClassName: ""
+# Additional labels for the pods.
 podLabels: {}
+# Additional annotations for the pods.
 podAnnotations: {}
-# Fields that you leave out keep the defaults of the level `restricted` of Pod Security.
+# Security context of the pods. Fields that you leave out comply with the Pod Security level `restricted`.
 podSecurityContext: {}
 serviceAccount:
   # With `name`: create that ServiceAccount. If false, it must exist.
   create: true
-  # Absent: the operator creates one without permissions.
+  # ServiceAccount of the members. Default: the operator creates one without permissions.
   name: ""
+  # Annotations of the ServiceAccount that the chart creates.
   annotations: {}
 # Mount the token of the ServiceAccount, for sidecars that need it.
 automountServiceAccountToken: false
+# Additional environment variables for the members.
 extraEnvVars: []
 # A ConfigMap whose keys become environment variables.
 extraEnvVarsCM: ""
-# The same for a Secret.
+# A Secret whose keys become environment variables.
 extraEnvVarsSecret: ""
+# Additional volumes for the pods.
 extraVolumes: []
+# Additional volume mounts for the member's container.
 extraVolumeMounts: []
+# Additional containers for the pods.
 sidecars: []
+# Init containers for the pods.
 initContainers: []
+# Seconds that a member gets to stop before it is killed.
 terminationGracePeriodSeconds: 60
 
 pdb:
+  # Create a PodDisruptionBudget that allows one voter to be down.
   create: true
 
 recover:
@@ -356,70 +437,108 @@ updateStrategy:
   type: RollingUpdate
   # Allow an image with an older version than all voters run.
   allowDowngrade: false
+  # Seconds that a restarted member must be ready before the next member restarts.
   minReadySeconds: 5
   # How long the first voter runs with a new template before the second one restarts.
   canarySeconds: 0
+  # The ZkCluster becomes Degraded if a member isn't ready after this many seconds.
   progressDeadlineSeconds: 600
 
 livenessProbe:
+  # Seconds between liveness probes.
   periodSeconds: 10
+  # Seconds to wait for the answer to a liveness probe.
   timeoutSeconds: 5
+  # Number of failed probes in a row after which the container is restarted.
   failureThreshold: 6
 readinessProbe:
+  # Seconds between readiness probes.
   periodSeconds: 2
+  # Seconds to wait for the answer to a readiness probe.
   timeoutSeconds: 5
+  # Number of failed probes in a row after which the pod is marked as not ready.
   failureThreshold: 2
 startupProbe:
+  # Seconds between startup probes.
   periodSeconds: 2
+  # Seconds to wait for the answer to a startup probe.
   timeoutSeconds: 5
+  # Number of failed probes in a row after which a starting container is restarted.
   failureThreshold: 900
 
 metrics:
+  # Serve Prometheus metrics on port 7000.
   enabled: true
   podMonitor:
+    # Create a PodMonitor for the Prometheus operator.
     enabled: false
-    # Absent: the namespace of the release.
+    # Namespace of the PodMonitor. Default: the namespace of the release.
     namespace: ""
+    # Time between scrapes.
     interval: 30s
+    # Labels by which your Prometheus selects the PodMonitor.
     additionalLabels: {}
-  # The same through the headless Service. Use one of the two.
   serviceMonitor:
+    # Create a ServiceMonitor. Enable either this or the PodMonitor.
     enabled: false
+    # Namespace of the ServiceMonitor. Default: the namespace of the release.
     namespace: ""
+    # Time between scrapes.
     interval: 30s
+    # Labels by which your Prometheus selects the ServiceMonitor.
     additionalLabels: {}
   prometheusRule:
+    # Create a PrometheusRule with the alerts.
     enabled: false
     # The page that each alert's `runbook_url` links to. The alert's name is added as an anchor.
     runbookUrl: docs/troubleshooting/alerts.md
+    # Namespace of the PrometheusRule. Default: the namespace of the release.
     namespace: ""
+    # Labels by which your Prometheus selects the PrometheusRule.
     additionalLabels: {}
     thresholds:
+      # ZkReadsSlow fires when the 99th percentile of read latency exceeds this many milliseconds.
       readLatencyMs: 500
+      # ZkWritesSlow fires when the 99th percentile of write latency exceeds this many milliseconds.
       updateLatencyMs: 1000
+      # ZkDiskSlow fires when the average fsync takes more than this many milliseconds.
       fsyncMs: 100
+      # ZkDiskHangs fires when a write to the transaction log has been stuck for this many seconds.
       hangSeconds: 10
+      # ZkOutstandingRequests fires when more requests than this are waiting on a member.
       outstandingRequests: 100
+      # ZkFileDescriptors fires when a member uses more than this share of its file descriptors.
       openFilesRatio: 0.7
+      # ZkPendingSyncs fires when more sync requests than this are waiting.
       pendingSyncs: 10
+      # ZkElections fires after more elections than this in 30 minutes.
       elections: 3
+      # ZkRestarts fires when a member restarts more often than this in an hour.
       restarts: 3
+      # ZkManyZnodes fires above this number of znodes.
       znodes: 1000000
+      # ZkManyWatches fires above this number of watches on a member.
       watches: 1000000
+      # ZkManyConnections fires above this number of connections to a member.
       connections: 5000
-      # About half of resources.limits.memory.
+      # ZkMuchData fires above this many bytes of data. Use about half of `resources.limits.memory`.
       dataBytes: 536870912
+      # ZkHeapFull fires when a member uses more than this share of its JavaScript heap.
       heapRatio: 0.8
-      # Part of the memory for znodes, or of that for watches.
+      # ZkMemoryFillsUp fires when znodes or watches use more than this share of the memory available to them.
       memoryRatio: 0.8
+      # ZkSnapshotsSlow fires when the average snapshot takes more than this many milliseconds.
       snapshotMs: 60000
+      # ZkSnapshotOld fires when the last snapshot is older than this many hours, and `snapshotTransactions` is exceeded.
       snapshotHours: 24
-      # The alert needs both limits, because an idle member rightly has old snapshots.
+      # ZkSnapshotOld needs this many transactions since the last snapshot, so that it ignores idle members.
       snapshotTransactions: 1000000
+      # ZkVolumeFull fires when less than this share of a volume is free.
       volumeFreeRatio: 0.2
+      # ZkCertificateEnds fires this many days before a certificate expires.
       certificateDays: 14
 
 test:
-  # Image of `helm test`, which needs Node.js. Absent: that of `image`, or zkcluster-node, which your
+  # Image of `helm test`, which needs Node.js. Default: that of `image`, or zkcluster-node, which your
   # nodes may lack.
   image: ""

@@ -1,20 +1,24 @@
-# Name of the objects. Absent: the name of the release.
+# Name of the objects. Default: the name of the release.
 fullnameOverride: ""
 
-# Image of the operator.
 image:
+  # Repository of the operator's image, including the registry.
   repository: zkcluster-operator
-  # Absent: the chart's appVersion.
+  # Image tag. Default: the chart's appVersion.
   tag: ""
+  # Image digest, such as `sha256:…`. It takes precedence over the tag.
   digest: ""
+  # When nodes pull the image: IfNotPresent, Always or Never.
   pullPolicy: IfNotPresent
+  # Secrets with credentials for the image's registry.
   pullSecrets: []
 
-# Image of members, unless their ZkCluster sets another.
 nodeImage:
+  # Repository of the members' image, for ZkClusters that don't set `spec.image`.
   repository: zkcluster-node
-  # Absent: the chart's appVersion.
+  # Tag of the members' image. Default: the chart's appVersion.
   tag: ""
+  # Digest of the members' image. It takes precedence over the tag.
   digest: ""
 
 # Number of operators. One is active, the others take over if it fails. Several operators prefer different
@@ -34,14 +38,14 @@ clusterDomain: cluster.local
 # Checks of clusters per second, each with about fifteen requests to the API server. Clusters that need
 # work are checked first, settled ones every 20 s or later.
 reconcilesPerSecond: 10
-# The former name of reconcilesPerSecond. It counts if that has its default.
+# The former name of `reconcilesPerSecond`. It applies if you leave `reconcilesPerSecond` at its default.
 looksPerSecond: 10
 
 # Refuse pod settings that give access to more than the cluster: host paths and ports, volumes of others,
 # root, and Secrets and ServiceAccounts without the label `zkcluster.dev/cluster: <name of the ZkCluster>`.
 guardPods: false
 
-# trace, debug, info, warn or error.
+# Log level: trace, debug, info, warn or error.
 logLevel: info
 
 crds:
@@ -51,6 +55,7 @@ crds:
   keep: true
 
 rbac:
+  # Create the operator's roles and role bindings.
   create: true
   # Permission to read nodes, volumes and StorageClasses, with which the operator detects drains, host paths and mistyped
   # classes.
@@ -59,11 +64,14 @@ rbac:
   aggregate: true
 
 serviceAccount:
+  # Create the operator's ServiceAccount. If false, it must already exist.
   create: true
-  # Absent: the name of the release.
+  # Name of the operator's ServiceAccount. Default: the name of the release.
   name: ""
+  # Annotations of the ServiceAccount that the chart creates.
   annotations: {}
 
+# Resource requests and limits of the operator.
 resources:
   requests:
     cpu: 50m
@@ -72,32 +80,47 @@ resources:
     memory: 512Mi
 
 startupProbe:
+  # Seconds between startup probes.
   periodSeconds: 2
+  # Seconds to wait for the answer to a startup probe.
   timeoutSeconds: 10
+  # Number of failed probes in a row after which a starting container is restarted.
   failureThreshold: 150
 livenessProbe:
+  # Seconds between liveness probes.
   periodSeconds: 20
+  # Seconds to wait for the answer to a liveness probe.
   timeoutSeconds: 15
+  # Number of failed probes in a row after which the container is restarted.
   failureThreshold: 6
 readinessProbe:
+  # Seconds between readiness probes.
   periodSeconds: 5
+  # Seconds to wait for the answer to a readiness probe.
   timeoutSeconds: 10
+  # Number of failed probes in a row after which the pod is marked as not ready.
   failureThreshold: 6
 
+# Additional labels for the pods.
 podLabels: {}
+# Additional annotations for the pods.
 podAnnotations: {}
+# Labels that a node must have to run the operator.
 nodeSelector: {}
+# Tolerations for the operator.
 tolerations: []
-# Replaces the spreading over nodes.
+# Affinity rules for the operator. They replace the default spreading over nodes.
 affinity: {}
-# Replaces the spreading over zones.
+# Topology spread constraints for the operator. They replace the default spreading over zones.
 topologySpreadConstraints: []
+# PriorityClass for the operator.
 priorityClassName: ""
 
 # For manifests that are rendered without a cluster: the operator runs as the user of its image, and finds out at its
 # start whether OpenShift assigns the users of members.
 detectOpenShift: false
 
+# Security context of the operator's pod.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000
@@ -105,6 +128,7 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
+# Security context of the operator's container.
 containerSecurityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
@@ -119,23 +143,31 @@ networkPolicy:
 
 metrics:
   podMonitor:
+    # Create a PodMonitor for the Prometheus operator.
     enabled: false
+    # Time between scrapes.
     interval: 30s
+    # Labels by which your Prometheus selects the PodMonitor.
     labels: {}
-  # The same through the Service. Use one of the two.
   serviceMonitor:
+    # Create a ServiceMonitor. Enable either this or the PodMonitor.
     enabled: false
+    # Time between scrapes.
     interval: 30s
+    # Labels by which your Prometheus selects the ServiceMonitor.
     labels: {}
   prometheusRule:
+    # Create a PrometheusRule with the alerts.
     enabled: false
     # The page that each alert's `runbook_url` links to. The alert's name is added as an anchor.
     runbookUrl: docs/troubleshooting/alerts.md
+    # Labels by which your Prometheus selects the PrometheusRule.
     labels: {}
     # Minutes until a cluster that is not Ready causes an alert.
     notReadyMinutes: 30
   dashboard:
     # A ConfigMap with the dashboard, for Grafana's sidecar.
     enabled: false
+    # Labels by which Grafana's sidecar finds the dashboard's ConfigMap.
     labels:
       grafana_dashboard: "1"
