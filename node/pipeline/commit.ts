@@ -25,7 +25,7 @@ import {
 } from './ops/multi.ts'
 import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
-import { frameNeedsNextRound, serveDeferred } from './receive.ts'
+import { frameNeedsNextRound, nextNeedsRoom, serveDeferred } from './receive.ts'
 import { beginReply, countReply, endReply, observeLatency, sendHeader } from './replies.ts'
 import { type ForwardedWrite, type Waiting, WriteRequest } from './request.ts'
 
@@ -213,7 +213,7 @@ function answer(
 
 /**
  * Answers the requests behind a write, up to the next write. Stops early if the client does not
- * read its replies or if a request took long.
+ * read its replies, if there is no room for a large reply, or if a request took long.
  */
 export function serveWaiting(pipeline: Pipeline, connection: Connection): void {
   const { limits } = pipeline
@@ -221,6 +221,11 @@ export function serveWaiting(pipeline: Pipeline, connection: Connection): void {
   for (let next = connection.waiting.peek(); next !== undefined; next = connection.waiting.peek()) {
     if (next.waits === 'commit' || next.waits === 'forwarded') return
     if (next.waits === 'sync' && !next.isAnswered) return
+    const needsRoom = nextNeedsRoom(pipeline, connection)
+    if (needsRoom && (mayHold ??= isWithoutWrites(pipeline, connection))) {
+      limits.hold(connection)
+      return
+    }
     connection.waiting.shift()
     limits.answered(next)
     if (next.waits === 'answer') {

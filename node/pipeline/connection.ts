@@ -11,25 +11,24 @@ import type { Schemes } from '../auth/schemes.ts'
 import type { Subtrees } from '../auth/subtrees.ts'
 import type { Config } from '../config/config.ts'
 import type { Session } from '../sessions/tracker.ts'
-import type { Listing } from '../tree/listing.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Watches } from '../tree/watches.ts'
 import { ConnectionStats } from './connection-stats.ts'
-import { LongReplies } from './long-replies.ts'
-import type { MemoryBudget } from './memory/budget.ts'
 import type { Holder } from './memory/holdings.ts'
-import { LARGE_OUTPUT_BYTES } from './memory/large-reads.ts'
 import type { Ranking } from './observe/ranking.ts'
-import type { Pause } from './pause.ts'
+import { Output, type OutputOwner } from './output.ts'
+import { Pause } from './pause.ts'
 import type { Waiting } from './request.ts'
-import { type Outputs, type TurnTime, takenBytes } from './turn.ts'
-import { WaitingOutput } from './waiting-output.ts'
+import type { TurnTime } from './turn.ts'
 
 /** The socket behind a connection, as the pipeline sees it. */
 export interface Transport {
   /** Sends bytes[0, length). True when the bytes may be reused at once. */
   send(bytes: Uint8Array, length: number): boolean
-  /** Bytes handed over that the operating system has not taken yet. */
+  /**
+   * Bytes handed over that the operating system has not taken yet. If they reach
+   * `SMALL_OUTPUT_BYTES`, its owner calls `Pipeline.drained` when they have left.
+   */
   queuedBytes(): number
   /** Bytes that it has received while it was paused. */
   unreadBytes?(): number
@@ -64,15 +63,8 @@ export interface Listener {
 export type WantedWatch = 'data' | 'child' | 'both'
 
 /** What connections need from the pipeline. */
-export interface ConnectionOwner {
-  readonly outputs: Outputs<Connection>
-  readonly memory: MemoryBudget
+export interface ConnectionOwner extends OutputOwner<Connection> {
   readonly watches: Watches
-  /** See `SendGate`. */
-  readonly gate: {
-    isOpen(connection: Connection): boolean
-    tryOpen(connection: Connection, hasReply: boolean): boolean
-  }
   readonly schemes: Schemes
   readonly ranking: Ranking
   readonly limits: {
@@ -93,6 +85,8 @@ export interface ConnectionOwner {
   readonly time: Pick<TurnTime, 'nowMs' | 'wallMs'>
   readonly config: Config
   turn(work: () => void): void
+  /** Restarts the timeout of the session. */
+  touch(connection: Connection, session: Session): void
   /** As FrameHandler, with the connection. */
   onFrame(connection: Connection, bytes: Uint8Array, start: number, end: number): boolean
   onBadLength(connection: Connection, length: number, bytes: Uint8Array): boolean
@@ -160,16 +154,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   touchedAtMs = 0
   /** Set while a learner must not send before its leader has confirmed the session. */
   doubt: { isAsked: boolean } | undefined = undefined
-  output: Writer | undefined = undefined
-  /** The part of `output` that is notifications. */
-  #eventBytes = 0
-  /** Earlier output that waits at the gate. */
-  #withheld: WaitingOutput | undefined = undefined
-  #withholdsReply = false
-  /** The longest output that was handed over at once. */
-  longestOutputBytes = 0
-  /** Set while a reply with a listing is on its way. */
-  #long: LongReplies | undefined = undefined
+  readonly output: Output<Connection>
   /** Set by `drop`. */
   isDropped = false
   readonly share: Share = new Share()
@@ -184,6 +169,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   constructor(owner: ConnectionOwner, transport: Transport, remote: Remote, listener: Listener) {
     this.#owner = owner
     this.transport = transport
+    this.output = new Output<Connection>(owner, this, transport)
     this.remote = remote
     this.listener = listener
     this.establishedAtMs = owner.time.wallMs()
@@ -290,53 +276,43 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   /** The output for the next reply. */
   out(): Writer {
-    return (this.output ??= this.#owner.outputs.borrow(this))
+    return this.output.writer()
   }
 
   get replyMaxBytes(): number {
     return this.#owner.memory.replyMaxBytes
   }
 
-  /** The names of the listing follow what `out` has now. */
-  insert(listing: Listing | undefined): void {
-    if (listing === undefined) return
-    this.#long ??= new LongReplies(this.transport)
-    this.#long.insert(this.withheldBytes + this.out().length, listing)
-  }
-
-  /** The size of the listing that was inserted behind this offset of `out`, or 0. */
-  insertedAfter(offset: number): number {
-    return this.#long?.insertedAfter(this.withheldBytes + offset) ?? 0
-  }
-
   get hasLongReply(): boolean {
-    return this.#long !== undefined
+    return this.output.isStreaming
   }
 
-  /** Sends as much of a long reply as the socket takes. */
   continueLongReply(): void {
-    for (let sent = this.#long?.sendPiece(); sent !== undefined; sent = this.#long?.sendPiece()) {
-      this.#owner.memory.charge(sent)
-    }
-    if (this.#long?.isEmpty === true) this.#long = undefined
+    this.output.sendQueued()
   }
 
-  /** One turn may make output for thousands of connections. */
-  flushIfLarge(): void {
-    const { output } = this
-    if (output !== undefined && this.#owner.outputs.isLarge(output)) this.flush()
+  onSignOfLife(): void {
+    if (this.isPausedFor(Pause.backPressure)) this.keepSession()
+  }
+
+  /** Stands in for the client's pings, which the member does not read during back-pressure. */
+  keepSession(): void {
+    const { session } = this
+    if (session === undefined || session.isGone || !this.isOpen) return
+    if (this.isPausedFor(Pause.noRole)) return
+    this.#owner.touch(this, session)
   }
 
   notify(frame: Uint8Array, length: number): void {
     if (!this.isOpen || this.isDropped) return
-    const out = this.out().raw(frame, 0, length)
-    this.#eventBytes += length
+    const { output } = this
+    output.addEvent(frame, length)
     this.stats.sent++
     this.#owner.ranking.counts?.event(this, frame, length)
     // One transaction may cause thousands of events for thousands of clients. Sending them early
     // lets the clients read meanwhile.
-    if (out.length > EVENTS_LEAVE_BYTES) this.flush()
-    else this.flushIfLarge()
+    if (output.length > EVENTS_LEAVE_BYTES) output.flush()
+    else output.flushIfLarge()
   }
 
   mayRead(acl: readonly Acl[]): boolean {
@@ -349,72 +325,16 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   get withheldBytes(): number {
-    return this.#withheld?.length ?? 0
+    return this.output.withheldBytes
   }
 
   get withholdsReply(): boolean {
-    return this.#withholdsReply
+    return this.output.withholdsReply
   }
 
   /** The gate may have opened: withheld output is offered again when the turn ends. */
   retryOutput(): void {
-    if (this.#withheld !== undefined) this.out()
-  }
-
-  /** Sends the pending output, once per turn, or withholds it. */
-  flush(): void {
-    const { output } = this
-    if (output === undefined) return
-    const { gate, memory, outputs } = this.#owner
-    outputs.flushed()
-    const hasReply = output.length > this.#eventBytes
-    this.output = undefined
-    this.#eventBytes = 0
-    if (this.#withheld === undefined && (gate.isOpen(this) || !this.isOpen || this.isDropped)) {
-      this.#send(output)
-      return
-    }
-    // A copy, because a borrowed buffer may be far larger than its content.
-    this.#withheld ??= new WaitingOutput()
-    this.#withheld.append(output.bytes.subarray(0, output.length))
-    this.#withholdsReply ||= hasReply
-    const chargedBytes = takenBytes(output)
-    outputs.giveBack(output)
-    if (gate.tryOpen(this, this.#withholdsReply)) this.#sendWithheld()
-    memory.charge(chargedBytes)
-  }
-
-  #sendWithheld(): void {
-    for (let piece = this.#withheld?.take(); piece !== undefined; piece = this.#withheld?.take()) {
-      this.#send(piece)
-    }
-    this.#discardWithheld()
-  }
-
-  #discardWithheld(): void {
-    this.#withheld = undefined
-    this.#withholdsReply = false
-  }
-
-  #discardLongReplies(): void {
-    this.#long?.close()
-    this.#long = undefined
-  }
-
-  #send(output: Writer): void {
-    const { memory, outputs } = this.#owner
-    const { bytes, length } = output
-    const chargedBytes = takenBytes(output)
-    if (length > this.longestOutputBytes) this.longestOutputBytes = length
-    if (length > LARGE_OUTPUT_BYTES) memory.beforeLargeOutput(this, length)
-    if (this.phase === Phase.closed || this.isDropped) {
-      this.#discardLongReplies()
-      outputs.giveBack(output)
-    } else if (this.#long !== undefined) {
-      this.#long.add(output)
-      this.continueLongReply()
-    } else if (length === 0 || this.transport.send(bytes, length)) outputs.giveBack(output)
-    memory.charge(chargedBytes)
+    if (this.withheldBytes > 0) this.out()
   }
 
   baseBytes(): number {
@@ -438,7 +358,15 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   queuedBytes(): number {
     if (this.isDropped || this.phase === Phase.closed) return 0
-    return this.transport.queuedBytes() + this.withheldBytes + (this.#long?.heldBytes ?? 0)
+    return this.transport.queuedBytes() + this.output.heldBytes
+  }
+
+  sentBytes(): number {
+    return this.output.sentBytes
+  }
+
+  socketBytes(): number {
+    return this.transport.queuedBytes()
   }
 
   /**
@@ -447,8 +375,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
    */
   drop(): void {
     this.isDropped = true
-    this.#discardWithheld()
-    this.#discardLongReplies()
+    this.output.close()
     // After an orderly close the kernel would keep what it has not sent.
     this.transport.reset?.()
     this.transport.destroy()
@@ -457,10 +384,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** Reads nothing more, sends the pending output, then ends the connection. */
   endAfterFlush(reason: string): void {
     if (!this.isOpen) return
-    this.flush()
-    // The end of the connection follows at once, so the client cannot rely on these bytes.
-    this.#sendWithheld()
-    this.#discardLongReplies()
+    this.output.end(this.#owner.config.limits.maxBufferBytes)
     this.phase = Phase.ending
     this.#cutter.close()
     this.transport.end()
@@ -491,8 +415,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   #destroy(reason: string, isRefused: boolean): void {
     if (!this.isOpen) return
     this.phase = Phase.closed
-    this.#discardWithheld()
-    this.#discardLongReplies()
+    this.output.close()
     this.#cutter.close()
     if (this.#owner.memory.areSocketsLarge) this.transport.reset?.()
     this.transport.destroy()

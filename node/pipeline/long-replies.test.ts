@@ -52,7 +52,7 @@ test('a long list of children needs little memory, and shows the moment of its r
     reader.received.map(({ kind }) => kind),
     ['reply', 'event', 'reply'],
   )
-  assert.equal(tree.listings.size, 0)
+  assert.equal(tree.streams.size, 0)
 })
 
 test('long lists between writes keep their order, also after they have waited for a lease', () => {
@@ -78,7 +78,7 @@ test('a long list of ephemerals is whole, and a list ends with its connection', 
   const paths = NAMES.filter(name => name.startsWith('1')).map(name => `/p/${name}`)
   assert.ok(namesIn(owner, xid).names.join() === paths.join())
   reader.read(OpCode.getChildren, '/p')
-  assert.equal(member.database.tree.listings.size, 1)
+  assert.equal(member.database.tree.streams.size, 1)
   reader.cut()
-  assert.equal(member.database.tree.listings.size, 0)
+  assert.equal(member.database.tree.streams.size, 0)
 })

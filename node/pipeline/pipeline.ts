@@ -211,6 +211,7 @@ export class Pipeline implements ConnectionOwner {
     sessions.startOver()
     this.#digestCheck = new DigestCheck(database, null, this.ports.log)
     const { tree } = database
+    tree.streams.onCopied = bytes => this.turn(() => memory.charge(bytes))
     const limits = { tree: memory.tree, sessions: this.limits.sessions }
     this.checks = new WriteChecks(tree, schemes, sessions.global, config, traffic, limits, state)
     this.limits.sessions.startOver()
@@ -276,7 +277,11 @@ export class Pipeline implements ConnectionOwner {
   /** The operating system has taken the pending output of this connection. */
   drained(connection: Connection): void {
     const isDue = connection.hasLongReply || this.limits.heldBack.has(connection)
-    if (isDue) this.turn(() => connection.continueLongReply())
+    if (!isDue) return
+    this.turn(() => {
+      connection.onSignOfLife()
+      connection.continueLongReply()
+    })
   }
 
   /** Flushed output may release connections held back; their replies are flushed as well. */
@@ -315,7 +320,7 @@ export class Pipeline implements ConnectionOwner {
   #flushConnections(): boolean {
     const connections = this.outputs.take()
     for (const connection of connections) {
-      connection.flush()
+      connection.output.flush()
       limitUnread(connection)
       this.onFlushed?.(connection)
     }

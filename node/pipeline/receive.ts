@@ -18,6 +18,7 @@ import { isLargeRead, isShortList } from './memory/large-reads.ts'
 import { WAITS_FOR } from './observe/slow-requests.ts'
 import type { Operation, WriteOperation } from './ops/operation.ts'
 import { operationOf } from './ops/table.ts'
+import { Pause } from './pause.ts'
 import type { Pipeline } from './pipeline.ts'
 import { answerInTurn, frameOf, queue, REQUEST_HEADER_BYTES, sendHeader } from './replies.ts'
 import { serveRead } from './serve-read.ts'
@@ -117,13 +118,12 @@ const SHORT_BYTES: number = 4 << 10
 
 /** While `Limits.isRoundOver`: whether this request must wait. The reader is behind its header. */
 function needsNextRound(
-  { database: { tree }, memory, reader }: Pipeline,
+  { database: { tree }, reader }: Pipeline,
   { mayTakeLong }: Operation,
   type: number,
 ): boolean {
   if (BY_SIZE.has(type)) return reader.remaining > SHORT_BYTES
-  if (mayTakeLong) return !isShortList(tree, type, reader)
-  return memory.isFreeing && isLargeRead(tree, type, reader)
+  return mayTakeLong && !isShortList(tree, type, reader)
 }
 
 /** The same for the whole frame of a deferred request. */
@@ -132,6 +132,21 @@ export function frameNeedsNextRound(pipeline: Pipeline, bytes: Uint8Array): bool
   const type = pipeline.reader.int()
   const operation = operationOf(type)
   return operation !== undefined && needsNextRound(pipeline, operation, type)
+}
+
+/** A read that is repeated for a new role cannot wait, because a write may be repeated behind it. */
+function needsRoom({ database, reader }: Pipeline, connection: Connection, type: number): boolean {
+  return !connection.isPausedFor(Pause.noRole) && isLargeRead(database.tree, type, reader)
+}
+
+/** Whether the next request of the connection has to wait until there is room for its reply. */
+export function nextNeedsRoom(pipeline: Pipeline, connection: Connection): boolean {
+  const { database, limits, memory, reader } = pipeline
+  const next = connection.waiting.peek()
+  if (!memory.isShortOfRoom || next?.waits !== 'turn') return false
+  reader.reset(next.bytes, 4, next.bytes.length)
+  next.isLarge = isLargeRead(database.tree, reader.int(), reader)
+  return limits.waitsForRoom(connection)
 }
 
 function weightOf({ reader }: Pipeline, { idBytes }: Connection, type: number): number {
@@ -190,11 +205,12 @@ function execute(
     operation.route === 'read' ||
     (operation.route === 'sync' && pipeline.roleStages.sync === undefined)
   const before = connection.waiting.length
-  if (isLocalRead && before === 0 && connection.session?.isClosing !== true) {
-    serveRead(pipeline, connection, operation, xid, type, connection.cameAtMs, 'queue')
-  } else {
+  if (!isLocalRead || before > 0 || connection.session?.isClosing === true) {
     dispatch(pipeline, connection, operation, xid, type)
-  }
+  } else if (pipeline.memory.isShortOfRoom && needsRoom(pipeline, connection, type)) {
+    defer(pipeline, connection)
+    pipeline.limits.hold(connection)
+  } else serveRead(pipeline, connection, operation, xid, type, connection.cameAtMs, 'queue')
 }
 
 /**
@@ -281,7 +297,7 @@ function dispatchLocalWrite(
   }
 }
 
-/** A request behind a write of its session waits for its turn. Its frame is copied. */
+/** The request waits for a write of its session, or for room. Its frame is copied. */
 function defer(pipeline: Pipeline, connection: Connection): void {
   const bytes = frameOf(pipeline.reader)
   queue(pipeline, connection, { waits: 'turn', bytes, receivedAtMs: connection.cameAtMs })

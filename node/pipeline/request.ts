@@ -92,6 +92,8 @@ export interface OpenSyncOf {
 /** A request behind a write of its session. Its frame is kept until its turn comes. */
 interface DeferredRequest {
   readonly waits: 'turn'
+  /** Set once it has had to wait for room for its reply (`Limits.waitsForRoom`). */
+  isLarge?: boolean
   readonly bytes: Uint8Array
   readonly receivedAtMs: number
 }

@@ -114,7 +114,7 @@ test('megabytes of withheld notifications count as unread, and all arrive in pie
   assert.ok(watcher.connection.queuedBytes() > 3_000_000)
   watcher.ping()
   assert.equal(watcher.events.length, paths.length)
-  assert.ok(watcher.connection.longestOutputBytes < 200_000)
+  assert.ok(watcher.connection.output.longestBytes < 200_000)
   assert.equal(watcher.connection.queuedBytes(), 0)
 })
 

@@ -40,20 +40,22 @@ export function serveRead(
     const err = run(operation, database, connection, reader, pipeline.scratch)
     sendHeader(pipeline, connection, type === OpCode.ping ? Xid.ping : xid, zxid, err)
   } else {
-    const out = connection.out()
+    const { output } = connection
+    const out = output.writer()
     const mark = beginReply(out, xid, zxid)
     const err = run(operation, database, connection, reader, out)
     endReply(out, mark, err)
-    const listedBytes = operation.mayTakeLong ? connection.insertedAfter(mark) : 0
-    replyBytes = out.length - mark - 4 + listedBytes
-    if (listedBytes > 0) out.view.setInt32(mark, replyBytes)
+    const streamedBytes = output.insertedBytes
+    replyBytes = out.length - mark - 4 + streamedBytes
+    if (streamedBytes > 0) out.view.setInt32(mark, replyBytes)
     countReply(pipeline, connection, replyBytes)
     if (err === ErrorCode.ok && isOfNamespace(type)) {
       const { view } = reader
-      const size = contentBytes(out, mark + 4 + REPLY_HEADER_BYTES, type) + listedBytes
+      const size = contentBytes(out, mark + 4 + REPLY_HEADER_BYTES, type, streamedBytes)
       pipeline.traffic.read(view, pathAt + 4, view.getInt32(pathAt), size)
     }
-    connection.flushIfLarge()
+    if (streamedBytes > 0) output.flush()
+    else output.flushIfLarge()
   }
   // The turn's clock stands still, but a read waits for those that arrived with it.
   const latencyMs = pipeline.ports.clock.monotonicMs() - receivedAtMs
@@ -79,11 +81,11 @@ function isOfNamespace(type: number): boolean {
  * Size of the body at `bodyAt`, the last one in `out`, as Apache counts it: data or names of
  * children, plus a Stat for each read.
  */
-function contentBytes(out: Writer, bodyAt: number, type: number): number {
+function contentBytes(out: Writer, bodyAt: number, type: number, streamedBytes: number): number {
   if (type === OpCode.exists) return STAT_BYTES
   const first = out.view.getInt32(bodyAt)
   if (type === OpCode.getData) return STAT_BYTES + Math.max(first, 0)
-  const namesBytes = out.length - bodyAt - 4 - 4 * first
+  const namesBytes = out.length + streamedBytes - bodyAt - 4 - 4 * first
   return type === OpCode.getChildren ? STAT_BYTES + namesBytes : namesBytes
 }
 

@@ -7,85 +7,83 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { Field } from './columns.ts'
+import { ByteStream, type Stream } from './streams.ts'
 import type { Znodes } from './znodes.ts'
 
-const PIECE_BYTES: number = 128 << 10
-/** Most names fit behind a piece that is nearly complete. */
-const PIECE_SPARE_BYTES: number = 4 << 10
+const lengthField = new Writer(4)
 
-export class Listing {
+export class Listing implements Stream {
   readonly #tree: Znodes
   readonly #nameAt: number
   /** The znodes whose names are not written yet. */
   readonly #bits: Int32Array
   /** All lower words are zero. */
   #word = 0
-  #sizeBytes = 0
-  #takenBytes = 0
-  #piece = new Writer(0)
-  readonly #complete: Writer[] = []
-  #completeBytes = 0
+  #leftBytes = 0
+  /** Names of znodes that have gone, and the rest of a name that was cut. These are sent first. */
+  readonly #copied = new ByteStream()
 
   /** `nameAt`: where the name begins in each path. */
   constructor(tree: Znodes, nameAt: number) {
     this.#tree = tree
     this.#nameAt = nameAt
     this.#bits = new Int32Array(Math.ceil(tree.columns.idLimit / 32))
-    tree.listings.add(this)
+    tree.streams.listings.add(this)
   }
 
-  /** The size of all names as strings of the protocol. */
-  get sizeBytes(): number {
-    return this.#sizeBytes
+  get leftBytes(): number {
+    return this.#leftBytes
   }
 
   get heldBytes(): number {
-    return this.#bits.byteLength + this.#completeBytes + this.#piece.bytes.length
+    return this.#bits.byteLength + this.#copied.heldBytes
   }
 
   /** Only before the tree changes again. */
   add(id: number): void {
     this.#bits[id >>> 5]! |= 1 << id
-    this.#sizeBytes += 4 + this.#tree.columns.get(id, Field.pathLength) - this.#nameAt
+    this.#leftBytes += 4 + this.#nameBytes(id)
   }
 
-  /** The znode is about to lose its id. */
-  keep(id: number): void {
-    if (((this.#bits[id >>> 5] ?? 0) & (1 << id)) !== 0) this.#write(id)
+  /** Copies the name if it is still to be written. Returns the size of the copy. */
+  keep(id: number): number {
+    if (((this.#bits[id >>> 5] ?? 0) & (1 << id)) === 0) return 0
+    this.#bits[id >>> 5]! &= ~(1 << id)
+    const { columns, slabs } = this.#tree
+    const ref = columns.get(id, Field.pathRef)
+    const length = this.#nameBytes(id)
+    lengthField.view.setInt32(0, length)
+    this.#copied.append(lengthField.bytes, 0, 4)
+    this.#copied.append(slabs.bytes(ref), slabs.offset(ref) + this.#nameAt, length)
+    return 4 + length
   }
 
-  /** The next names; undefined: all were taken. */
-  take(): Writer | undefined {
+  writeTo(out: Writer, count: number): void {
+    const end = out.length + count
     const bits = this.#bits
-    while (this.#complete.length === 0 && this.#word < bits.length) {
-      const word = bits[this.#word]!
-      if (word === 0) this.#word++
-      else this.#write(this.#word * 32 + 31 - Math.clz32(word))
+    this.#leftBytes -= count
+    this.#copied.writeTo(out, Math.min(count, this.#copied.leftBytes))
+    while (out.length < end) {
+      while (bits[this.#word] === 0) this.#word++
+      invariant(this.#word < bits.length, 'a listing has the size that it announced')
+      const id = this.#word * 32 + 31 - Math.clz32(bits[this.#word]!)
+      if (out.length + 4 + this.#nameBytes(id) <= end) {
+        bits[this.#word]! &= ~(1 << id)
+        writeName(this.#tree, out, id, this.#nameAt)
+      } else {
+        this.keep(id)
+        this.#copied.writeTo(out, end - out.length)
+      }
     }
-    if (this.#complete.length === 0 && this.#piece.length > 0) this.#endPiece()
-    const piece = this.#complete.pop()
-    this.#completeBytes -= piece?.bytes.length ?? 0
-    this.#takenBytes += piece?.length ?? 0
-    const isExact = piece !== undefined || this.#takenBytes === this.#sizeBytes
-    invariant(isExact, 'a listing has the size that it announced')
-    return piece
   }
 
   close(): void {
-    this.#tree.listings.delete(this)
+    this.#tree.streams.listings.delete(this)
+    this.#copied.close()
   }
 
-  #write(id: number): void {
-    this.#bits[id >>> 5]! &= ~(1 << id)
-    if (this.#piece.length === 0) this.#piece.reserve(PIECE_BYTES + PIECE_SPARE_BYTES)
-    writeName(this.#tree, this.#piece, id, this.#nameAt)
-    if (this.#piece.length >= PIECE_BYTES) this.#endPiece()
-  }
-
-  #endPiece(): void {
-    this.#complete.push(this.#piece)
-    this.#completeBytes += this.#piece.bytes.length
-    this.#piece = new Writer(0)
+  #nameBytes(id: number): number {
+    return this.#tree.columns.get(id, Field.pathLength) - this.#nameAt
   }
 }
 

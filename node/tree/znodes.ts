@@ -7,6 +7,7 @@ import { compactSlabs } from './compaction.ts'
 import { EncodedPath } from './encoded-path.ts'
 import { firstSlot, hashBytes, nextSlot, PathIndex } from './path-index.ts'
 import { blockBytes, Slabs } from './slabs.ts'
+import { Streams } from './streams.ts'
 
 const SLASH = 0x2f
 export const NOT_FOUND = -1
@@ -33,8 +34,7 @@ export type OnMoved = (id: number, newId: number, hash: number) => void
 export class Znodes {
   readonly columns: Columns = new Columns()
   readonly slabs: Slabs = new Slabs()
-  /** Each is told before a znode loses its id (`listing.ts`). */
-  readonly listings: Set<{ keep(id: number): void }> = new Set()
+  readonly streams: Streams = new Streams()
   readonly #index = new PathIndex()
   readonly #hashSeed: number
   readonly #encoded = new EncodedPath()
@@ -95,7 +95,7 @@ export class Znodes {
 
   /** Returns all memory at once, unless it is still being read. The tree is unusable afterwards. */
   discard(): void {
-    if (this.columns.isScanned || this.listings.size > 0) return
+    if (this.columns.isScanned || this.streams.size > 0) return
     this.#isDiscarded = true
     this.columns.discard()
     this.slabs.discard()
@@ -247,7 +247,7 @@ export class Znodes {
   /** Unlinks a znode without children, and frees its record and blocks. */
   unlink(id: number): void {
     const { columns } = this
-    if (this.listings.size > 0) for (const listing of this.listings) listing.keep(id)
+    this.streams.beforeIdEnds(id)
     this.#index.remove(this.pathHash(id), id)
     const parent = columns.get(id, Field.parent)
     const next = columns.get(id, Field.next)
@@ -273,6 +273,7 @@ export class Znodes {
 
   /** Sets the value to a range of bytes; length -1 is null. */
   storeRange(id: number, view: DataView, start: number, length: number): void {
+    this.streams.beforeValueChanges(id)
     const { columns, slabs } = this
     const page = columns.page(id)
     const base = columns.base(id)
@@ -292,7 +293,7 @@ export class Znodes {
   /** Gives a znode other than the root a lower id, and returns that. */
   protected relocate(id: number, onMoved: OnMoved): number {
     const { columns } = this
-    for (const listing of this.listings) listing.keep(id)
+    this.streams.beforeIdEnds(id)
     const hash = this.pathHash(id)
     const newId = columns.move(id)
     this.#index.replace(hash, id, newId)

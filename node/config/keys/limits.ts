@@ -71,8 +71,8 @@ export class LimitKeys {
   /** Refuse writes that exceed a quota, instead of only logging them. */
   enforceQuota: Key<boolean> = property('enforceQuota', booleanValue(false))
   /**
-   * Limit for unread replies and notifications of all clients together. Above it, the clients
-   * with the most are disconnected. 0: an eighth of the memory.
+   * Limit for unread replies and notifications of all clients together. Near it, large reads wait.
+   * Above it, clients that do not read are disconnected. 0: an eighth of the memory.
    */
   unreadMaxBytes: Key<number> = property('client.unreadMaxBytes', integerValue(0, 'bytes'))
   /** Slower requests are logged with their client, path and slowest stage; 0: none is. */

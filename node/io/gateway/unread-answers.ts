@@ -31,6 +31,8 @@ function hold({ memory, ports }: Pipeline, remote: Remote, socket: Socket): Set<
     watchBytes: () => 0,
     requestBytes: () => 0,
     queuedBytes: () => [...unread].reduce((sum, each) => sum + each.writableLength, 0),
+    sentBytes: () => socket.bytesWritten,
+    socketBytes: () => socket.writableLength,
     drop: () => void socket.destroy(),
     refuse: reason => ports.log.warn('connection closed', { reason, client }),
   }

@@ -165,7 +165,7 @@ export function serveClient(
       countRead(chunk.length)
     },
   })
-  socket.on('drain', () => pipeline.drained(connection))
+  transport.onDrained = () => pipeline.drained(connection)
   // Requests that arrived before the end may still be queued.
   socket.allowHalfOpen = true
   socket.on('end', () => {

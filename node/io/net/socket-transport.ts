@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Transport } from '../../pipeline/connection.ts'
 import type { SocketInput } from './socket-input.ts'
+import { SMALL_OUTPUT_BYTES } from '../../pipeline/memory/policy.ts'
 
 /** How long a client may take to read its last replies after the end of its session. */
 const LAST_WORDS_MS = 10_000
@@ -16,6 +17,8 @@ export class SocketTransport implements Transport {
   readonly reportsClose = true
   /** Set once the pipeline has admitted the connection. */
   input: SocketInput | undefined = undefined
+  /** Called when output that had to wait has left. */
+  onDrained: () => void = () => {}
   readonly #socket: Duplex
   readonly #tcp: Socket | undefined
   #gathered: Buffer | undefined
@@ -25,7 +28,10 @@ export class SocketTransport implements Transport {
   constructor(socket: Duplex, tcp?: Socket) {
     this.#tcp = tcp
     this.#socket = socket
-    socket.on('drain', () => this.#passOn())
+    socket.on('drain', () => {
+      this.#passOn()
+      this.onDrained()
+    })
   }
 
   send(bytes: Uint8Array, length: number): boolean {
@@ -40,10 +46,10 @@ export class SocketTransport implements Transport {
     const view = Buffer.from(bytes.buffer, bytes.byteOffset, length)
     if (socket.writableLength > 0 && length < Math.max(GATHERED_BYTES, bytes.length / 2)) {
       // It has to wait, and a copy needs less memory than the whole buffer.
-      socket.write(Buffer.from(view))
+      this.#write(Buffer.from(view))
       return true
     }
-    socket.write(view)
+    this.#write(view)
     // If the queue is empty, the operating system accepted the bytes during the call.
     return socket.writableLength === 0
   }
@@ -89,6 +95,17 @@ export class SocketTransport implements Transport {
     this.destroy()
   }
 
+  /** When memory is short, a connection waits with less output than leads to a 'drain' event. */
+  #write(bytes: Buffer): void {
+    const socket = this.#socket
+    if (socket.writableLength + bytes.length < SMALL_OUTPUT_BYTES) socket.write(bytes)
+    else socket.write(bytes, this.#written)
+  }
+
+  readonly #written = (): void => {
+    if (this.#socket.writable) this.onDrained()
+  }
+
   #gather(bytes: Uint8Array, length: number): void {
     if (this.#gatheredBytes + length > GATHERED_BYTES) this.#passOn()
     this.#gathered ??= Buffer.allocUnsafeSlow(GATHERED_BYTES)
@@ -102,6 +119,6 @@ export class SocketTransport implements Transport {
     const length = this.#gatheredBytes
     this.#gathered = undefined
     this.#gatheredBytes = 0
-    if (this.#socket.writable) this.#socket.write(gathered.subarray(0, length))
+    if (this.#socket.writable) this.#write(gathered.subarray(0, length))
   }
 }

@@ -2,7 +2,7 @@
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { ControlGroup, readSystemFile } from '../../../lib/base/io/control-groups.ts'
-import type { SystemMemory } from '../../pipeline/memory/system-memory.ts'
+import type { SocketQueues, SystemMemory } from '../../pipeline/memory/system-memory.ts'
 import { collectAll, collectOld, collectYoung, limitYoung } from './garbage.ts'
 import { socketBytesByPeer } from './socket-table.ts'
 
@@ -60,7 +60,7 @@ export class ProcessMemory implements SystemMemory {
     return group.socketBytes()
   }
 
-  socketBytesByPeer(): ReadonlyMap<string, number> {
+  socketBytesByPeer(): ReadonlyMap<string, SocketQueues> {
     return socketBytesByPeer()
   }
 

@@ -10,8 +10,8 @@ test('the buffers of sockets are found under the addresses that connections have
       line('00000000000000000000000001000000:0010', '00000000:00000003'),
   ]
   assert.deepEqual(Object.fromEntries(socketBytesByPeer(() => tables.shift() ?? '')), {
-    '127.0.0.2:4096': 257,
-    '127.0.0.3:16': 2,
-    '0:0:0:0:0:0:0:1:16': 3,
+    '127.0.0.2:4096': { sendBytes: 256, receiveBytes: 1 },
+    '127.0.0.3:16': { sendBytes: 2, receiveBytes: 0 },
+    '0:0:0:0:0:0:0:1:16': { sendBytes: 0, receiveBytes: 3 },
   })
 })

@@ -2,18 +2,22 @@
 import { endianness } from 'node:os'
 import { type ReadFile, readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import { javaAddress } from '../../auth/ip.ts'
+import type { SocketQueues } from '../../pipeline/memory/system-memory.ts'
 
 /** The peer's address and port, and the bytes to send and to read (proc_net(5)). */
 const BUSY = /^ *\d+: \S+ (\w+):(\w+) \w+ (?!0{8}:0{8})(\w+):(\w+) /gm
 
 /** By the `address:port` of the peer. */
-export function socketBytesByPeer(read: ReadFile = readSystemFile): ReadonlyMap<string, number> {
-  const byPeer = new Map<string, number>()
+export function socketBytesByPeer(
+  read: ReadFile = readSystemFile,
+): ReadonlyMap<string, SocketQueues> {
+  const byPeer = new Map<string, SocketQueues>()
   for (const file of ['/proc/self/net/tcp', '/proc/self/net/tcp6']) {
     for (const [, address = '', ...numbers] of read(file).matchAll(BUSY)) {
       const [port, toSend = 0, toRead = 0] = numbers.map(text => Number.parseInt(text, 16))
       const peer = `${addressText(address)}:${port}`
-      byPeer.set(peer, (byPeer.get(peer) ?? 0) + toSend + toRead)
+      const { sendBytes = 0, receiveBytes = 0 } = byPeer.get(peer) ?? {}
+      byPeer.set(peer, { sendBytes: sendBytes + toSend, receiveBytes: receiveBytes + toRead })
     }
   }
   return byPeer

@@ -178,7 +178,7 @@ test('the events of one transaction are sent before all of them are made', () =>
   client.ask(OpCode.multi, writer => proto.writeMulti(writer, parts))
   member.settle()
   assert.equal(watcher.events.length, parts.length)
-  assert.ok(watcher.connection.longestOutputBytes < 100_000)
+  assert.ok(watcher.connection.output.longestBytes < 100_000)
 })
 
 test('a single reply may exceed the limit of unread output', () => {
@@ -369,6 +369,8 @@ test('unread output of closing sessions counts towards the limit', () => {
   const clients = Array.from({ length: 4 }, () => {
     const client = member.connect()
     client.isReading = false
+    // Without a write in front, closeSession would wait until the value has been read.
+    client.setData('/', null)
     client.read(OpCode.getData, '/big')
     client.ask(OpCode.closeSession)
     member.settle()

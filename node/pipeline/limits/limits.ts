@@ -285,7 +285,7 @@ export class Limits {
    * its followers. So after a long request the others wait for the next round of the event loop.
    */
   get isRoundOver(): boolean {
-    return this.#isRoundOver || this.#memory.isFreeing
+    return this.#isRoundOver
   }
 
   /** Starts to time a request; pass the result to `endLong`. */
@@ -328,9 +328,25 @@ export class Limits {
     if (connection.weight > WEIGHT_MAX && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true
     if (waiting.peek()?.waits === 'turn' && this.isRoundOver) return true
+    if (this.waitsForRoom(connection)) return true
     // globalOutstandingLimit: only connections that already have a request in flight wait.
-    if (this.outstanding > this.outstandingLimit && waiting.length > 0) return true
+    if (this.outstanding > this.outstandingLimit && waitsForMember(waiting.peek())) return true
     return phase === Phase.attaching || isUnread(connection)
+  }
+
+  /**
+   * Whether the next request of the connection is a large read for whose reply there is no room.
+   * A client gives up after two thirds of its timeout, and may have been idle for one third. So a
+   * read is overdue within a quarter. The quarters are aligned to the clock: reads that are served
+   * together share one version of a znode that changes often.
+   */
+  waitsForRoom({ session, waiting }: Connection): boolean {
+    if (!this.#memory.isShortOfRoom) return false
+    const next = waiting.peek()
+    if (next?.waits !== 'turn' || next.isLarge !== true || session === undefined) return false
+    const quarterMs = session.timeoutMs / 4
+    const dueMs = (Math.floor(next.receivedAtMs / quarterMs) + 1) * quarterMs
+    return !this.#memory.hasRoom(this.#clock.monotonicMs() >= dueMs)
   }
 
   /** Reads nothing more from this connection until `release` resumes it. */

@@ -10,6 +10,7 @@ import type { Pipeline } from '../pipeline.ts'
 import { executeFrame } from '../receive.ts'
 import { answerInTurn } from '../replies.ts'
 import type { Limits, ThrottledRequest } from './limits.ts'
+import { isUnread } from './unread-replies.ts'
 
 /**
  * Up to this many connections held back are checked every turn, more of them only every few
@@ -26,7 +27,13 @@ export function release(pipeline: Pipeline): void {
   limits.heldBackSeenAtMs = pipeline.time.nowMs
   for (const connection of limits.heldBack) {
     // Without a role no request is taken. The connection is checked again when there is one.
-    if (connection.isPausedFor(Pause.noRole) || limits.mustHold(connection)) continue
+    if (connection.isPausedFor(Pause.noRole)) continue
+    if (limits.waitsForRoom(connection)) {
+      // This wait is caused by the member, so it must not cost the client its session.
+      if (!isUnread(connection)) connection.keepSession()
+      continue
+    }
+    if (limits.mustHold(connection)) continue
     limits.heldBack.delete(connection)
     // Requests that waited for a slow reader come first, and may hold the connection back again.
     serveWaiting(pipeline, connection)

@@ -33,7 +33,7 @@ export class Shares {
     const isDue =
       (connection.stats.received & (REQUESTS_PER_CHECK - 1)) === 0 ||
       mayTakeLong ||
-      (connection.output?.length ?? 0) > MUCH_OUTPUT_BYTES
+      connection.output.length > MUCH_OUTPUT_BYTES
     if (isDue) this.#check(connection, turn.nowMs)
   }
 

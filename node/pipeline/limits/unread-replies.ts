@@ -1,5 +1,6 @@
 /** Clients that do not read what they are sent (client.md "Limits"). */
 import type { Connection } from '../connection.ts'
+import { SMALL_OUTPUT_BYTES } from '../memory/policy.ts'
 
 /** The member stops reading from a client that has this many bytes of unread replies. */
 export const UNREAD_REPLIES_PAUSE_BYTES: number = 1 << 20
@@ -10,24 +11,22 @@ export const UNREAD_REPLIES_MAX_BYTES: number = 64 << 20
  * A client that does not read its replies gets no further ones. Withheld notifications do not
  * count, because they wait for its next request.
  */
-export function isUnread(connection: Connection): boolean {
-  if (connection.hasLongReply) return true
-  const eventBytes = connection.withholdsReply ? 0 : connection.withheldBytes
-  return unsentBytes(connection) - eventBytes > UNREAD_REPLIES_PAUSE_BYTES
-}
-
-function unsentBytes(connection: Connection): number {
-  const { output, transport, withheldBytes } = connection
-  return (output?.length ?? 0) + withheldBytes + transport.queuedBytes()
+export function isUnread({ output }: Connection): boolean {
+  if (output.isStreaming) return true
+  const eventBytes = output.withholdsReply ? 0 : output.withheldBytes
+  const bytes = output.unsentBytes - eventBytes
+  if (bytes <= SMALL_OUTPUT_BYTES) return false
+  return bytes > UNREAD_REPLIES_PAUSE_BYTES || output.roomBytes + eventBytes < 0
 }
 
 /** Sends large output early, and disconnects a client with too much unread output. */
 export function limitUnread(connection: Connection): void {
-  if (unsentBytes(connection) <= UNREAD_REPLIES_PAUSE_BYTES) return
-  connection.flush()
-  const unsent = unsentBytes(connection)
+  const { output } = connection
+  if (output.unsentBytes <= UNREAD_REPLIES_PAUSE_BYTES) return
+  output.flush()
+  const unsent = output.unsentBytes
   // A single reply may exceed the limit, and more output may follow it.
-  const longestBytes = connection.longestOutputBytes + UNREAD_REPLIES_PAUSE_BYTES
+  const longestBytes = output.longestBytes + UNREAD_REPLIES_PAUSE_BYTES
   if (unsent <= Math.max(UNREAD_REPLIES_MAX_BYTES, longestBytes)) return
   connection.refuse(`${unsent} bytes of replies and notifications are not being read`)
 }

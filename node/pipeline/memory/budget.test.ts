@@ -6,7 +6,7 @@ import { memoryShares } from '../../config/memory.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestEnsemble } from '../testing/ensemble.ts'
 import { TestMember, testConfig } from '../testing/member.ts'
-import { fixedMemory, type SystemMemory } from './system-memory.ts'
+import { fixedMemory, type SocketQueues, type SystemMemory } from './system-memory.ts'
 
 const MIB = 1 << 20
 const { noNode, ok, quotaExceeded } = ErrorCode
@@ -93,12 +93,12 @@ test('stalled requests pay before a larger one that is just arriving', () => {
 })
 
 test('what the kernel holds for a client counts as its memory', () => {
-  const byPeer = new Map<string, number>()
+  const byPeer = new Map<string, SocketQueues>()
   const system = { socketBytes: () => 20 * MIB, socketBytesByPeer: () => byPeer }
   const { member, review } = smallMember(system)
   const clients = [5, 14, 1].map(mib => {
     const client = member.connect()
-    byPeer.set(client.connection.client, mib * MIB)
+    byPeer.set(client.connection.client, { sendBytes: mib * MIB, receiveBytes: 0 })
     return client
   })
   review()

@@ -3,43 +3,29 @@
  * a fixed part of it. Clients have the rest, and what the tree leaves free.
  *
  * Exact sums would slow every request down. So requests and replies only use up a credit, which is
- * no larger than the free memory. Then a review measures all holders, and drops the largest.
+ * no larger than the free memory. Then a review measures all holders, lets `policy.ts` decide, and
+ * carries the decision out.
  */
 import type { Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
 import { type MemoryShares, memoryShares } from '../../config/memory.ts'
 import type { Database } from '../../tree/database.ts'
-import {
-  addressesAbove,
-  byBuffers,
-  byRetained,
-  descending,
-  type Holder,
-  Holding,
-  modestAddresses,
-  sum,
-} from './holdings.ts'
+import { type Holder, Holding } from './holdings.ts'
 import { Offenders } from './offenders.ts'
+import { type Decision, type Drop, decide } from './policy.ts'
 import { SessionCount } from './session-count.ts'
-import type { SystemMemory } from './system-memory.ts'
+import type { SocketQueues, SystemMemory } from './system-memory.ts'
 import { TreeLimit } from './tree-limit.ts'
 
-/**
- * Parts of the clients' memory. When connections and watches reach the first, the largest holders
- * get no more. Above the second they are disconnected, so that requests and replies keep the rest.
- */
-const REFUSED_PART: number = 5 / 8
-const RETAINED_PART: number = 3 / 4
-/** Clients are disconnected until the sum is below this part of its limit. */
-const LOW_WATERMARK: number = 7 / 8
-/** A holder with this part of what the largest one holds counts as one of the largest. */
-const AS_LARGE: number = 7 / 8
-/** The watches of a small session need at most this part of `clientBytes`. */
-const SMALL_PART: number = 1 / 128
 /** The default of `client.unreadMaxBytes`, as a part of the limit. */
 const UNREAD_PART: number = 1 / 8
 /** More than one value of the longest usual size. */
 const REPLY_LEAST_BYTES: number = 3 << 19
+/** While reads wait, there may be no traffic that would lead to the next review. */
+const RETRY_MS = 50
+/** How often the kernel is asked about clients whose sockets show no progress. */
+const KERNEL_CHECK_MS = 500
+const EMPTY_QUEUES: SocketQueues = { sendBytes: 0, receiveBytes: 0 }
 
 interface Ports {
   readonly clock: Clock
@@ -68,25 +54,19 @@ export class MemoryBudget {
   /** Output of dropped holders. A socket releases it only when the round of the event loop ends. */
   #pinnedBytes = 0
   #creditBytes = 0
-  /** These are of the last review. */
-  #usedBytes = 0
-  #maxBytes: number
+  #decision: Decision<Holding>
   /** By how much the process is larger than `safeBytes`. */
   #excessBytes = 0
-  #baseBytes = 0
-  #largestWatchBytes = 0
-  /** Addresses with too many connections, and those with too many that have no session. */
-  #limitedAddresses: ReadonlySet<string> = new Set()
-  #flooding: ReadonlySet<string> = new Set()
-  /** A session from these may be the largest one, but many smaller ones are the cause. */
-  #modest: ReadonlySet<string> = new Set()
+  #hasStillClients = false
+  #kernelCheckedAtMs = Number.NEGATIVE_INFINITY
+  #willRetry = false
   #areSocketsLarge = false
 
   constructor(owner: Owner, ports: Ports) {
     this.#owner = owner
     this.#ports = ports
     this.#shares = memoryShares(owner.config, ports.memory.limitBytes())
-    this.#maxBytes = this.#shares.clientBytes
+    this.#decision = this.#decide(0)
     this.offenders = new Offenders(ports)
     this.tree = new TreeLimit(this, owner, ports.memory.heapLimitBytes)
     this.#sessions = new SessionCount(this, owner)
@@ -98,11 +78,11 @@ export class MemoryBudget {
 
   /** What clients hold beside the tree. */
   get clientsBytes(): number {
-    return this.#usedBytes
+    return this.#decision.usedBytes
   }
 
   get clientsMaxBytes(): number {
-    return this.#maxBytes
+    return this.#decision.maxBytes
   }
 
   /** What the budget has beside the tree, without any client. */
@@ -113,8 +93,7 @@ export class MemoryBudget {
 
   /** From here on the largest holders get no further watch. */
   get watchesMaxBytes(): number {
-    const leastBytes = this.#maxBytes * (RETAINED_PART - REFUSED_PART)
-    return Math.floor(Math.max(leastBytes, this.#maxBytes * REFUSED_PART - this.#baseBytes))
+    return this.#decision.admission.watchesMaxBytes
   }
 
   get unreadMaxBytes(): number {
@@ -123,12 +102,12 @@ export class MemoryBudget {
 
   /** The longest reply that may be put together in memory. */
   get replyMaxBytes(): number {
-    return Math.max(REPLY_LEAST_BYTES, (this.#maxBytes - this.#usedBytes) / 4)
+    return Math.max(REPLY_LEAST_BYTES, this.#decision.replyMaxBytes)
   }
 
   /** For one learner. Rather than be killed, a leader drops the learners that are far behind. */
   get backlogMaxBytes(): number {
-    return this.#shares.backlogBytes / (this.#isCritical ? 4 : 1)
+    return this.#shares.backlogBytes / (this.#decision.isCritical ? 4 : 1)
   }
 
   /** For transactions that wait for the next write of the log. */
@@ -143,9 +122,25 @@ export class MemoryBudget {
     return this.#areSocketsLarge
   }
 
-  /** Large reads wait for the next round of the event loop. */
-  get isFreeing(): boolean {
-    return this.#pinnedBytes > this.#shares.clientBytes / 8
+  /** The unsent output that one connection may have. */
+  get allowanceBytes(): number {
+    return this.#decision.allowanceBytes
+  }
+
+  /** Large reads have to wait. */
+  get isShortOfRoom(): boolean {
+    return this.#decision.largeReads !== 'served'
+  }
+
+  /** Whether a large read may be served. `isOverdue`: its client must get some bytes soon. */
+  hasRoom(isOverdue: boolean): boolean {
+    return !this.isShortOfRoom || (isOverdue && this.#decision.largeReads === 'delayed')
+  }
+
+  /** The output in the holder's socket, with the kernel's part if that is what fills the memory. */
+  socketBytesOf(holder: Holder): number {
+    if (!this.#areSocketsLarge || !this.isShortOfRoom) return holder.socketBytes()
+    return this.#holdings.get(holder)?.undeliveredBytes ?? holder.socketBytes()
   }
 
   /**
@@ -153,15 +148,15 @@ export class MemoryBudget {
    * holder itself is dropped.
    */
   beforeLargeOutput(holder: Holder, bytes: number): void {
-    const holding = this.#holdings.get(holder)
-    const maxBytes = Math.max(this.#shares.clientBytes / 4, -this.#excessBytes)
-    if (holding === undefined || this.#pinnedBytes <= maxBytes) return
-    holding.replyBytes += bytes
-    this.#drop(holding, this.#usedBytes + this.#pinnedBytes, maxBytes)
+    const { pinnedMaxBytes, usedBytes } = this.#decision
+    const client = this.#pinnedBytes > pinnedMaxBytes ? this.#holdings.get(holder) : undefined
+    if (client === undefined || bytes <= 2 * this.allowanceBytes) return
+    client.replyBytes += bytes
+    this.#drop({ client, allBytes: usedBytes + this.#pinnedBytes, maxBytes: pinnedMaxBytes })
   }
 
   add(holder: Holder): void {
-    this.#holdings.set(holder, new Holding(holder, this.#ports.clock.monotonicMs()))
+    this.#holdings.set(holder, new Holding(holder))
     this.#creditBytes -= holder.baseBytes()
     if (this.#creditBytes < 0) this.#owner.turn(() => this.review())
   }
@@ -180,22 +175,22 @@ export class MemoryBudget {
   /** Whether the holder may set a new watch that needs this much. */
   admitsWatch(holder: Holder, bytes: number): boolean {
     if (this.#owner.database.watches.heldBytes < this.watchesMaxBytes) return true
-    if (this.#modest.has(holder.remote.address)) return true
-    const heldBytes = holder.watchBytes() + bytes
-    return heldBytes <= this.#smallBytes || heldBytes < this.#largestWatchBytes * AS_LARGE
+    const { clientWatchesMaxBytes, exemptFromWatchLimit } = this.#decision.admission
+    if (exemptFromWatchLimit.has(holder.remote.address)) return true
+    return holder.watchBytes() + bytes <= clientWatchesMaxBytes
   }
 
   /** Four-letter words pass even if sessions do not, so that probes and `zk status` work. */
   admitsConnection(address: string): boolean {
-    if (!this.#flooding.has(address)) return true
+    if (!this.#decision.admission.refusedConnections.has(address)) return true
     this.offenders.refusedAddress(address, 'connections')
     return false
   }
 
   /** Whether a connection from this address may have a session. */
   admitsSession(address: string, isNew: boolean): boolean {
-    if (!this.#limitedAddresses.has(address) && (!isNew || this.#sessions.admits(address)))
-      return true
+    const { refusedSessions } = this.#decision.admission
+    if (!refusedSessions.has(address) && (!isNew || this.#sessions.admits(address))) return true
     this.offenders.refusedAddress(address, 'sessions')
     return false
   }
@@ -207,34 +202,15 @@ export class MemoryBudget {
     return this.#shares.limitBytes !== limitBytes
   }
 
-  /** Measures all holders, and drops the largest if needed. Only within a turn. */
+  /** Only within a turn. */
   review(): void {
-    const nowMs = this.#ports.clock.monotonicMs()
-    this.#measure(nowMs)
-    const maxBytes = this.#maxBytes
-    const retained = this.#limit(
-      each => each.retainedBytes,
-      maxBytes * RETAINED_PART,
-      all => byRetained(all, this.#smallBytes),
-    )
-    const unread = this.#limit(
-      each => each.replyBytes,
-      this.unreadMaxBytes,
-      // A single client has a limit of its own (`unread-replies.ts`).
-      all => descending(all, each => each.aged(each.replyBytes, nowMs)).slice(0, -1),
-    )
-    this.#usedBytes = this.#limit(
-      each => each.retainedBytes + each.bufferBytes,
-      this.#isCritical ? retained + maxBytes * (1 - RETAINED_PART) : maxBytes,
-      all => byBuffers(all, maxBytes / 4, nowMs),
-    )
-    this.#findLargest(retained >= maxBytes * REFUSED_PART)
-    this.#creditBytes = Math.min(
-      this.#shares.clientBytes / 8,
-      Math.max(maxBytes * REFUSED_PART - retained, maxBytes / 32),
-      Math.max(maxBytes - this.#usedBytes, maxBytes / 32),
-      Math.max(this.unreadMaxBytes - unread, this.unreadMaxBytes / 128),
-    )
+    this.#measure(this.#ports.clock.monotonicMs())
+    const decision = this.#decide(this.#owner.database.tree.footprintBytes + this.#sessions.bytes)
+    this.#decision = decision
+    this.#creditBytes = decision.creditBytes
+    for (const drop of decision.drops) this.#drop(drop)
+    this.tree.leaveToClients(decision.admission.wantedBytes)
+    if (this.isShortOfRoom) this.#retryLater()
   }
 
   /** Ends the connections that were dropped in this turn. */
@@ -245,58 +221,39 @@ export class MemoryBudget {
     for (const { holder, reason } of dropped) holder.refuse(reason)
   }
 
-  /** The process has used up half of the margin between `safeBytes` and its limit. */
-  get #isCritical(): boolean {
-    return this.#excessBytes > (this.#shares.limitBytes - this.#shares.safeBytes) / 2
-  }
-
-  get #smallBytes(): number {
-    return this.#shares.clientBytes * SMALL_PART
+  #decide(dataBytes: number): Decision<Holding> {
+    return decide({
+      shares: this.#shares,
+      unreadMaxBytes: this.unreadMaxBytes,
+      dataBytes,
+      excessBytes: this.#excessBytes,
+      pinnedBytes: this.#pinnedBytes,
+      clients: [...this.#holdings.values()],
+    })
   }
 
   #measure(nowMs: number): void {
     const { memory } = this.#ports
-    const { clientBytes, dataBytes, safeBytes } = this.#shares
     const socketBytes = memory.socketBytes()
-    this.#areSocketsLarge = socketBytes > this.#maxBytes / 4
-    const byPeer = this.#areSocketsLarge ? memory.socketBytesByPeer() : undefined
-    let [heldBytes, kernelBytes] = [0, 0]
+    this.#areSocketsLarge = socketBytes > this.#decision.maxBytes / 4
+    const isCheckDue = this.#hasStillClients && nowMs - this.#kernelCheckedAtMs >= KERNEL_CHECK_MS
+    const byPeer = this.#areSocketsLarge || isCheckDue ? memory.socketBytesByPeer() : undefined
+    if (byPeer !== undefined) this.#kernelCheckedAtMs = nowMs
+    this.#hasStillClients = false
+    let kernelBytes = 0
     for (const each of this.#holdings.values()) {
-      each.measure(byPeer?.get(each.holder.client) ?? 0, nowMs)
-      heldBytes += each.retainedBytes + each.bufferBytes
+      const queues = byPeer && (byPeer.get(each.holder.client) ?? EMPTY_QUEUES)
+      if (each.measure(queues, this.#areSocketsLarge, nowMs)) each.holder.onSignOfLife?.()
+      this.#hasStillClients ||= each.isBehind && each.stillMs >= KERNEL_CHECK_MS
       kernelBytes += each.kernelBytes
     }
-    const othersBytes = this.#owner.database.tree.footprintBytes + this.#sessions.bytes
-    // The sums know nothing of garbage, free blocks and the links between members.
-    const processMaxBytes = safeBytes - Math.max(socketBytes, kernelBytes)
+    const processMaxBytes = this.#shares.safeBytes - Math.max(socketBytes, kernelBytes)
     this.#excessBytes = memory.usedBytes(processMaxBytes) - processMaxBytes
-    const maxBytes = Math.min(
-      dataBytes + clientBytes - othersBytes,
-      heldBytes + this.#pinnedBytes - this.#excessBytes,
-    )
-    this.#maxBytes = Math.floor(Math.max(clientBytes / 2, maxBytes))
   }
 
-  /** Drops holders in the order of `payers` if they exceed a limit. Returns what the rest holds. */
-  #limit(
-    bytesOf: (each: Holding) => number,
-    maxBytes: number,
-    payers: (all: readonly Holding[]) => readonly Holding[],
-  ): number {
-    const allBytes = sum(this.#holdings.values(), bytesOf)
-    let bytes = allBytes
-    if (bytes <= maxBytes) return bytes
-    for (const payer of payers([...this.#holdings.values()])) {
-      this.#drop(payer, allBytes, maxBytes)
-      bytes -= bytesOf(payer)
-      if (bytes <= maxBytes * LOW_WATERMARK) break
-    }
-    return bytes
-  }
-
-  #drop(payer: Holding, allBytes: number, maxBytes: number): void {
-    const { holder, replyBytes } = payer
-    this.#dropped.push({ holder, reason: this.offenders.disconnected(payer, allBytes, maxBytes) })
+  #drop({ client, allBytes, maxBytes }: Drop<Holding>): void {
+    const { holder, replyBytes } = client
+    this.#dropped.push({ holder, reason: this.offenders.disconnected(client, allBytes, maxBytes) })
     this.forget(holder)
     holder.drop()
     if (this.#pinnedBytes === 0 && replyBytes > 0) {
@@ -305,25 +262,16 @@ export class MemoryBudget {
     this.#pinnedBytes += replyBytes
   }
 
-  #findLargest(isFull: boolean): void {
-    const smallBytes = this.#smallBytes
-    let ofSmallBytes = 0
-    this.#baseBytes = 0
-    this.#largestWatchBytes = 0
-    for (const { baseBytes, retainedBytes, watchBytes } of this.#holdings.values()) {
-      this.#baseBytes += baseBytes
-      this.#largestWatchBytes = Math.max(this.#largestWatchBytes, watchBytes)
-      if (watchBytes <= smallBytes) ofSmallBytes += retainedBytes
-    }
-    const all = isFull ? [...this.#holdings.values()] : []
-    const withoutSession = all.filter(each => each.holder.sessionId === 0n)
-    this.#limitedAddresses = addressesAbove(
-      all,
-      Math.max(this.#largestWatchBytes, this.#maxBytes / 4),
-    )
-    this.#flooding = addressesAbove(withoutSession, this.#maxBytes / 16)
-    const hasManyWatches = this.#owner.database.watches.heldBytes >= this.watchesMaxBytes / 2
-    this.#modest = modestAddresses(hasManyWatches ? this.#holdings.values() : [])
-    this.tree.leaveToClients(ofSmallBytes / REFUSED_PART)
+  /** The end of that turn serves the reads for which there is room by then. */
+  #retryLater(): void {
+    if (this.#willRetry) return
+    this.#willRetry = true
+    this.#ports.timers.after(RETRY_MS, () => {
+      this.#willRetry = false
+      this.#owner.turn(() => {
+        this.review()
+        for (const holder of this.#holdings.keys()) holder.continueLongReply?.()
+      })
+    })
   }
 }

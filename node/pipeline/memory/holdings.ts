@@ -1,4 +1,6 @@
-/** What each client makes the member hold, and which clients are dropped if that is too much. */
+/** Measures what each client makes the member hold, and whether the client reads its output. */
+import { hasBuffers, STALLED_MS, type Usage } from './policy.ts'
+import type { SocketQueues } from './system-memory.ts'
 
 /** A client connection, or an HTTP connection with an answer that is being sent. */
 export interface Holder {
@@ -12,120 +14,91 @@ export interface Holder {
   watchBytes(): number
   /** Requests that are incomplete, or wait to be executed. */
   requestBytes(): number
-  /** Output that its socket has not taken yet. */
+  /** The memory of the output that the kernel has not taken yet. */
   queuedBytes(): number
+  /** All that was ever handed to its socket, and the part that still waits there for the kernel. */
+  sentBytes(): number
+  socketBytes(): number
+  /** The client has taken output that had to wait, or has sent bytes that wait now. */
+  onSignOfLife?(): void
+  /** There may be room for more of its output. */
+  continueLongReply?(): void
   /** Frees its buffers at once. This may happen while a write is being applied. */
   drop(): void
   /** Ends the connection after `drop`, and logs the reason. */
   refuse(reason: string): void
 }
 
-/** Every connection may hold this much in buffers. */
-const TRIVIAL_BYTES: number = 4 << 10
-/** Buffers weigh once more for each such time that they have not been empty. */
-const AGE_STEP_MS = 250
-const AGE_WEIGHT_MAX = 16
-/** Among small holders that differ by less, the newest is dropped first. */
-const ALIKE_BYTES: number = 16 << 10
-/** A large holder is dropped before small ones, unless one address has this many times as much. */
-const LARGE_WEIGHT = 8
-
-/** The memory of one holder at the last review. */
-export class Holding {
+/** The usage of one holder at the last review. */
+export class Holding implements Usage {
   readonly holder: Holder
+  readonly address: string
   baseBytes = 0
   watchBytes = 0
   requestBytes = 0
   replyBytes = 0
   kernelBytes = 0
-  /** Monotonic: the last review that found its buffers empty. */
-  #emptyAtMs: number
+  stillMs = 0
+  reader: Usage['reader'] = 'unknown'
+  /** All output that the kernel has taken, and what it still had of that when we last looked. */
+  #takenBytes = 0
+  #sendQueueBytes: number | undefined = undefined
+  /** Output waits for the client. What the member itself withholds does not count. */
+  #isBehind = false
+  #movedAtMs = 0
 
-  constructor(holder: Holder, nowMs: number) {
+  constructor(holder: Holder) {
     this.holder = holder
-    this.#emptyAtMs = nowMs
+    this.address = holder.remote.address
   }
 
-  /** What stays until the connection ends. */
-  get retainedBytes(): number {
-    return this.baseBytes + this.watchBytes
+  get hasSession(): boolean {
+    return this.holder.sessionId !== 0n
   }
 
-  /** What a client frees by reading its replies and completing its requests. */
-  get bufferBytes(): number {
-    return this.requestBytes + this.replyBytes + this.kernelBytes
+  get isBehind(): boolean {
+    return this.#isBehind
   }
 
-  measure(kernelBytes: number, nowMs: number): void {
-    const { holder } = this
-    const wasEmpty = this.bufferBytes <= TRIVIAL_BYTES
+  /** An upper bound for the output in its socket and in the kernel, also between two reviews. */
+  get undeliveredBytes(): number {
+    return this.holder.sentBytes() - this.#takenBytes + this.kernelBytes
+  }
+
+  /**
+   * `queues`: undefined if this review has not asked the kernel. Returns whether the client has
+   * shown a sign of life (`Holder.onSignOfLife`).
+   */
+  measure(queues: SocketQueues | undefined, countsKernel: boolean, nowMs: number): boolean {
+    const { holder, requestBytes } = this
+    const hadBuffers = hasBuffers(this)
+    const wasBehind = this.#isBehind
+    const counted = countsKernel ? queues : undefined
+    const socketBytes = holder.socketBytes()
     this.baseBytes = holder.baseBytes()
     this.watchBytes = holder.watchBytes()
-    this.requestBytes = holder.requestBytes()
+    this.requestBytes = holder.requestBytes() + (counted?.receiveBytes ?? 0)
     this.replyBytes = holder.queuedBytes()
-    this.kernelBytes = kernelBytes
-    if (wasEmpty) this.#emptyAtMs = nowMs
+    this.kernelBytes = counted?.sendBytes ?? 0
+    this.#isBehind = socketBytes + this.kernelBytes > 0
+    const hasRead = this.#hasMoved(holder.sentBytes() - socketBytes, queues) && wasBehind
+    if (hasRead || (!wasBehind && (this.#isBehind || !hadBuffers))) this.#movedAtMs = nowMs
+    this.stillMs = nowMs - this.#movedAtMs
+    if (hasRead) this.reader = 'reading'
+    else if (!this.#isBehind) this.reader = 'unknown'
+    else if (this.stillMs >= STALLED_MS) this.reader = 'stalled'
+    return hasRead || this.requestBytes > requestBytes
   }
 
-  /** A client in the middle of one large request must not outrank those that have stalled. */
-  aged(bytes: number, nowMs: number): number {
-    if (bytes <= TRIVIAL_BYTES) return 0
-    return bytes * Math.min(AGE_WEIGHT_MAX, 1 + (nowMs - this.#emptyAtMs) / AGE_STEP_MS)
+  /**
+   * A socket reports only complete writes, and Linux takes more only when a third of its buffer is
+   * free. For a slow reader that can take many seconds, so the kernel's own queue counts too.
+   */
+  #hasMoved(takenBytes: number, queues: SocketQueues | undefined): boolean {
+    const before = this.#sendQueueBytes
+    const hasTaken = takenBytes !== this.#takenBytes
+    this.#takenBytes = takenBytes
+    if (hasTaken || queues !== undefined) this.#sendQueueBytes = queues?.sendBytes
+    return hasTaken || (before !== undefined && before !== this.#sendQueueBytes)
   }
-}
-
-export function sum(holdings: Iterable<Holding>, bytesOf: (each: Holding) => number): number {
-  let bytes = 0
-  for (const each of holdings) bytes += bytesOf(each)
-  return bytes
-}
-
-/** The order in which holders are dropped for buffers. Watches count too above `giantBytes`. */
-export function byBuffers(all: readonly Holding[], giantBytes: number, nowMs: number): Holding[] {
-  return descending(all, each => {
-    const retained = each.retainedBytes > giantBytes ? each.retainedBytes * AGE_WEIGHT_MAX : 0
-    return retained + each.aged(each.bufferBytes, nowMs)
-  })
-}
-
-/**
- * The order of dropping holders for connections and watches. The small ones of an address count
- * together. `all` is in the order of arrival.
- */
-export function byRetained(all: readonly Holding[], smallBytes: number): Holding[] {
-  const small = all.filter(each => each.watchBytes <= smallBytes)
-  const sizeClass = (each: Holding): number => Math.floor(each.watchBytes / ALIKE_BYTES)
-  const ofAddress = new Map<string, number>()
-  const rank = new Map<Holding, number>()
-  for (const each of small.sort((a, b) => sizeClass(a) - sizeClass(b))) {
-    const { address } = each.holder.remote
-    const bytes = (ofAddress.get(address) ?? 0) + each.retainedBytes
-    ofAddress.set(address, bytes)
-    rank.set(each, bytes)
-  }
-  return descending(all, each => rank.get(each) ?? each.retainedBytes * LARGE_WEIGHT)
-}
-
-/** The addresses whose connections need more than this. */
-export function addressesAbove(all: Iterable<Holding>, bytes: number): ReadonlySet<string> {
-  const byAddress = [...Map.groupBy(all, each => each.holder.remote.address)]
-  const large = byAddress.filter(([, own]) => sum(own, each => each.baseBytes) > bytes)
-  return new Set(large.map(([address]) => address))
-}
-
-/** The addresses whose watches are small beside those of another address. */
-export function modestAddresses(all: Iterable<Holding>): ReadonlySet<string> {
-  const byAddress = [...Map.groupBy(all, each => each.holder.remote.address)]
-  const sums = byAddress.map(([address, own]) => ({
-    address,
-    bytes: sum(own, each => each.watchBytes),
-  }))
-  const mostBytes = sums.reduce((most, { bytes }) => Math.max(most, bytes), 0)
-  const modest = sums.filter(({ bytes }) => bytes * LARGE_WEIGHT < mostBytes)
-  return new Set(modest.map(({ address }) => address))
-}
-
-/** Without those of rank 0. */
-export function descending(all: readonly Holding[], rankOf: (each: Holding) => number): Holding[] {
-  return all.filter(each => rankOf(each) > 0).sort((a, b) => rankOf(b) - rankOf(a))
 }

@@ -1,18 +1,22 @@
 import { OpCode } from '../../../lib/wire/opcodes.ts'
-import type { Reader } from '../../../lib/wire/reader.ts'
+import { JuteError, type Reader } from '../../../lib/wire/reader.ts'
 import { Field } from '../../tree/columns.ts'
 import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
 import { childNamesBytes } from '../../tree/replies.ts'
+import { multiReadBytes } from '../ops/multi-read.ts'
 
-export const LARGE_OUTPUT_BYTES: number = 32 << 10
+/** A read with a shorter reply never waits for room, or for other clients' long requests. */
+const LARGE_OUTPUT_BYTES: number = 32 << 10
+/** The reply or the notifications repeat the paths of the request. */
+const ECHOES: ReadonlySet<number> = new Set([OpCode.sync, OpCode.setWatches, OpCode.setWatches2])
 
 /** An estimate before the reply is written. `reader` is past the header, and stays there. */
 export function isLargeRead(tree: DataTree, type: number, reader: Reader): boolean {
   const { position, remaining, view } = reader
   const isList = isListType(type)
-  if (!isList && type !== OpCode.getData) {
-    return type === OpCode.multiRead || remaining > LARGE_OUTPUT_BYTES
-  }
+  if (ECHOES.has(type)) return remaining > LARGE_OUTPUT_BYTES
+  if (type === OpCode.multiRead) return isLargeMultiRead(tree, reader)
+  if (!isList && type !== OpCode.getData) return false
   const length = remaining < 4 ? -1 : view.getInt32(position)
   if (length < 0 || length > remaining - 4) return false
   const id = tree.findBytes(view, position + 4, length)
@@ -24,6 +28,17 @@ export function isLargeRead(tree: DataTree, type: number, reader: Reader): boole
 /** A list of children such as a lock reads. It must not wait behind the lists of a huge queue. */
 export function isShortList(tree: DataTree, type: number, reader: Reader): boolean {
   return isListType(type) && !isLargeRead(tree, type, reader)
+}
+
+function isLargeMultiRead(tree: DataTree, reader: Reader): boolean {
+  try {
+    const mayReadAll = { mayRead: () => true }
+    return multiReadBytes(tree, mayReadAll, reader, LARGE_OUTPUT_BYTES) > LARGE_OUTPUT_BYTES
+  } catch (error) {
+    // The reply to a malformed request is only a header.
+    if (error instanceof JuteError) return false
+    throw error
+  }
 }
 
 function isListType(type: number): boolean {

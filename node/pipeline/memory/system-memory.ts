@@ -1,3 +1,9 @@
+/** The buffers that the kernel holds for one socket. */
+export interface SocketQueues {
+  readonly sendBytes: number
+  readonly receiveBytes: number
+}
+
 /** What the operating system says about the memory of this process. */
 export interface SystemMemory {
   /** The smallest limit that applies. It may change while the member runs. */
@@ -8,8 +14,8 @@ export interface SystemMemory {
   usedBytes(safeBytes: number): number
   /** Buffers of all sockets in the kernel, if they count towards the limit. */
   socketBytes(): number
-  /** The same for each `address:port` of a peer. This takes milliseconds. */
-  socketBytesByPeer(): ReadonlyMap<string, number>
+  /** The buffers for each `address:port` of a peer, even if they do not count. This takes milliseconds. */
+  socketBytesByPeer(): ReadonlyMap<string, SocketQueues>
 }
 
 /** For a member that has no process of its own. */

@@ -8,15 +8,11 @@ import { STAT_BYTES } from '../../../lib/wire/records/data.ts'
 import type { Writer } from '../../../lib/wire/writer.ts'
 import { Field } from '../../tree/columns.ts'
 import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
-import {
-  childNamesBytes,
-  writeChildNames,
-  writeNodeData,
-  writeNodeStat,
-} from '../../tree/replies.ts'
+import { childNamesBytes, writeChildNames, writeNodeStat } from '../../tree/replies.ts'
 import type { Connection } from '../connection.ts'
 import { writeErrorResult, writeMultiEnd, writeMultiHeader } from './multi.ts'
 import type { Read } from './operation.ts'
+import { listMaxBytes, writeValue } from './reads.ts'
 
 /** Longest reply: the frame of a request can name the same large value many times. */
 const REPLY_MAX_BYTES: number = 64 << 20
@@ -31,20 +27,37 @@ interface Part {
 /** Measures the reply first, so that one which is too long takes no memory. */
 export const multiRead: Read = ({ tree }, connection, reader, out) => {
   const maxBytes = Math.min(REPLY_MAX_BYTES, connection.replyMaxBytes)
-  const start = reader.position
-  let bytes = MULTI_HEADER_BYTES
-  for (const part of readParts(tree, connection, reader)) {
-    bytes += MULTI_HEADER_BYTES + resultBytes(tree, part, maxBytes - bytes)
-    if (bytes > maxBytes) throw new JuteError(`a multiRead of more than ${maxBytes} bytes`)
-  }
-  out.reserve(bytes)
-  reader.position = start
-  for (const part of readParts(tree, connection, reader)) writeResult(tree, out, part)
+  const bytes = multiReadBytes(tree, connection, reader, maxBytes)
+  if (bytes > maxBytes) throw new JuteError(`a multiRead of more than ${maxBytes} bytes`)
+  out.reserve(Math.min(bytes, connection.output.roomBytes))
+  for (const part of readParts(tree, connection, reader)) writeResult(tree, connection, out, part)
   writeMultiEnd(out)
   return ErrorCode.ok
 }
 
-function* readParts(tree: DataTree, connection: Connection, reader: Reader): Generator<Part> {
+type Rights = Pick<Connection, 'mayRead'>
+
+/** The size of the reply. The count stops above `mostBytes`. The reader stays where it is. */
+export function multiReadBytes(
+  tree: DataTree,
+  rights: Rights,
+  reader: Reader,
+  mostBytes: number,
+): number {
+  const start = reader.position
+  let bytes = MULTI_HEADER_BYTES
+  try {
+    for (const part of readParts(tree, rights, reader)) {
+      bytes += MULTI_HEADER_BYTES + resultBytes(tree, part, mostBytes - bytes)
+      if (bytes > mostBytes) break
+    }
+    return bytes
+  } finally {
+    reader.position = start
+  }
+}
+
+function* readParts(tree: DataTree, rights: Rights, reader: Reader): Generator<Part> {
   for (;;) {
     const type = reader.int()
     const done = reader.boolean()
@@ -64,7 +77,7 @@ function* readParts(tree: DataTree, connection: Connection, reader: Reader): Gen
       yield {
         type,
         node,
-        err: connection.mayRead(tree.acl(node)) ? ErrorCode.ok : ErrorCode.noAuth,
+        err: rights.mayRead(tree.acl(node)) ? ErrorCode.ok : ErrorCode.noAuth,
       }
   }
 }
@@ -75,16 +88,21 @@ function resultBytes(tree: DataTree, { type, node, err }: Part, mostBytes: numbe
   return 4 + Math.max(0, tree.columns.get(node, Field.dataLength)) + STAT_BYTES
 }
 
-function writeResult(tree: DataTree, out: Writer, { type, node, err }: Part): void {
+function writeResult(
+  tree: DataTree,
+  connection: Connection,
+  out: Writer,
+  { type, node, err }: Part,
+): void {
   if (err !== ErrorCode.ok) {
     writeErrorResult(out, err)
     return
   }
   writeMultiHeader(out, type, false, ErrorCode.ok)
   if (type === OpCode.getChildren) {
-    writeChildNames(tree, out, node)
+    connection.output.insert(writeChildNames(tree, out, node, listMaxBytes(tree, connection)))
     return
   }
-  writeNodeData(tree, out, node)
+  writeValue(tree, connection, out, node)
   writeNodeStat(tree, out, node)
 }

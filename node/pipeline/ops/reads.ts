@@ -8,8 +8,10 @@ import { Perms } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import { writeAcl } from '../../../lib/wire/records/data.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
+import type { Writer } from '../../../lib/wire/writer.ts'
 import { maskDigests, mayAccess } from '../../auth/acl.ts'
-import { NOT_FOUND } from '../../tree/data-tree.ts'
+import { Field } from '../../tree/columns.ts'
+import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
 import type { Database } from '../../tree/database.ts'
 import {
   countDescendants,
@@ -18,12 +20,30 @@ import {
   writeNodeData,
   writeNodeStat,
 } from '../../tree/replies.ts'
+import { ValueStream } from '../../tree/value-stream.ts'
 import { WatchMode } from '../../tree/watch-table.ts'
 import type { Connection } from '../connection.ts'
+import { STREAM_BYTES } from '../output.ts'
 import type { Read } from './operation.ts'
 
 /** The rest of a longer list of names is written when the client is ready for it. */
 const LIST_MAX_BYTES = 500_000
+
+/** How much of a list is copied at once. A `Listing` for the rest needs a bit for each znode. */
+export function listMaxBytes({ columns }: DataTree, { output }: Connection): number {
+  return Math.min(LIST_MAX_BYTES, Math.max(output.roomBytes, STREAM_BYTES + columns.idLimit / 8))
+}
+
+/** Copies the value into the reply if the connection has room for it, and streams it otherwise. */
+export function writeValue(tree: DataTree, { output }: Connection, out: Writer, id: number): void {
+  const length = tree.columns.get(id, Field.dataLength)
+  if (length <= STREAM_BYTES || length <= output.roomBytes) {
+    writeNodeData(tree, out, id)
+    return
+  }
+  out.int(length)
+  output.insert(new ValueStream(tree, id))
+}
 
 /** Sets a one-shot watch, or returns the error that refuses the whole read. */
 function watch(
@@ -86,7 +106,7 @@ function askedFor(
 export const getData: Read = (database, connection, reader, out) => {
   const node = askedFor(database, connection, reader, 'data')
   if (node < 0) return node as ErrorCode
-  writeNodeData(database.tree, out, node)
+  writeValue(database.tree, connection, out, node)
   writeNodeStat(database.tree, out, node)
   return ErrorCode.ok
 }
@@ -94,14 +114,18 @@ export const getData: Read = (database, connection, reader, out) => {
 export const getChildren: Read = (database, connection, reader, out) => {
   const node = askedFor(database, connection, reader, 'child')
   if (node < 0) return node as ErrorCode
-  connection.insert(writeChildNames(database.tree, out, node, LIST_MAX_BYTES))
+  connection.output.insert(
+    writeChildNames(database.tree, out, node, listMaxBytes(database.tree, connection)),
+  )
   return ErrorCode.ok
 }
 
 export const getChildren2: Read = (database, connection, reader, out) => {
   const node = askedFor(database, connection, reader, 'child')
   if (node < 0) return node as ErrorCode
-  connection.insert(writeChildNames(database.tree, out, node, LIST_MAX_BYTES))
+  connection.output.insert(
+    writeChildNames(database.tree, out, node, listMaxBytes(database.tree, connection)),
+  )
   writeNodeStat(database.tree, out, node)
   return ErrorCode.ok
 }
@@ -136,7 +160,15 @@ export const getEphemerals: Read = (database, connection, reader, out) => {
   const asked = reader.string() ?? ''
   const prefix = ['', '/'].includes(asked.trim()) ? '' : asked
   const { sessionId } = connection
-  connection.insert(writeEphemeralPaths(database.tree, out, sessionId, prefix, LIST_MAX_BYTES))
+  connection.output.insert(
+    writeEphemeralPaths(
+      database.tree,
+      out,
+      sessionId,
+      prefix,
+      listMaxBytes(database.tree, connection),
+    ),
+  )
   return ErrorCode.ok
 }
 

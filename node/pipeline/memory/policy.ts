@@ -1,0 +1,300 @@
+/**
+ * The memory policy for clients: one pure function from measurements to a decision.
+ *
+ * Replies can wait, so they are slowed down long before memory runs out. Clients are disconnected
+ * only for what cannot wait: watches, connections, notifications and requests that have arrived.
+ */
+import type { MemoryShares } from '../../config/memory.ts'
+
+/** A connection may always have this much unsent output, so locks and pings never wait for room. */
+export const SMALL_OUTPUT_BYTES: number = 16 << 10
+/** A client that has taken none of its output for this long has stopped reading. */
+export const STALLED_MS = 5000
+
+/** Parts of the room for replies. From here on, large replies are streamed from the tree. */
+const STREAMED_PART: number = 1 / 4
+/** From here on, large reads are delayed for a limited time. */
+const DELAYED_PART: number = 1 / 2
+/** From here on, they wait until there is room. */
+const STOPPED_PART: number = 3 / 4
+/**
+ * Parts of the clients' memory. When connections and watches reach the first, the largest holders
+ * get no more. Above the second they are disconnected, so that requests and replies keep the rest.
+ */
+const REFUSED_PART: number = 5 / 8
+const RETAINED_PART: number = 3 / 4
+/** A client, an address or all stalled clients count as the cause of a shortage above this part. */
+const CAUSE_PART: number = 1 / 4
+/** A size is small beside another one if it is less than this part of it. */
+const MINOR_PART: number = 1 / 8
+/** The watches of a small session need at most this part of `clientBytes`. */
+const SMALL_PART: number = 1 / 128
+/** No client is disconnected for buffers of this size. */
+const TRIVIAL_BYTES: number = 4 << 10
+/** Buffers weigh once more for each such time without progress, up to `STALLED_MS`. */
+const AGE_STEP_MS = 250
+
+/** What one client makes the member hold. */
+export interface Usage {
+  readonly address: string
+  readonly hasSession: boolean
+  readonly baseBytes: number
+  readonly watchBytes: number
+  readonly requestBytes: number
+  /** Replies and notifications in the process. */
+  readonly replyBytes: number
+  /** The same in the kernel, if they count towards the limit. */
+  readonly kernelBytes: number
+  /** For how long it has had buffers without taking any output. */
+  readonly stillMs: number
+  /** `unknown`: no output has had to wait for it, or only very recently. */
+  readonly reader: 'reading' | 'stalled' | 'unknown'
+}
+
+export interface Measurements<Client extends Usage> {
+  readonly shares: MemoryShares
+  readonly unreadMaxBytes: number
+  /** The tree and the sessions. */
+  readonly dataBytes: number
+  /** By how much the process and its sockets are larger than `safeBytes`. Usually negative. */
+  readonly excessBytes: number
+  /** Output of disconnected clients. Sockets release it when the round of the event loop ends. */
+  readonly pinnedBytes: number
+  /** In the order of arrival. */
+  readonly clients: readonly Client[]
+}
+
+export interface Drop<Client> {
+  readonly client: Client
+  /** The sum that was too large, and its limit. */
+  readonly allBytes: number
+  readonly maxBytes: number
+}
+
+/** Who gets further watches, sessions and connections. */
+export interface Admission {
+  /** When all watches need this much, a client may only hold `clientWatchesMaxBytes`. */
+  readonly watchesMaxBytes: number
+  readonly clientWatchesMaxBytes: number
+  /** A session from these may be the largest one, but many smaller ones elsewhere are the cause. */
+  readonly exemptFromWatchLimit: ReadonlySet<string>
+  readonly refusedSessions: ReadonlySet<string>
+  readonly refusedConnections: ReadonlySet<string>
+  /** The clients' memory with which no small session would be refused. */
+  readonly wantedBytes: number
+}
+
+export interface Decision<Client> {
+  readonly drops: readonly Drop<Client>[]
+  /** What the remaining clients hold, and what they may hold. */
+  readonly usedBytes: number
+  readonly maxBytes: number
+  /** The unsent output that one connection may have. */
+  readonly allowanceBytes: number
+  readonly largeReads: 'served' | 'delayed' | 'stopped'
+  /** The longest reply that may be put together in memory. */
+  readonly replyMaxBytes: number
+  /** Above this, disconnecting further clients would free their output too late. */
+  readonly pinnedMaxBytes: number
+  readonly admission: Admission
+  /** The process has used up half of the margin between `safeBytes` and its limit. */
+  readonly isCritical: boolean
+  /** The decision holds until clients have added this much. */
+  readonly creditBytes: number
+}
+
+export function decide<Client extends Usage>(measured: Measurements<Client>): Decision<Client> {
+  const { excessBytes, pinnedBytes, shares, unreadMaxBytes } = measured
+  const clients = new Clients(measured.clients)
+  const smallBytes = shares.clientBytes * SMALL_PART
+  const isCritical = excessBytes > (shares.limitBytes - shares.safeBytes) / 2
+  const availableBytes = Math.min(
+    shares.dataBytes + shares.clientBytes - measured.dataBytes,
+    // The sums know nothing of garbage, free blocks and the links between members.
+    clients.sums.all + pinnedBytes - excessBytes,
+  )
+  const maxBytes = Math.floor(Math.max(shares.clientBytes / 2, availableBytes))
+  const buffersLeastBytes = maxBytes * (1 - RETAINED_PART)
+
+  clients.limit('retained', maxBytes * RETAINED_PART, all => byRetained(all, smallBytes))
+  const allMaxBytes = isCritical ? clients.sums.retained + buffersLeastBytes : maxBytes
+  const roomBytes = (): number =>
+    Math.max(buffersLeastBytes, allMaxBytes - clients.sums.all + clients.sums.output)
+  const filledPart = (pinned: number): number =>
+    Math.max((clients.sums.output + pinned) / roomBytes(), clients.sums.unread / unreadMaxBytes)
+  // A client in a long pause keeps its connection unless others need what it holds.
+  const isInTheWay = filledPart(0) > DELAYED_PART
+  const contestedBytes = isInTheWay ? Math.min(roomBytes(), unreadMaxBytes) : maxBytes
+  clients.limit('stalled', contestedBytes * CAUSE_PART, all => byBuffers(all, 'stalled'))
+  // A single client has a limit of its own (`unread-replies.ts`).
+  clients.limit('unread', unreadMaxBytes, all => byBuffers(all, 'unread').slice(0, -1))
+  clients.limit('all', allMaxBytes, all => byBuffers(all, 'buffers', maxBytes * CAUSE_PART))
+
+  const { all, output, retained, unread } = clients.sums
+  const pinned = clients.drops.reduce((sum, { client }) => sum + client.replyBytes, pinnedBytes)
+  const filled = filledPart(pinned)
+  const repliesMaxBytes = Math.min(roomBytes(), unreadMaxBytes)
+  const freeBytes = Math.floor(repliesMaxBytes * STREAMED_PART - output - pinned)
+  const nextLimitBytes = Math.min(maxBytes * REFUSED_PART - retained, maxBytes - all)
+  return {
+    drops: clients.drops,
+    usedBytes: all,
+    maxBytes,
+    allowanceBytes: Math.max(SMALL_OUTPUT_BYTES, freeBytes),
+    largeReads: filled > STOPPED_PART ? 'stopped' : filled > DELAYED_PART ? 'delayed' : 'served',
+    replyMaxBytes: roomBytes() * (1 - STOPPED_PART),
+    pinnedMaxBytes: Math.max(shares.clientBytes * CAUSE_PART, -excessBytes),
+    admission: admit(clients, maxBytes, smallBytes),
+    isCritical,
+    creditBytes: Math.min(
+      Math.min(shares.clientBytes, repliesMaxBytes) * MINOR_PART,
+      Math.max(nextLimitBytes, buffersLeastBytes * MINOR_PART),
+      Math.max(unreadMaxBytes - unread, unreadMaxBytes * SMALL_PART),
+    ),
+  }
+}
+
+export function hasBuffers(client: Usage): boolean {
+  return BYTES.buffers(client) > TRIVIAL_BYTES
+}
+
+type Kind = 'retained' | 'output' | 'buffers' | 'unread' | 'stalled' | 'all'
+
+const BYTES: Readonly<Record<Kind, (client: Usage) => number>> = {
+  /** What stays until the connection ends. */
+  retained: client => client.baseBytes + client.watchBytes,
+  output: client => client.replyBytes + client.kernelBytes,
+  /** What a client frees by reading its replies and completing its requests. */
+  buffers: client => client.requestBytes + BYTES.output(client),
+  unread: client => (client.reader === 'reading' ? 0 : client.replyBytes),
+  stalled: client => (client.reader === 'stalled' ? BYTES.buffers(client) : 0),
+  all: client => BYTES.retained(client) + BYTES.buffers(client),
+}
+
+/** The clients that stay connected, and what they hold together. */
+class Clients<Client extends Usage> {
+  readonly drops: Drop<Client>[] = []
+  readonly sums = { retained: 0, output: 0, unread: 0, stalled: 0, all: 0 }
+  left: readonly Client[]
+
+  constructor(all: readonly Client[]) {
+    this.left = all
+    for (const client of all) this.#count(client, 1)
+  }
+
+  /** If the sum is above the limit, drops clients in this order until it is somewhat below. */
+  limit(
+    kind: Exclude<Kind, 'buffers'>,
+    maxBytes: number,
+    order: (all: readonly Client[]) => readonly Client[],
+  ): void {
+    const allBytes = this.sums[kind]
+    if (allBytes <= maxBytes) return
+    const left = new Set(this.left)
+    for (const client of order(this.left)) {
+      this.drops.push({ client, allBytes, maxBytes })
+      this.#count(client, -1)
+      left.delete(client)
+      if (this.sums[kind] <= maxBytes * (1 - MINOR_PART)) break
+    }
+    this.left = [...left]
+  }
+
+  #count(client: Client, sign: 1 | -1): void {
+    const { sums } = this
+    sums.retained += sign * BYTES.retained(client)
+    sums.output += sign * BYTES.output(client)
+    sums.unread += sign * BYTES.unread(client)
+    sums.stalled += sign * BYTES.stalled(client)
+    sums.all += sign * BYTES.all(client)
+  }
+}
+
+/**
+ * Those that have held most for longest come first, so that a client in the middle of one large
+ * request does not outrank stalled ones. Watches above `giantBytes` count as stalled buffers.
+ */
+function byBuffers<Client extends Usage>(
+  all: readonly Client[],
+  kind: Kind,
+  giantBytes: number = Number.POSITIVE_INFINITY,
+): Client[] {
+  const aged = (bytes: number, leastBytes: number, ms: number): number =>
+    bytes > leastBytes ? bytes * (1 + Math.min(ms, STALLED_MS) / AGE_STEP_MS) : 0
+  return descending(
+    all,
+    client =>
+      aged(BYTES[kind](client), TRIVIAL_BYTES, client.stillMs) +
+      aged(BYTES.retained(client), giantBytes, STALLED_MS),
+  )
+}
+
+/**
+ * The small sessions of an address count together, and come first only if a large session is minor
+ * beside them. Among small sessions of about the same size, the newest comes first.
+ */
+function byRetained<Client extends Usage>(all: readonly Client[], smallBytes: number): Client[] {
+  const small = all.filter(client => client.watchBytes <= smallBytes)
+  const sizeClass = (client: Client): number =>
+    Math.floor(client.watchBytes / (smallBytes * MINOR_PART))
+  const ofAddress = new Map<string, number>()
+  const rank = new Map<Client, number>()
+  for (const client of small.sort((a, b) => sizeClass(a) - sizeClass(b))) {
+    const bytes = (ofAddress.get(client.address) ?? 0) + BYTES.retained(client)
+    ofAddress.set(client.address, bytes)
+    rank.set(client, bytes * MINOR_PART)
+  }
+  return descending(all, client => rank.get(client) ?? BYTES.retained(client))
+}
+
+/** Without those of rank 0. */
+function descending<T>(all: readonly T[], rankOf: (each: T) => number): T[] {
+  return all.filter(each => rankOf(each) > 0).sort((a, b) => rankOf(b) - rankOf(a))
+}
+
+function admit({ left, sums }: Clients<Usage>, maxBytes: number, smallBytes: number): Admission {
+  let watchesBytes = 0
+  let largestBytes = 0
+  let ofSmallBytes = 0
+  for (const client of left) {
+    watchesBytes += client.watchBytes
+    largestBytes = Math.max(largestBytes, client.watchBytes)
+    if (client.watchBytes <= smallBytes) ofSmallBytes += BYTES.retained(client)
+  }
+  const freeBytes = maxBytes * REFUSED_PART - sums.retained
+  const watchesMaxBytes = Math.floor(Math.max(maxBytes * MINOR_PART, watchesBytes + freeBytes))
+  // Far from the limits nothing is refused, so most reviews need no sums by address.
+  const addresses = freeBytes <= 0 || watchesBytes >= watchesMaxBytes / 2 ? byAddress(left) : []
+  const where = (applies: (sums: AddressSums) => boolean): ReadonlySet<string> =>
+    new Set(addresses.filter(applies).map(({ address }) => address))
+  const mostBytes = addresses.reduce((most, { watchBytes }) => Math.max(most, watchBytes), 0)
+  const causeBytes = freeBytes <= 0 ? maxBytes * CAUSE_PART : Number.POSITIVE_INFINITY
+  return {
+    watchesMaxBytes,
+    clientWatchesMaxBytes: Math.max(smallBytes, largestBytes * (1 - MINOR_PART)),
+    exemptFromWatchLimit: where(({ watchBytes }) => watchBytes < mostBytes * MINOR_PART),
+    refusedSessions: where(({ baseBytes }) => baseBytes > Math.max(largestBytes, causeBytes)),
+    refusedConnections: where(({ sessionlessBytes }) => sessionlessBytes > causeBytes * CAUSE_PART),
+    wantedBytes: ofSmallBytes / REFUSED_PART,
+  }
+}
+
+interface AddressSums {
+  readonly address: string
+  watchBytes: number
+  baseBytes: number
+  /** The part of `baseBytes` for connections without a session. */
+  sessionlessBytes: number
+}
+
+function byAddress(clients: readonly Usage[]): AddressSums[] {
+  const all = new Map<string, AddressSums>()
+  for (const { address, baseBytes, hasSession, watchBytes } of clients) {
+    const sums = all.get(address) ?? { address, watchBytes: 0, baseBytes: 0, sessionlessBytes: 0 }
+    sums.watchBytes += watchBytes
+    sums.baseBytes += baseBytes
+    if (!hasSession) sums.sessionlessBytes += baseBytes
+    all.set(address, sums)
+  }
+  return [...all.values()]
+}

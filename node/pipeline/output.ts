@@ -1,0 +1,268 @@
+/**
+ * All that a connection has to send, in order. Usually that is one buffer, which goes to the socket
+ * at the end of the turn. Output that cannot leave yet waits in a queue:
+ *
+ *   buffer of this turn -> withheld by the gate -> waiting for room in the socket -> socket
+ */
+import { invariant } from '../../lib/base/invariant.ts'
+import { Ring } from '../../lib/base/ring.ts'
+import { Writer } from '../../lib/wire/writer.ts'
+import { giveBack } from '../tree/give-back.ts'
+import { ByteStream, type Stream } from '../tree/streams.ts'
+import type { MemoryBudget } from './memory/budget.ts'
+import type { Holder } from './memory/holdings.ts'
+import { SMALL_OUTPUT_BYTES } from './memory/policy.ts'
+import { type Outputs, takenBytes } from './turn.ts'
+
+/** The queue goes to the socket in pieces of at most this size. */
+const PIECE_BYTES: number = 128 << 10
+/** The memory of the objects that a stream needs in the queue. Shorter values are just copied. */
+export const STREAM_BYTES = 1024
+
+interface Sink {
+  send(bytes: Uint8Array, length: number): boolean
+}
+
+export interface OutputOwner<Client> {
+  readonly outputs: Outputs<Client>
+  readonly memory: MemoryBudget
+  /** See `SendGate`. */
+  readonly gate: {
+    isOpen(client: Client): boolean
+    tryOpen(client: Client, hasReply: boolean): boolean
+  }
+}
+
+interface Insert {
+  /** An offset in the buffer. */
+  readonly at: number
+  readonly stream: Stream
+}
+
+export class Output<Client extends Holder> {
+  readonly #owner: OutputOwner<Client>
+  readonly #client: Client
+  readonly #sink: Sink
+  #buffer: Writer | undefined = undefined
+  /** The part of the buffer that is notifications. */
+  #eventBytes = 0
+  #inserts: Insert[] | undefined = undefined
+  #queue: Ring<Stream> | undefined = undefined
+  /** The queue begins with bytes that have passed the gate, and ends with those that have not. */
+  #passedBytes = 0
+  #withheldBytes = 0
+  #withholdsReply = false
+  /** The part of the queue that was copied from buffers. */
+  #copiedBytes = 0
+  #sentBytes = 0
+  #longestBytes = 0
+  #isClosed = false
+
+  constructor(owner: OutputOwner<Client>, client: Client, sink: Sink) {
+    this.#owner = owner
+    this.#client = client
+    this.#sink = sink
+  }
+
+  /** The size of this turn's output. */
+  get length(): number {
+    return this.#buffer?.length ?? 0
+  }
+
+  /** All that was ever handed to the socket. */
+  get sentBytes(): number {
+    return this.#sentBytes
+  }
+
+  /** The longest output that was flushed at once. */
+  get longestBytes(): number {
+    return this.#longestBytes
+  }
+
+  get withheldBytes(): number {
+    return this.#withheldBytes
+  }
+
+  get withholdsReply(): boolean {
+    return this.#withholdsReply
+  }
+
+  /** Some output is written only as fast as the client reads it. */
+  get isStreaming(): boolean {
+    if (this.#inserts !== undefined || this.#passedBytes > 0) return true
+    return this.#withheldBytes > this.#copiedBytes
+  }
+
+  /** Output that is in memory, including the socket's. Streams from the tree do not count. */
+  get unsentBytes(): number {
+    return this.length + this.#copiedBytes + this.#owner.memory.socketBytesOf(this.#client)
+  }
+
+  /** How much of the next reply may be copied into memory. The rest has to be streamed. */
+  get roomBytes(): number {
+    return this.#owner.memory.allowanceBytes - this.unsentBytes
+  }
+
+  /** The memory of the queue. */
+  get heldBytes(): number {
+    let bytes = 0
+    for (let i = 0; i < (this.#queue?.length ?? 0); i++) {
+      const stream = this.#queue!.at(i)!
+      bytes += stream.heldBytes + (stream instanceof ByteStream ? 0 : STREAM_BYTES)
+    }
+    return bytes
+  }
+
+  /** The buffer for the next reply. */
+  writer(): Writer {
+    return (this.#buffer ??= this.#owner.outputs.borrow(this.#client))
+  }
+
+  addEvent(frame: Uint8Array, length: number): void {
+    this.writer().raw(frame, 0, length)
+    this.#eventBytes += length
+  }
+
+  /** The bytes of the stream follow what the buffer has now. */
+  insert(stream: Stream | undefined): void {
+    if (stream !== undefined) (this.#inserts ??= []).push({ at: this.writer().length, stream })
+  }
+
+  /** The size of the streams that were inserted since the last flush. */
+  get insertedBytes(): number {
+    return this.#inserts?.reduce((sum, { stream }) => sum + stream.leftBytes, 0) ?? 0
+  }
+
+  /** One turn may make output for thousands of connections. */
+  flushIfLarge(): void {
+    if (this.#buffer !== undefined && this.#owner.outputs.isLarge(this.#buffer)) this.flush()
+  }
+
+  /** Sends the buffer, or queues it. */
+  flush(): void {
+    const buffer = this.#buffer
+    if (buffer === undefined) return
+    const { gate, memory, outputs } = this.#owner
+    const hasReply = buffer.length > this.#eventBytes
+    const chargedBytes = takenBytes(buffer)
+    outputs.flushed()
+    this.#buffer = undefined
+    this.#eventBytes = 0
+    if (buffer.length > this.#longestBytes) this.#longestBytes = buffer.length
+    if (buffer.length > SMALL_OUTPUT_BYTES) memory.beforeLargeOutput(this.#client, buffer.length)
+    const isDirect = this.#queue === undefined && this.#inserts === undefined
+    if (this.#isClosed) {
+      this.close()
+      outputs.giveBack(buffer)
+    } else if (!isDirect || !gate.isOpen(this.#client)) this.#enqueue(buffer, hasReply)
+    else if (buffer.length === 0 || this.#send(buffer)) outputs.giveBack(buffer)
+    memory.charge(chargedBytes)
+  }
+
+  /** Sends as much of the queue as the socket has room for. */
+  sendQueued(): void {
+    const { memory } = this.#owner
+    let spare: Writer | undefined
+    while (this.#passedBytes > 0) {
+      const maxBytes = Math.min(PIECE_BYTES, memory.allowanceBytes)
+      if (memory.socketBytesOf(this.#client) >= maxBytes) break
+      spare = this.#sendPiece(maxBytes, spare)
+    }
+    if (spare !== undefined) giveBack(spare.bytes)
+  }
+
+  /**
+   * Hands the queue to the socket, with about `streamedMaxBytes` from the tree at most. The gate does
+   * not matter: the end of the connection follows at once, so the client cannot rely on these bytes.
+   */
+  end(streamedMaxBytes: number): void {
+    this.flush()
+    this.#passGate()
+    const lastByte = this.#sentBytes + this.#copiedBytes + streamedMaxBytes
+    while (this.#passedBytes > 0 && this.#sentBytes < lastByte) this.#sendPiece(PIECE_BYTES)
+    this.close()
+  }
+
+  /** Discards what has not been sent, and all later output. */
+  close(): void {
+    this.#isClosed = true
+    for (const { stream } of this.#inserts ?? []) stream.close()
+    while (this.#queue !== undefined && this.#queue.length > 0) this.#queue.shift()!.close()
+    this.#inserts = undefined
+    this.#queue = undefined
+    this.#passGate()
+    this.#passedBytes = 0
+    this.#copiedBytes = 0
+  }
+
+  #enqueue(buffer: Writer, hasReply: boolean): void {
+    const { gate, memory, outputs } = this.#owner
+    let from = 0
+    let streamsBytes = 0
+    for (const { at, stream } of this.#inserts ?? []) {
+      this.#copy(buffer, from, at)
+      this.#push(stream)
+      streamsBytes += STREAM_BYTES + stream.heldBytes
+      from = at
+    }
+    this.#inserts = undefined
+    this.#copy(buffer, from, buffer.length)
+    outputs.giveBack(buffer)
+    this.#withholdsReply ||= hasReply
+    if (gate.tryOpen(this.#client, this.#withholdsReply)) this.#passGate()
+    memory.charge(streamsBytes)
+    this.sendQueued()
+  }
+
+  /** A borrowed buffer may be far larger than its content, so the queue does not keep it. */
+  #copy({ bytes }: Writer, from: number, to: number): void {
+    if (from === to) return
+    const last = this.#queue?.at(this.#queue.length - 1)
+    const copy = last instanceof ByteStream ? last : new ByteStream()
+    if (copy !== last) this.#push(copy)
+    copy.append(bytes, from, to - from)
+    this.#copiedBytes += to - from
+    this.#withheldBytes += to - from
+  }
+
+  #push(stream: Stream): void {
+    this.#queue ??= new Ring()
+    this.#queue.push(stream)
+    this.#withheldBytes += stream.leftBytes
+  }
+
+  #passGate(): void {
+    this.#passedBytes += this.#withheldBytes
+    this.#withheldBytes = 0
+    this.#withholdsReply = false
+  }
+
+  /** Returns the buffer of the piece, unless the socket still needs it. */
+  #sendPiece(maxBytes: number, spare?: Writer): Writer | undefined {
+    const queue = this.#queue!
+    const length = Math.min(maxBytes, this.#passedBytes)
+    const piece = spare?.bytes.length === length ? spare : new Writer(length)
+    piece.clear()
+    while (piece.length < length) {
+      const stream = queue.peek()!
+      const count = Math.min(length - piece.length, stream.leftBytes)
+      stream.writeTo(piece, count)
+      if (stream instanceof ByteStream) this.#copiedBytes -= count
+      if (stream.leftBytes === 0) queue.shift()!.close()
+    }
+    this.#passedBytes -= length
+    if (queue.length === 0) {
+      const leftBytes = this.#passedBytes + this.#withheldBytes + this.#copiedBytes
+      invariant(leftBytes === 0, 'an empty queue has nothing left to send')
+      this.#queue = undefined
+    }
+    const isFree = this.#send(piece)
+    this.#owner.memory.charge(length)
+    return isFree ? piece : undefined
+  }
+
+  #send({ bytes, length }: Writer): boolean {
+    this.#sentBytes += length
+    return this.#sink.send(bytes, length)
+  }
+}

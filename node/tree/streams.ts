@@ -1,0 +1,101 @@
+/**
+ * Parts of replies that stay in the tree until their client is ready for them. A stream still shows
+ * the moment of its request, because the tree tells it to copy what is about to change.
+ */
+import { Ring } from '../../lib/base/ring.ts'
+import { Writer } from '../../lib/wire/writer.ts'
+import { giveBack } from './give-back.ts'
+
+export interface Stream {
+  /** What it has yet to write. */
+  readonly leftBytes: number
+  /** The memory that it needs beside the tree. */
+  readonly heldBytes: number
+  /** Appends its next bytes, which must be no more than `leftBytes`. */
+  writeTo(out: Writer, count: number): void
+  /** Call this exactly once. */
+  close(): void
+}
+
+/** `keep` copies what it needs of this znode, and returns the size of the copy. */
+interface Keeper {
+  keep(id: number): number
+}
+
+/** The open streams of one tree. */
+export class Streams {
+  readonly listings: Set<Keeper> = new Set()
+  /** By the id of the znode. */
+  readonly values: Map<number, Keeper> = new Map()
+  /** One transaction can cause many copies, so each is reported at once. This may close streams. */
+  onCopied: (bytes: number) => void = () => {}
+
+  get size(): number {
+    return this.listings.size + this.values.size
+  }
+
+  beforeValueChanges(id: number): void {
+    const value = this.values.size > 0 ? this.values.get(id) : undefined
+    if (value !== undefined) this.onCopied(value.keep(id))
+  }
+
+  /** The znode is about to be deleted, or to get another id. */
+  beforeIdEnds(id: number): void {
+    this.beforeValueChanges(id)
+    if (this.listings.size === 0) return
+    for (const listing of this.listings) {
+      const bytes = listing.keep(id)
+      if (bytes > 0) this.onCopied(bytes)
+    }
+  }
+}
+
+const CHUNK_BYTES: number = 64 << 10
+
+/** Copied bytes. They are kept in chunks, because one buffer needs its memory twice to grow. */
+export class ByteStream implements Stream {
+  readonly #chunks = new Ring<Writer>()
+  /** The position in the first chunk. */
+  #at = 0
+  #leftBytes = 0
+
+  get leftBytes(): number {
+    return this.#leftBytes
+  }
+
+  get heldBytes(): number {
+    return this.#at + this.#leftBytes
+  }
+
+  append(bytes: Uint8Array, start: number, count: number): void {
+    for (let at = 0; at < count; at += CHUNK_BYTES) {
+      const length = Math.min(CHUNK_BYTES, count - at)
+      let chunk = this.#chunks.at(this.#chunks.length - 1)
+      if (chunk === undefined || chunk.length + length > CHUNK_BYTES) {
+        this.#chunks.push((chunk = new Writer(length)))
+      }
+      chunk.raw(bytes, start + at, length)
+    }
+    this.#leftBytes += count
+  }
+
+  writeTo(out: Writer, count: number): void {
+    this.#leftBytes -= count
+    for (const end = out.length + count; out.length < end; ) {
+      const { bytes, length } = this.#chunks.peek()!
+      const taken = Math.min(end - out.length, length - this.#at)
+      out.raw(bytes, this.#at, taken)
+      this.#at += taken
+      if (this.#at === length) this.#freeFirst()
+    }
+  }
+
+  close(): void {
+    while (this.#chunks.length > 0) this.#freeFirst()
+  }
+
+  #freeFirst(): void {
+    giveBack(this.#chunks.shift()!.bytes)
+    this.#at = 0
+  }
+}

@@ -1,0 +1,65 @@
+import type { Writer } from '../../lib/wire/writer.ts'
+import { Field } from './columns.ts'
+import { giveBack } from './give-back.ts'
+import type { Stream } from './streams.ts'
+import type { Znodes } from './znodes.ts'
+
+/** One version of a value. All of its readers share one copy when the znode changes. */
+class SharedValue {
+  readers = 0
+  copy: Uint8Array | null = null
+  readonly tree: Znodes
+
+  constructor(tree: Znodes) {
+    this.tree = tree
+  }
+
+  keep(id: number): number {
+    this.copy = this.tree.data(id)
+    this.tree.streams.values.delete(id)
+    return this.copy?.length ?? 0
+  }
+}
+
+/** The value that a znode has now. It must not be empty. */
+export class ValueStream implements Stream {
+  readonly #id: number
+  readonly #value: SharedValue
+  readonly #sizeBytes: number
+  #at = 0
+
+  constructor(tree: Znodes, id: number) {
+    const shared = tree.streams.values.get(id)
+    this.#id = id
+    this.#value = shared instanceof SharedValue ? shared : new SharedValue(tree)
+    this.#value.readers++
+    this.#sizeBytes = tree.columns.get(id, Field.dataLength)
+    tree.streams.values.set(id, this.#value)
+  }
+
+  get leftBytes(): number {
+    return this.#sizeBytes - this.#at
+  }
+
+  get heldBytes(): number {
+    const { copy, readers } = this.#value
+    return copy === null ? 0 : Math.ceil(copy.length / readers)
+  }
+
+  writeTo(out: Writer, count: number): void {
+    const { copy, tree } = this.#value
+    if (copy === null) {
+      // Compaction may have moved the value since the last call.
+      const ref = tree.columns.get(this.#id, Field.dataRef)
+      out.raw(tree.slabs.bytes(ref), tree.slabs.offset(ref) + this.#at, count)
+    } else out.raw(copy, this.#at, count)
+    this.#at += count
+  }
+
+  close(): void {
+    if (--this.#value.readers > 0) return
+    const { copy, tree } = this.#value
+    if (copy === null) tree.streams.values.delete(this.#id)
+    else giveBack(copy)
+  }
+}
