@@ -21,6 +21,7 @@ test("every fault and procedure occurs in some seed, and so do Apache's rules an
   const plans = Array.from({ length: SEEDS }, (_, i) => planOf(i + 1, false))
   assert.ok(plans.some(({ hasApache }) => hasApache === true))
   assert.ok(plans.some(({ isCalmAtEnd }) => isCalmAtEnd))
+  assert.ok(plans.some(({ hasCrowd }) => hasCrowd))
   const done = plans.flatMap(({ faults, procedure }) => [...faults, procedure])
   const names = new Set(done.map(each => each?.name))
   assert.deepEqual(

@@ -2,6 +2,7 @@
 import { administer } from './administrator/administer.ts'
 import { PROCEDURES, type Procedure } from './administrator/procedures.ts'
 import { TIMEOUT_MS } from './clients/client.ts'
+import { Crowd, SMALL_MEMORY } from './clients/crowd.ts'
 import { Ensemble, type EnsembleOptions, type Soon } from './ensemble.ts'
 import type { Fault } from './faults/fault.ts'
 import { FAULTS } from './faults/table.ts'
@@ -18,6 +19,8 @@ export interface Plan extends EnsembleOptions {
   readonly askEveryMs: number
   /** Whether the run ends with a time in which nothing may break. */
   readonly isCalmAtEnd: boolean
+  /** Members have little memory, and a crowd comes to one of them for the first round. */
+  readonly hasCrowd: boolean
 }
 
 const ROUNDS = 2
@@ -55,6 +58,7 @@ export function planOf(seed: number, isTracing: boolean): Plan {
       })),
     procedure: mayHarm && random.chance(25) ? random.pick(PROCEDURES) : undefined,
     timeoutsMs: [TIMEOUT_MS, ...[0, 1, 2].map(() => random.pick([400, 600, 1000, TIMEOUT_MS]))],
+    hasCrowd: random.chance(10),
   }
 }
 
@@ -87,11 +91,13 @@ export async function runSeed(
     ensemble.foreign = await foreignDisk(soon)
   }
   const { struck, workload, world } = ensemble
+  if (plan.hasCrowd) for (const machine of ensemble.machines) machine.memory = SMALL_MEMORY
   workload.everyMs = plan.askEveryMs
   world.trace(`faults: ${plan.faults.map(({ name }) => name).join(', ')}`)
   ensemble.start()
   await ensemble.until('the ensemble begins', () => workload.isReady)
   if (plan.procedure !== undefined) await administer(ensemble, plan, plan.procedure)
+  const crowd = plan.hasCrowd ? await gatherCrowd(ensemble) : undefined
   for (let round = 0; round < ROUNDS; round++) {
     let isFaulty = true
     for (const fault of plan.faults) {
@@ -109,10 +115,20 @@ export async function runSeed(
     workload.isOn = true
     await ensemble.run(ROUND_MS)
     isFaulty = false
+    crowd?.leave()
     await ensemble.rest()
   }
   if (plan.isCalmAtEnd) await ensemble.stayCalm()
   return ensemble
+}
+
+async function gatherCrowd(ensemble: Ensemble): Promise<Crowd> {
+  const { machines, world } = ensemble
+  await ensemble.rest()
+  ensemble.workload.isOn = true
+  const crowd = new Crowd(world, world.random.pick(machines))
+  await ensemble.until('slow readers get their replies', () => crowd.isServed)
+  return crowd
 }
 
 /** Plays a named scene. Rejects with Violation or InvariantError. */

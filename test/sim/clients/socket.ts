@@ -6,6 +6,7 @@ import type { Connection, Transport } from '../../../node/pipeline/connection.ts
 import type { Server } from '../../../node/server.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { Process } from '../machine/process.ts'
+import { Violation } from '../violation.ts'
 import type { World } from '../world.ts'
 
 export interface ClientEnd {
@@ -18,6 +19,12 @@ const DELAY_MS_BELOW = 3
 const CUT_PERCENT = 5
 
 export class Socket implements Transport {
+  /** How fast the client reads. 0: not at all. */
+  bytesPerMs: number = Number.POSITIVE_INFINITY
+  /** The member may disconnect this client to free memory. */
+  isGreedy = false
+  /** Output that the client is too slow for. The buffers still belong to the member. */
+  readonly #queued: Uint8Array[] = []
   readonly #world: World
   readonly #client: ClientEnd
   readonly #toServer: Uint8Array[] = []
@@ -83,16 +90,16 @@ export class Socket implements Transport {
   // --------------------------------------------------------------------------------- Transport
 
   send(bytes: Uint8Array, length: number): boolean {
-    this.#toClient.push(bytes.slice(0, length))
-    this.#after('client', () => {
-      const next = this.#toClient.shift()
-      if (next !== undefined && !this.#isClosed) this.#client.onBytes(next)
-    })
-    return true
+    if (this.bytesPerMs === Number.POSITIVE_INFINITY) {
+      this.#deliver(bytes.slice(0, length))
+      return true
+    }
+    if (this.#queued.push(bytes.subarray(0, length)) === 1) this.#sendQueued()
+    return false
   }
 
   queuedBytes(): number {
-    return 0
+    return this.#queued.reduce((sum, { length }) => sum + length, 0)
   }
 
   pause(): void {
@@ -101,14 +108,23 @@ export class Socket implements Transport {
 
   resume(): void {
     this.#isPaused = false
-    for (const bytes of this.#refused.splice(0)) this.#give(bytes)
+    if (this.#refused.length === 0) return
+    // As in Node.js, the bytes come in a turn of their own.
+    this.#process?.after(0, () => {
+      for (const bytes of this.#refused.splice(0)) this.#give(bytes)
+    })
   }
 
   end(): void {
+    this.#queued.length = 0
     if (!this.#isCloseLost) this.#after('client', () => this.#closed())
   }
 
   destroy(): void {
+    if (this.#connection?.isDropped === true && !this.isGreedy) {
+      const reason = this.#server?.pipeline.memory.offenders.latest ?? ''
+      throw new Violation('a client that reads is not dropped', reason)
+    }
     this.end()
   }
 
@@ -133,6 +149,25 @@ export class Socket implements Transport {
     })
   }
 
+  #sendQueued(): void {
+    const [first] = this.#queued
+    if (first === undefined || this.bytesPerMs === 0) return
+    this.#process?.after(first.length / this.bytesPerMs, () => {
+      if (this.#queued.shift() === undefined) return
+      this.#deliver(first.slice())
+      this.#sendQueued()
+      this.#server?.pipeline.drained(this.#connection!)
+    })
+  }
+
+  #deliver(bytes: Uint8Array): void {
+    this.#toClient.push(bytes)
+    this.#after('client', () => {
+      const next = this.#toClient.shift()
+      if (next !== undefined && !this.#isClosed) this.#client.onBytes(next)
+    })
+  }
+
   #carry(bytes: Uint8Array): void {
     this.#toServer.push(bytes)
     this.#after('server', () => {
@@ -143,7 +178,7 @@ export class Socket implements Transport {
 
   #give(bytes: Uint8Array): void {
     this.#process?.enter(() => {
-      if (this.#isPaused) this.#refused.push(bytes)
+      if (this.#isPaused || this.#refused.length > 0) this.#refused.push(bytes)
       else if (this.#connection?.isOpen) this.#server?.pipeline.receive(this.#connection, bytes)
     })
   }

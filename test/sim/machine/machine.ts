@@ -45,6 +45,8 @@ export class Machine {
   readonly volume: Volume = new Volume()
   readonly device: Device = new Device()
   readonly config: SimulatedConfig
+  /** The limit of its process, and the size that the process reports. */
+  memory: { limitBytes: number; usedBytes: number } = { limitBytes: 1 << 30, usedBytes: 0 }
   /** How far the wall clock is off. */
   wallOffMs = 0
   /** Whether its disk is wrong or damaged, and no leader has replaced the data yet. */
@@ -238,7 +240,7 @@ export class Machine {
         version: '',
         environment: () => [],
         fileDescriptors: () => ({ open: 0, max: 0 }),
-        memory: fixedMemory(1 << 30),
+        memory: { ...fixedMemory(this.memory.limitBytes), usedBytes: () => this.memory.usedBytes },
         directoryBytes: () => 0,
         readFile: async function* () {},
         setLogLevel: () => undefined,

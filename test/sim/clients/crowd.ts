@@ -1,0 +1,133 @@
+/**
+ * Puts a member under memory pressure. Many clients read a large, changing znode over slow links.
+ * One stops reading, one leaks watches, and one never completes its large request.
+ */
+import { isSameBytes } from '../../../lib/base/bytes.ts'
+import { AnswerFrames, RequestFrames, type Write } from '../../../lib/wire/client-frames.ts'
+import { ErrorCode } from '../../../lib/wire/errors.ts'
+import { OpCode } from '../../../lib/wire/opcodes.ts'
+import type { Reader } from '../../../lib/wire/reader.ts'
+import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
+import { createRequest } from '../../../lib/wire/records/proto.ts'
+import type { Machine } from '../machine/machine.ts'
+import { Violation } from '../violation.ts'
+import type { World } from '../world.ts'
+import { TIMEOUT_MS } from './client.ts'
+import { type ClientEnd, Socket } from './socket.ts'
+
+/** With such a process, clients have 4 MiB, and their replies 1 MiB. */
+export const SMALL_MEMORY: Machine['memory'] = { limitBytes: 64 << 20, usedBytes: 60 << 20 }
+
+const PATH = '/large'
+const READERS = 24
+const VALUE_BYTES = 60_000
+const PERIOD = 251
+const PATTERN = Uint8Array.from({ length: VALUE_BYTES + PERIOD }, (_, i) => i % PERIOD)
+const READ_XID = 1
+const OTHER_XID = 2
+
+/** The first byte determines all others, so a reply that mixes two versions shows. */
+const valueFrom = (first: number): Uint8Array => PATTERN.subarray(first, first + VALUE_BYTES)
+
+type Manner = 'reads' | 'writes' | 'stalls' | 'leaks' | 'hangs'
+
+export class Crowd {
+  readonly #visitors: readonly Visitor[]
+
+  constructor(world: World, machine: Machine) {
+    const readers = Array.from({ length: READERS }, (): Manner => 'reads')
+    const manners: Manner[] = ['writes', 'stalls', 'leaks', 'hangs', ...readers]
+    this.#visitors = manners.map(manner => new Visitor(world, machine, manner))
+  }
+
+  /** Every reader has got the value twice, or a fault has ended its connection. */
+  get isServed(): boolean {
+    return this.#visitors.every(each => each.manner !== 'reads' || each.values >= 2 || each.isGone)
+  }
+
+  leave(): void {
+    for (const visitor of this.#visitors) visitor.leave()
+  }
+}
+
+/** It has one connection, and sends its next request when the last one is answered. */
+class Visitor implements ClientEnd {
+  readonly manner: Manner
+  values = 0
+  isGone = false
+  readonly #world: World
+  readonly #socket: Socket
+  readonly #requests = new RequestFrames()
+  readonly #answers = new AnswerFrames({
+    greeted: () => this.#begin(),
+    answered: (xid, _zxid, err, reader) => this.#answered(xid, err, reader),
+  })
+
+  constructor(world: World, machine: Machine, manner: Manner) {
+    this.manner = manner
+    this.#world = world
+    this.#socket = new Socket(world, machine, this)
+    this.#socket.write(this.#requests.connect({ timeOut: 2 * TIMEOUT_MS }).take())
+  }
+
+  leave(): void {
+    this.isGone = true
+    this.#socket.close()
+  }
+
+  onBytes(bytes: Uint8Array): void {
+    this.#answers.received(bytes)
+  }
+
+  onClosed(): void {
+    this.isGone = true
+  }
+
+  #begin(): void {
+    const socket = this.#socket
+    socket.isGreedy = this.manner !== 'reads' && this.manner !== 'writes'
+    if (this.manner === 'reads') socket.bytesPerMs = this.#world.random.pick([30, 60, 200])
+    if (this.manner === 'writes') {
+      const acl = OPEN_ACL.map(({ perms, id }) => ({ perms, ...id }))
+      const request = { path: PATH, data: valueFrom(0), acl, flags: 0 }
+      this.#send(OTHER_XID, OpCode.create, out => createRequest.write(out, request))
+    } else if (this.manner === 'hangs') {
+      const request = new Uint8Array(900_000)
+      new DataView(request.buffer).setInt32(0, request.length)
+      socket.write(request)
+    } else this.#ask()
+  }
+
+  #ask(): void {
+    const { nowMs, random } = this.#world
+    if (this.manner === 'writes') {
+      const value = valueFrom(random.int(PERIOD))
+      this.#send(OTHER_XID, OpCode.setData, out => out.string(PATH).buffer(value).int(-1))
+    } else if (this.manner === 'leaks') {
+      const path = `/${nowMs}`.padEnd(200_000, 'w')
+      this.#send(OTHER_XID, OpCode.exists, out => out.string(path).boolean(true))
+    } else {
+      if (random.chance(20)) this.#send(0, OpCode.sync, out => out.string(PATH))
+      this.#send(READ_XID, OpCode.getData, out => out.string(PATH).boolean(true))
+    }
+  }
+
+  #answered(xid: number, err: number, reader: Reader): void {
+    if (xid !== READ_XID && xid !== OTHER_XID) return
+    if (xid === READ_XID && err === ErrorCode.ok) {
+      const value = reader.buffer() ?? new Uint8Array(1)
+      if (!isSameBytes(value, valueFrom(value[0]!))) {
+        throw new Violation('a reply shows one moment', `${PATH} has parts of two values`)
+      }
+      this.values++
+      if (this.manner === 'stalls') this.#socket.bytesPerMs = 0
+    }
+    if (err === ErrorCode.quotaExceeded) return
+    const pauseMs = this.#world.random.int(this.manner === 'writes' ? 2000 : 200)
+    this.#world.after(pauseMs, () => this.#ask())
+  }
+
+  #send(xid: number, type: number, write: Write): void {
+    if (!this.isGone) this.#socket.write(this.#requests.request(xid, type, write).take())
+  }
+}
