@@ -1,4 +1,4 @@
-/** How a member divides the memory that it may use (docs/troubleshooting/memory.md). */
+/** How a member divides the memory that it may use (docs/reference/limits.md). */
 import type { Config } from './config.ts'
 
 const MIB: number = 1 << 20

@@ -2,8 +2,8 @@
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Transport } from '../../pipeline/connection.ts'
-import type { SocketInput } from './socket-input.ts'
 import { SMALL_OUTPUT_BYTES } from '../../pipeline/memory/policy.ts'
+import type { SocketInput } from './socket-input.ts'
 
 /** How long a client may take to read its last replies after the end of its session. */
 const LAST_WORDS_MS = 10_000

@@ -1,5 +1,5 @@
 /**
- * One budget for all that clients can make a member hold (docs/troubleshooting/memory.md). The tree has
+ * One budget for all that clients can make a member hold (docs/reference/limits.md). The tree has
  * a fixed part of it. Clients have the rest, and what the tree leaves free.
  *
  * Exact sums would slow every request down. So requests and replies only use up a credit, which is

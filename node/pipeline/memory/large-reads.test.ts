@@ -44,7 +44,11 @@ function crowded(count: number, system: Partial<SystemMemory> = {}, config: Keys
       pass(400)
       for (const client of clients) client.drain(25_000)
     }
-    assert.equal(clients.filter(({ isOpen }) => !isOpen).length, 0, memory.offenders.latest ?? 'expired')
+    assert.equal(
+      clients.filter(({ isOpen }) => !isOpen).length,
+      0,
+      memory.offenders.latest ?? 'expired',
+    )
     assert.equal(member.database.tree.streams.size, 0)
     member.checkQuiet()
   }
@@ -149,7 +153,10 @@ test('clients that stop reading are disconnected only if they are in the way', (
 
 test("a paused client keeps its session only while the kernel's queue moves, or while it pings", () => {
   const byPeer = new Map<string, { sendBytes: number; receiveBytes: number }>()
-  const { member, clients, pass } = crowded(3, { socketBytesByPeer: () => byPeer, usedBytes: () => 0 })
+  const { member, clients, pass } = crowded(3, {
+    socketBytesByPeer: () => byPeer,
+    usedBytes: () => 0,
+  })
   for (const client of clients) for (let i = 0; i < 9; i++) client.read(OpCode.getData, '/big')
   for (let i = 0; i < 10; i++) {
     byPeer.set(clients[0]!.connection.client, { sendBytes: MIB - i, receiveBytes: 0 })

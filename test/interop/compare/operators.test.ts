@@ -39,7 +39,7 @@ const SAME_VALUE = new RegExp(
     'approximate_data_size)$',
 )
 
-/** Keys that only zkcluster has in `monitor` and `mntr` (docs/troubleshooting/memory.md). */
+/** Keys that only zkcluster has in `monitor` and `mntr` (docs/reference/limits.md). */
 const OWN = /^memory_\w+_bytes$/
 const OWN_LINES = /^zk_memory_\w+_bytes\t.*\n/gm
 
