@@ -21,6 +21,7 @@ import {
   serviceMs,
   wholeMs,
 } from '../sessions/lease-times.ts'
+import { LongLeases } from '../sessions/long-leases.ts'
 import { ObserverLeases } from '../sessions/observer-leases.ts'
 import type { Session } from '../sessions/tracker.ts'
 import { packet } from '../zab/core.ts'
@@ -67,6 +68,7 @@ export class Leases {
   #leading: LeaderLeases | undefined = undefined
   #grantor: Grantor | undefined = undefined
   #observers = new ObserverLeases()
+  #long = new LongLeases()
 
   constructor(options: LeasesOptions) {
     this.#options = options
@@ -120,6 +122,7 @@ export class Leases {
     if (role === 'looking') return
     this.#grantor = undefined
     this.#observers = new ObserverLeases()
+    this.#long = new LongLeases()
     this.#leaseMs = this.#ownLeaseMs
     this.#setEnd(NEVER)
   }
@@ -175,7 +178,8 @@ export class Leases {
     if (sent.type === PacketType.newLeader) {
       learner.newLeaderSent(nowMs)
       if (!this.#exchangesNotices(learner)) return sent
-      return withNotes(sent, { 'lease-length': wholeMs(this.#leaseMs) })
+      const longestMs = this.#announceLongest(undefined, nowMs)
+      return withNotes(sent, { 'lease-length': wholeMs(this.#leaseMs), 'longest-lease': longestMs })
     }
     if (sent.type === PacketType.upToDate) this.#admit(link, learner, nowMs)
     else learner.pingSent(nowMs)
@@ -194,7 +198,7 @@ export class Leases {
     if (this.#role === 'looking') return
     if (link === this.#grantor?.link) this.#onGrant(this.#grantor, received, notes, nowMs)
     else if (isIntroduction(received) && !this.#learners.has(link)) {
-      const lengthMs = notes.clock === undefined ? this.#serviceMs : this.#leaseMs
+      const lengthMs = notes.notices === undefined ? this.#serviceMs : this.#leaseMs
       this.#learners.set(link, new LearnerLease(lengthMs, notes, nowMs))
     } else if (received.type === PacketType.ping) this.#onReport(link, notes, nowMs)
   }
@@ -266,15 +270,16 @@ export class Leases {
   #onGrant(grantor: Grantor, { type, zxid }: QuorumPacket, notes: PingNotes, nowMs: number): void {
     invariant(!grantor.isLeaseReturned, 'a lease that was handed back is not renewed')
     const { 'lease-end': endMs, 'lease-length': lengthMs, 'other-leases': othersMs } = notes
+    const longestMs = notes['longest-lease']
     grantor.pingedAtMs = nowMs
     grantor.hasReconfigured = false
     if (type === PacketType.newLeader) {
       grantor.epoch = epochOf(zxid)
       grantor.readsNotices = lengthMs !== undefined
       this.#leaseMs = lengthMs ?? this.#serviceMs
-      this.#memory.follow(lengthMs)
-    } else if (othersMs !== undefined && grantor.readsNotices) {
-      this.#memory.inform(grantor.epoch, this.#leaseMs, nowMs + othersMs)
+      this.#memory.follow(longestMs)
+    } else if (othersMs !== undefined && longestMs !== undefined) {
+      this.#memory.inform(grantor.epoch, longestMs, nowMs + othersMs)
     } else if (endMs !== undefined && !grantor.readsNotices && this.#leaseMs > this.#ownLeaseMs) {
       // A leader of version 0.2 may come back upgraded, unaware that its leases were longer.
       this.#memory.unlistedUntil(nowMs + this.#leaseMs)
@@ -306,11 +311,12 @@ export class Leases {
 
   #stopLeading({ earlier, epoch, lost }: LeaderLeases): void {
     for (const link of this.#learners.keys()) this.#forget(link, true)
-    const granted = lost.lasting(this.#options.nowMs())
+    const nowMs = this.#options.nowMs()
+    const granted = lost.lasting(nowMs)
     this.#leading = undefined
     // The role has ended in the step that established it.
     if (epoch < 0) return
-    this.#memory.inform(epoch, wholeMs(this.#leaseMs), earlier.endMs)
+    this.#memory.inform(epoch, this.#announceLongest(undefined, nowMs), earlier.endMs)
     this.#memory.led({ epoch, granted, earlierEndMs: earlier.endMs })
   }
 
@@ -339,21 +345,31 @@ export class Leases {
   }
 
   #withGrant(sent: QuorumPacket, learner: LearnerLease, nowMs: number): QuorumPacket {
-    const endMs = learner.grant(this.#endMs)
+    const wantsLong = this.#leading !== undefined && learner.takesLease && !learner.sendsNotices
+    if (wantsLong) this.#long.neededUntil(learner.endMs)
+    const isLong = wantsLong && this.#long.mayGrant(this.#endMs - this.#leaseMs)
+    const endMs = learner.grant(isLong ? this.serviceEndMs : this.#endMs)
     if (endMs === undefined || (this.#role !== 'leading' && !this.isGranted)) return sent
     const { member } = learner
     if (member === undefined) return withNotes(sent, { 'lease-end': endMs })
     const holders = this.#leading === undefined ? [member] : this.#leading.holders(learner)
     if (holders?.every(id => this.#listed.has(id)) !== true)
       this.#memory.unlistedUntil(learner.endMs)
-    if (!this.#exchangesNotices(learner)) return withNotes(sent, { 'lease-end': endMs })
-    const earlierMs = (this.#leading?.earlier.endMs ?? this.#memory.othersEndMs) - nowMs
+    if (this.#leading === undefined || !learner.sendsNotices) {
+      return withNotes(sent, { 'lease-end': endMs })
+    }
+    const longestMs = this.#announceLongest(member, nowMs)
     // The answer to this ping may renew the lease of an unlisted member in full.
-    const unlistedMs = this.#memory.unlistedEndMs > nowMs ? this.#leaseMs : 0
+    const unlistedMs = this.#memory.unlistedEndMs > nowMs ? longestMs : 0
     return withNotes(sent, {
       'lease-end': endMs,
-      'other-leases': wholeMs(Math.max(earlierMs, unlistedMs)),
+      'longest-lease': longestMs,
+      'other-leases': wholeMs(Math.max(this.#leading.earlier.endMs - nowMs, unlistedMs)),
     })
+  }
+
+  #announceLongest(to: PeerId | undefined, nowMs: number): number {
+    return wholeMs(this.#long.announce(to, nowMs) ? this.#serviceMs : this.#leaseMs)
   }
 
   #onReport(link: LinkId, notes: PingNotes, nowMs: number): void {
@@ -363,6 +379,7 @@ export class Leases {
     if (notes.notice === Notice.leaseReturned) this.#forget(link, false)
     if (notes.notice !== undefined) return
     learner.pingAnswered(notes.clock, notes['observer-lag'] ?? 0, nowMs)
+    this.#long.answered(learner.member, learner.followedAtMs)
     this.#leading?.onPresent(learner, notes.observer ?? [], nowMs)
     // Each sync causes pings, and most of those would add next to nothing.
     const gainMs = learner.followedAtMs + this.#leaseMs - this.#endMs

@@ -30,10 +30,6 @@ export class LeaseMemory {
     return this.#unlistedEndMs
   }
 
-  get othersEndMs(): number {
-    return this.#othersEndMs
-  }
-
   /** A member without a server line may hold a lease until this time. */
   unlistedUntil(endMs: number): void {
     this.#unlistedEndMs = Math.max(this.#unlistedEndMs, endMs)
@@ -45,7 +41,7 @@ export class LeaseMemory {
     this.#othersEndMs = othersEndMs
   }
 
-  /** This member joins a leader. `leaseMs` is undefined if that leader doesn't state it. */
+  /** This member joins a leader. `leaseMs`: its longest lease, if it states that. */
   follow(leaseMs: number | undefined): void {
     if (leaseMs !== this.#informed?.leaseMs) this.#informed = undefined
   }

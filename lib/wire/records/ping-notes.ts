@@ -40,6 +40,8 @@ export interface PingNotes {
   readonly observer?: readonly number[]
   /** Leader: the length of its leases. A leader that states it also reads notices. */
   readonly 'lease-length'?: number
+  /** Leader: the length of its longest lease, which a learner of version 0.2 may hold. */
+  readonly 'longest-lease'?: number
   /** Leader: how long the leases of earlier leaders and of unlisted members may last. */
   readonly 'other-leases'?: number
   /** Learner: 1 if it sends notices. */
@@ -75,6 +77,7 @@ const KINDS: Readonly<Record<string, 'number' | 'list'>> = {
   'observer-lag': 'number',
   'lost-lease': 'number',
   'lease-length': 'number',
+  'longest-lease': 'number',
   'other-leases': 'number',
   notices: 'number',
   notice: 'number',

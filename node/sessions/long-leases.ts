@@ -1,0 +1,36 @@
+import type { PeerId } from '../../lib/wire/ids.ts'
+import { NEVER } from './lease-times.ts'
+
+/**
+ * A learner of version 0.2 expects a lease for the whole of syncLimit. With a shorter one it takes
+ * its leader for outdated, and never tells a client that its session has expired. So a leader
+ * grants it a long lease, but only once no member can tell the next leader that all were short.
+ */
+export class LongLeases {
+  /** The members that may still believe that all leases are short. */
+  readonly #unaware = new Set<PeerId>()
+  #shortAtMs = NEVER
+  #endMs = NEVER
+
+  /** A learner may hold a long lease until this time. */
+  neededUntil(endMs: number): void {
+    this.#endMs = Math.max(this.#endMs, endMs)
+  }
+
+  /** Whether a packet that leaves now has to announce long leases. */
+  announce(to: PeerId | undefined, nowMs: number): boolean {
+    if (nowMs < this.#endMs) return true
+    this.#shortAtMs = nowMs
+    if (to !== undefined) this.#unaware.add(to)
+    return false
+  }
+
+  answered(member: PeerId, sentAtMs: number): void {
+    if (sentAtMs > this.#shortAtMs) this.#unaware.delete(member)
+  }
+
+  /** `confirmedAtMs`: when the last packet left that a quorum has answered. */
+  mayGrant(confirmedAtMs: number): boolean {
+    return this.#unaware.size === 0 && confirmedAtMs > this.#shortAtMs
+  }
+}
