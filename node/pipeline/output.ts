@@ -172,8 +172,8 @@ export class Output<Client extends Holder> {
   }
 
   /**
-   * Hands the queue to the socket, with about `streamedMaxBytes` from the tree at most. The gate does
-   * not matter: the end of the connection follows at once, so the client cannot rely on these bytes.
+   * Hands the queue to the socket, with about `streamedMaxBytes` from the tree at most. The gate
+   * does not matter: the connection ends at once, so the client cannot rely on these bytes.
    */
   end(streamedMaxBytes: number): void {
     this.flush()

@@ -134,7 +134,7 @@ export function frameNeedsNextRound(pipeline: Pipeline, bytes: Uint8Array): bool
   return operation !== undefined && needsNextRound(pipeline, operation, type)
 }
 
-/** A read that is repeated for a new role cannot wait, because a write may be repeated behind it. */
+/** A read that is repeated for a new role cannot wait, because a write may follow it. */
 function needsRoom({ database, reader }: Pipeline, connection: Connection, type: number): boolean {
   return !connection.isPausedFor(Pause.noRole) && isLargeRead(database.tree, type, reader)
 }
