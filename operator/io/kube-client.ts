@@ -217,6 +217,8 @@ export class KubeClient implements KubeApi {
    * Calls back for every existing object and for every change. Resolves when the stream ends, and
    * rejects with KubeError if the API server gives a reason. An empty `namespace` means all. It
    * lists first, because a watch that includes existing objects needs etcd 3.5.
+   *
+   * Returns the last resource version. Passed as `since`, it continues the stream without a list.
    */
   async watch(
     kind: Kind,
@@ -224,11 +226,15 @@ export class KubeClient implements KubeApi {
     selector: string,
     onEvent: (type: string, object: LiveObject) => void,
     signal: AbortSignal,
-  ): Promise<void> {
-    const { items, version } = await this.#list(kind, namespace, selector)
-    for (const item of items) onEvent('ADDED', item)
+    since?: string,
+  ): Promise<string> {
+    const start = since
+      ? { items: [], version: since }
+      : await this.#list(kind, namespace, selector)
+    for (const item of start.items) onEvent('ADDED', item)
+    let { version } = start
     const from = `resourceVersion=${version}&labelSelector=${encodeURIComponent(selector)}`
-    // Bookmarks only show that the connection is alive.
+    // Bookmarks keep the version of a quiet stream recent enough to continue from.
     const query = `?watch=true&allowWatchBookmarks=true&timeoutSeconds=${this.#watchSeconds}&${from}`
     const path = collectionOf({ ...kind, namespace }) + query
     const timeoutMs = (this.#watchSeconds + WATCH_GRACE_SECONDS) * 1000
@@ -242,10 +248,12 @@ export class KubeClient implements KubeApi {
         if (line === '') continue
         const { type, object } = JSON.parse(line) as { type: string; object: LiveObject }
         if (type === 'ERROR') throw errorOf({ status: 410, body: JSON.stringify(object) })
+        version = object.metadata.resourceVersion
         if (type === 'BOOKMARK') continue
         onEvent(type, { ...object, apiVersion: kind.apiVersion, kind: kind.kind })
       }
     }
+    return version
   }
 
   #call(method: string, path: string, body?: unknown, type?: string): Promise<Answer> {

@@ -2,6 +2,8 @@
  * Watches turn changes in Kubernetes into names in the queue. The reconciliation then reads
  * the live state.
  */
+import { setTimeout as pause } from 'node:timers/promises'
+import { Backoff } from '../../lib/base/backoff.ts'
 import type { Log } from '../../lib/base/ports.ts'
 import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
@@ -46,7 +48,9 @@ const SOURCES: readonly Source[] = [
   ).map(name => ({ ...KINDS[name], selector: Label.cluster, clusterOf: byLabel })),
 ]
 
-const PAUSE_MS = 1000
+const PAUSE_MS = { first: 500, max: 15_000 } as const
+/** A stream that lasted this long was healthy, even if a proxy has cut it off. */
+const HEALTHY_MS = 30_000
 
 interface WatchOptions {
   readonly client: KubeClient
@@ -58,7 +62,8 @@ interface WatchOptions {
 }
 
 /**
- * Watches until `signal` is aborted. A stream that ends starts again, with all existing objects.
+ * Watches until `signal` is aborted. A stream that ends continues where it was. After a failure
+ * it starts again with all existing objects, because its version may have expired.
  */
 export async function watchAll(options: WatchOptions): Promise<void> {
   await Promise.all(
@@ -72,9 +77,13 @@ async function watchOne(options: WatchOptions, namespace: string, source: Source
   const { client, log, signal, onCluster } = options
   const { selector, kind } = source
   const edits = source.apiVersion === API_VERSION ? new UserEdits() : undefined
+  const backoff = new Backoff(PAUSE_MS.first, PAUSE_MS.max)
+  let version: string | undefined
   while (!signal.aborted) {
+    const beganMs = performance.now()
+    let retryMs: number = PAUSE_MS.first
     try {
-      await client.watch(
+      version = await client.watch(
         source,
         namespace,
         selector,
@@ -87,10 +96,16 @@ async function watchOne(options: WatchOptions, namespace: string, source: Source
           if (cluster !== undefined) onCluster(object.metadata.namespace, cluster)
         },
         signal,
+        version,
       )
+      backoff.reset()
     } catch (error) {
-      if (!signal.aborted) log.warn('watch', { kind, namespace, error: String(error) })
+      version = undefined
+      if (performance.now() - beganMs > HEALTHY_MS) backoff.reset()
+      // The jitter keeps all watches from listing at once when the API server returns.
+      retryMs = Math.round(backoff.nextMs() * (1 + Math.random()))
+      if (!signal.aborted) log.warn('watch', { kind, namespace, error: String(error), retryMs })
     }
-    await new Promise(resolve => setTimeout(resolve, PAUSE_MS))
+    await pause(retryMs, undefined, { signal }).catch(() => undefined)
   }
 }

@@ -1,0 +1,61 @@
+/** Watches over real sockets, against a minimal API server. */
+import { deepEqual, ok } from 'node:assert/strict'
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { test } from 'node:test'
+import { http } from '../../lib/base/io/builtin-http.ts'
+import { KubeClient } from './kube-client.ts'
+import { watchAll } from './watches.ts'
+
+test('a watch resumes from its last version, and backs off and lists after failures', async t => {
+  const event = (type: string, resourceVersion: string) => ({
+    type,
+    object: { metadata: { name: 'zk', namespace: 'apps', resourceVersion } },
+  })
+  const list = (resourceVersion: string) => ({ items: [], metadata: { resourceVersion } })
+  const gone = { type: 'ERROR', object: { code: 410, message: 'too old resource version' } }
+  const answers = [
+    list('1'),
+    event('ADDED', '2'),
+    event('BOOKMARK', '5'),
+    gone,
+    list('8'),
+    gone,
+    list('9'),
+  ]
+  const ending = new AbortController()
+  const asked: string[] = []
+  const server = http.createServer((request, response) => {
+    const { pathname, searchParams } = new URL(request.url ?? '', 'http://localhost')
+    if (pathname.endsWith('/zkclusters')) {
+      asked.push(searchParams.has('watch') ? `from ${searchParams.get('resourceVersion')}` : 'list')
+      if (answers.length === 0) ending.abort()
+      else response.end(`${JSON.stringify(answers.shift())}\n`)
+    } else if (searchParams.has('watch')) response.flushHeaders()
+    else response.end(JSON.stringify(list('1')))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => server.close().closeAllConnections())
+  const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+  const pausesMs: number[] = []
+  const heard: string[] = []
+  const ignore = () => {}
+  await watchAll({
+    client: new KubeClient({ server: url, credentials: async () => ({}) }),
+    log: {
+      trace: ignore,
+      debug: ignore,
+      info: ignore,
+      error: ignore,
+      warn: (_, facts) => pausesMs.push(Number(facts?.['retryMs'])),
+    },
+    namespaces: ['apps'],
+    onCluster: (_, name) => heard.push(name),
+    onApplications: ignore,
+    signal: ending.signal,
+  })
+  deepEqual(asked, ['list', 'from 1', 'from 2', 'from 5', 'list', 'from 8', 'list', 'from 9'])
+  deepEqual(heard, ['zk'])
+  const [first = 0, second = 0] = pausesMs
+  ok(500 <= first && first <= 1000 && 1000 <= second && second <= 2000, pausesMs.join())
+})
