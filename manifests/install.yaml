@@ -2609,7 +2609,7 @@ spec:
                       description: Whether it serves clients in the quorum.
                       type: boolean
                     version:
-                      description: Version of the member.
+                      description: Version and build of the member, as `3.9.6-zkcluster-VERSION-BUILD`.
                       maxLength: 128
                       type: string
                     voter:
@@ -3063,12 +3063,39 @@ spec:
                 description: Label selector for the voters' pods.
                 maxLength: 1024
                 type: string
+              setAside:
+                description: Members that keep data which the ensemble does not serve.
+                items:
+                  description: The set-aside data of one member.
+                  properties:
+                    folders:
+                      description: The folders that hold the data.
+                      items:
+                        description: A path in the pod.
+                        maxLength: 4096
+                        type: string
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    pod:
+                      description: Name of the pod.
+                      maxLength: 253
+                      type: string
+                  required:
+                  - pod
+                  - folders
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - pod
+                x-kubernetes-list-type: map
               summary:
                 description: The current state in one sentence.
                 maxLength: 4096
                 type: string
               version:
-                description: Version that all members run.
+                description: Version and build, if all members run the same one.
                 maxLength: 128
                 type: string
               voters:

@@ -9,10 +9,12 @@ import { fileURLToPath } from 'node:url'
 import { type BuildOptions, build } from 'esbuild'
 import { copyDeclarations } from './declarations.ts'
 import { noticesOf } from './notices.ts'
+import { buildId } from './source-digest.ts'
 import { withConstants } from './with-constants.ts'
 
 const ROOT: string = resolve(dirname(fileURLToPath(import.meta.url)), '..')
 const OUT: string = join(ROOT, 'dist')
+const BUILD: string = JSON.stringify(buildId())
 
 /** Before 24.9 the HTTP server cannot decline the upgrade that Java's client offers. */
 const IS_OLD: string = String.raw`/^(1?\d|2[0-3]|24\.[0-8])\./.test(process.versions.node)`
@@ -111,6 +113,7 @@ async function bundle({ entries, folder, ...options }: Bundle): Promise<void> {
     target: 'es2024',
     logLevel: 'warning',
     ...options,
+    define: { ...options.define, ZKCLUSTER_BUILD: BUILD },
     write: false,
     metafile: true,
   })

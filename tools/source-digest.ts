@@ -21,3 +21,8 @@ export function sourceDigest(): string {
   for (const file of files.sort()) hash.update(`${file}\0`).update(readFileSync(join(ROOT, file)))
   return hash.digest('hex')
 }
+
+/** Members report this after their version, so that builds of one version can be told apart. */
+export function buildId(): string {
+  return sourceDigest().slice(0, 12)
+}

@@ -2186,7 +2186,7 @@ spec:
                 version:
                   type: string
                   maxLength: 128
-                  description: Version that all members run.
+                  description: Version and build, if all members run the same one.
                 configVersion:
                   type: string
                   maxLength: 18
@@ -2278,7 +2278,7 @@ spec:
                       version:
                         type: string
                         maxLength: 128
-                        description: Version of the member.
+                        description: Version and build of the member, as `3.9.6-zkcluster-VERSION-BUILD`.
                       externalAddress:
                         type: string
                         maxLength: 512
@@ -2371,6 +2371,33 @@ spec:
                         description: The rounds so far, while clients move.
                     description: A rebalancing of the members behind one Service.
                   description: The last rebalancing of the cluster and of each dedicated pool.
+                setAside:
+                  type: array
+                  maxItems: 256
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - pod
+                  items:
+                    type: object
+                    required:
+                      - pod
+                      - folders
+                    properties:
+                      pod:
+                        type: string
+                        maxLength: 253
+                        description: Name of the pod.
+                      folders:
+                        type: array
+                        maxItems: 32
+                        x-kubernetes-list-type: atomic
+                        items:
+                          type: string
+                          maxLength: 4096
+                          description: A path in the pod.
+                        description: The folders that hold the data.
+                    description: The set-aside data of one member.
+                  description: Members that keep data which the ensemble does not serve.
                 recovery:
                   type: object
                   required:

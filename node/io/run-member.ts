@@ -312,12 +312,17 @@ function oracleOf({ quorum, tickTimeMs }: Config): () => Promise<boolean> {
   return fileOracle(quorum.oraclePath, systemTimers, tickTimeMs / 2)
 }
 
+/** A digest of the sources. tools/bundle.ts defines it, so it is missing when they run directly. */
+declare const ZKCLUSTER_BUILD: string | undefined
+
 /**
- * `3.9.6-zkcluster-0.1.0, built on yyyy-MM-dd HH:mm UTC`: the format that monitoring tools parse.
+ * `3.9.6-zkcluster-0.3.0-<build>, built on yyyy-MM-dd HH:mm UTC`. Monitoring tools parse this
+ * format, and some allow only letters, digits, dots and hyphens before the comma.
  */
 function versionText(version: string): string {
   const built = statSync(fileURLToPath(import.meta.url)).mtime.toISOString()
-  return `${PROTOCOL_VERSION}-zkcluster-${version}, built on ${built.slice(0, 16).replace('T', ' ')} UTC`
+  const build = typeof ZKCLUSTER_BUILD === 'string' ? `-${ZKCLUSTER_BUILD}` : ''
+  return `${PROTOCOL_VERSION}-zkcluster-${version}${build}, built on ${built.slice(0, 16).replace('T', ' ')} UTC`
 }
 
 function isSystemError(error: unknown): error is NodeJS.ErrnoException {

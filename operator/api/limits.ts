@@ -62,3 +62,6 @@ export const OWN_VOLUMES: readonly string[] = ['data', 'config', 'ensemble']
 
 /** Name of the member's container in its pod. */
 export const CONTAINER = 'zookeeper'
+
+/** The status lists this many set-aside folders for each member. */
+export const SET_ASIDE_MAX = 32

@@ -654,7 +654,7 @@ export interface MemberStatus {
   readonly zxid?: string
   /** Number of transactions behind the leader, in the same epoch. */
   readonly lag?: number
-  /** Version of the member. */
+  /** Version and build of the member, as `3.9.6-zkcluster-VERSION-BUILD`. */
   readonly version?: string
   /** Address for clients outside Kubernetes, with `memberServices`. */
   readonly externalAddress?: string
@@ -693,6 +693,14 @@ export interface RebalanceStatus {
   readonly time: string
   /** The rounds so far, while clients move. */
   readonly progress?: RebalanceProgress
+}
+
+/** The set-aside data of one member. */
+export interface SetAsideStatus {
+  /** Name of the pod. */
+  readonly pod: string
+  /** The folders that hold the data. */
+  readonly folders: readonly string[]
 }
 
 /** What a disk holds. */
@@ -874,7 +882,7 @@ export interface ZkClusterStatus {
   readonly observers?: number
   /** Pod of the leader. */
   readonly leader?: string
-  /** Version that all members run. */
+  /** Version and build, if all members run the same one. */
   readonly version?: string
   /** Version of the committed configuration. */
   readonly configVersion?: string
@@ -896,6 +904,8 @@ export interface ZkClusterStatus {
   readonly members?: readonly MemberStatus[]
   /** The last rebalancing of the cluster and of each dedicated pool. */
   readonly rebalance?: readonly RebalanceStatus[]
+  /** Members that keep data which the ensemble does not serve. */
+  readonly setAside?: readonly SetAsideStatus[]
   /**
    * The choice for `spec.recover`, without a leader, in a split, or while a member stays
    * out.

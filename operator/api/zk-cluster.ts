@@ -14,7 +14,7 @@ import {
   POOL_FIELDS,
 } from './fields.ts'
 import { KERBEROS } from './kerberos-fields.ts'
-import { ID_MAX, NAME_MAX, REFUSED_CONFIG_KEYS } from './limits.ts'
+import { ID_MAX, NAME_MAX, REFUSED_CONFIG_KEYS, SET_ASIDE_MAX } from './limits.ts'
 import { foreignList, NETWORK_POLICY, OPTIONAL_VOLUMES, POD, PROBES, UPDATE } from './pod-fields.ts'
 import { REBALANCE_CLIENTS, REBALANCE_STATUS } from './rebalance-fields.ts'
 import { RECOVER, RECOVERY } from './recover-fields.ts'
@@ -294,11 +294,32 @@ const STATUS_MEMBER: ObjectSchema = {
       ...integer(0),
       description: 'Number of transactions behind the leader, in the same epoch.',
     },
-    version: { kind: 'string', maxLength: 128, description: 'Version of the member.' },
+    version: {
+      kind: 'string',
+      maxLength: 128,
+      description: 'Version and build of the member, as `3.9.6-zkcluster-VERSION-BUILD`.',
+    },
     externalAddress: {
       kind: 'string',
       maxLength: 512,
       description: 'Address for clients outside Kubernetes, with `memberServices`.',
+    },
+  },
+}
+
+const STATUS_SET_ASIDE: ObjectSchema = {
+  kind: 'object',
+  name: 'SetAsideStatus',
+  description: 'The set-aside data of one member.',
+  fields: {
+    pod: { kind: 'string', required: true, maxLength: 253, description: 'Name of the pod.' },
+    folders: {
+      kind: 'list',
+      listType: 'atomic',
+      required: true,
+      maxItems: SET_ASIDE_MAX,
+      description: 'The folders that hold the data.',
+      items: { kind: 'string', maxLength: 4096, description: 'A path in the pod.' },
     },
   },
 }
@@ -321,7 +342,11 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
     readyVoters: { ...COUNT, description: 'Number of voters that are ready.' },
     observers: { ...COUNT, description: 'Number of observers that are ready, in all pools.' },
     leader: { kind: 'string', maxLength: 253, description: 'Pod of the leader.' },
-    version: { kind: 'string', maxLength: 128, description: 'Version that all members run.' },
+    version: {
+      kind: 'string',
+      maxLength: 128,
+      description: 'Version and build, if all members run the same one.',
+    },
     configVersion: {
       kind: 'string',
       maxLength: 18,
@@ -353,6 +378,14 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
       items: STATUS_MEMBER,
     },
     rebalance: REBALANCE_STATUS,
+    setAside: {
+      kind: 'list',
+      listType: 'map',
+      keys: ['pod'],
+      maxItems: 256,
+      description: 'Members that keep data which the ensemble does not serve.',
+      items: STATUS_SET_ASIDE,
+    },
     recovery: RECOVERY,
     backup: BACKUP_STATUS,
     restore: RESTORE_STATUS,

@@ -232,3 +232,28 @@ test('with Kerberos between members, the archiver gets their keytab and settings
     ok(pod.includes(part), part)
   }
 })
+
+test('the archiver gets a new image only after all voters run it', async () => {
+  const world = await settled({ backup })
+  const archiver = () =>
+    listAt(
+      world.kube.find('Deployment', 'zk-archiver'),
+      'spec',
+      'template',
+      'spec',
+      'containers',
+    )[0]
+  world.edit({ image: 'node:bad', backup: { ...backup, retention: '9d' } })
+  await run(world, 30)
+  equal(textAt(archiver(), 'image'), 'node:good')
+  ok(listAt(archiver(), 'args').includes('--retention=9d'), 'other settings do not wait')
+
+  world.edit({ image: 'node:next' })
+  for (let i = 0; i < 500 && textAt(archiver(), 'image') === 'node:good'; i++) await run(world, 1)
+  const voters = world.kube.all('Pod').map(pod => listAt(pod, 'spec', 'containers')[0])
+  deepEqual(
+    [archiver(), ...voters].map(each => textAt(each, 'image')),
+    Array(4).fill('node:next'),
+  )
+  ok(await world.settle())
+})

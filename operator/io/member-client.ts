@@ -161,6 +161,7 @@ export function answerOf(
     readLatencyMs: monitorP99(monitor, 'readlatency'),
     settings: typeof pod['settings'] === 'string' ? pod['settings'] : undefined,
     ...(pod['confinesUsers'] === true && { confinesUsers: true }),
+    ...('memory_clients_max_bytes' in monitor && { hasClientBudget: true }),
     loginRevision: asNumber(pod['loginRevision']),
     space: spaceOf(pod),
     // The rest is a command for members on machines.

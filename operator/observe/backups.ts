@@ -90,7 +90,9 @@ async function observeArchiver(
   const address = isRunning ? textAt(pod, 'status', 'podIP') : undefined
   const answer = address === undefined ? undefined : await ensemble.describeArchiver(address)
   const refusal = textAt(conditionOf(deployment, 'ReplicaFailure'), 'message')
+  const [container] = listAt(deployment, 'spec', 'template', 'spec', 'containers')
   return {
+    image: textAt(container, 'image'),
     address,
     answer,
     problem: pod === undefined ? refusal : await notRunningReason(kube, pod),

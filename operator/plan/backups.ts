@@ -3,7 +3,7 @@ import { defined } from '../../lib/base/defined.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { shortKey } from '../api/manifest.ts'
 import type { BackupStatus, Condition } from '../api/types.ts'
-import { isFixed } from '../desired/backup.ts'
+import { archiverObjects, isFixed } from '../desired/backup.ts'
 import { names } from '../desired/names.ts'
 import { claimForBackup, FROM_BACKUP } from '../desired/restored-claims.ts'
 import type { Observed, ObservedObject } from '../ports/observed.ts'
@@ -11,11 +11,16 @@ import type { Step } from './steps.ts'
 import {
   applyOutdated,
   hasMembers,
+  hasOldTemplate,
   isInitialized,
+  isStale,
   isStopping,
   outdated,
   type Rule,
   refused,
+  voterPods,
+  voterSetOf,
+  type World,
   wait,
 } from './world.ts'
 
@@ -102,12 +107,36 @@ function awaitJob({ backups: { restore }, cluster }: Observed): Step | undefined
     : wait('Restoring', `Job ${names.restore(cluster.meta.name)} restores the backup${problem}`)
 }
 
+/**
+ * The archiver keeps its image until all voters are ready with the new one, so that backups go on
+ * if that image doesn't start. Its other settings can't wait: it must follow each round of a change
+ * of TLS or SASL. Undefined: it gets the image of the voters' template.
+ */
+function provenImage({ observed, desired }: World): string | undefined {
+  const set = voterSetOf(observed)
+  const ready = voterPods(observed).filter(pod => pod.isReady)
+  // Pods are compared by revision, because an admission webhook may rewrite their image.
+  const isRolledOut =
+    set?.revision !== undefined &&
+    !hasOldTemplate(observed, desired) &&
+    ready.filter(pod => !isStale(observed, pod)).length >= set.replicas
+  return isRolledOut ? undefined : (observed.backups.archiver?.image ?? ready[0]?.image)
+}
+
 /** It starts when the ensemble exists, so it never archives a creation that starts over. */
-export const archiver: Rule = ({ observed, desired }) => {
+export const archiver: Rule = world => {
+  const { observed, desired } = world
   const { name } = observed.cluster.meta
   const job = own(observed, KINDS.job, names.restore(name))
   if (job !== undefined) return { step: 'remove', object: job, message: 'the restore is complete' }
-  if (desired.archiver.length > 0) return applyOutdated(observed, desired.archiver)
+  if (desired.archiver.length > 0) {
+    const { input } = desired
+    const heldImage = provenImage(world) ?? input.facts.heldImage
+    return applyOutdated(
+      observed,
+      archiverObjects({ ...input, facts: { ...input.facts, heldImage } }),
+    )
+  }
   const object = [KINDS.deployment, KINDS.configMap]
     .map(kind => own(observed, kind, names.archiver(name)))
     .find(found => found !== undefined)

@@ -7,7 +7,6 @@ import { hex } from '../../lib/wire/ids.ts'
 import { formatTime } from '../api/time.ts'
 import type { Condition } from '../api/types.ts'
 import { unreadKeys } from '../desired/config-keys.ts'
-import { podName } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { backupHealth } from './backups.ts'
 import { ageMs, lastCondition } from './clocks.ts'
@@ -21,9 +20,11 @@ import {
   unknownLeaderReason,
   unreachableReason,
 } from './gate.ts'
+import { unsupportedFields } from './old-members.ts'
 import type { Plan } from './plan.ts'
 import { neededDecision, splitDecision } from './recover.ts'
 import { deletedClaims, isLate, lostDisks, lostText } from './repair.ts'
+import { setAsideData } from './set-aside.ts'
 import { sharedPlace } from './spread.ts'
 import { reasonOf, SETTLED } from './steps.ts'
 import { STOPPED_TEXT, stopFinding, whileStopped } from './stop.ts'
@@ -129,6 +130,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     if (stale.length > 0) {
       return no('RestartNeeded', `members with an older configuration: ${names(stale)}`)
     }
+    const unsupported = unsupportedFields(observed)
+    if (unsupported !== undefined) return no('MemberTooOld', unsupported)
     const reading = observed.pods.filter(
       pod => pod.answer !== undefined && pod.answer.settings !== desired.settingsHash,
     )
@@ -193,17 +196,15 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
       : yes('ClaimDeleting', going)
   },
   DataSetAside: observed => {
-    const found = observed.pods.flatMap(({ name, answer }) =>
-      answer === undefined || answer.setAside.length === 0
-        ? []
-        : [`${name} ${KEEPS} ${listed(answer.setAside)}`],
+    const all = setAsideData(observed).map(
+      ({ pod, folders }) =>
+        `${pod} keeps data that the ensemble does not serve in ${listed(folders)}`,
     )
-    const all = [...found, ...setAsideByAbsent(observed)]
     return all.length === 0
       ? no('NoFolders', 'no member reports data that it has set aside')
       : yes(
           'FoldersExist',
-          `${all.sort().join('; ')}; see docs/troubleshooting/quorum-lost.md#set-aside-data`,
+          `${all.join('; ')}; see docs/troubleshooting/quorum-lost.md#set-aside-data`,
         )
   },
   MemoryShort: ({ pods }) => {
@@ -242,20 +243,6 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
       ? yes('Paused', 'spec.paused is true')
       : no('Active', 'the operator applies the spec'),
   Stopped: stopFinding,
-}
-
-const KEEPS = 'keeps data that the ensemble does not serve in'
-
-/** The last reports of voters that do not answer now. Their disks still hold the folders. */
-function setAsideByAbsent(observed: Observed): readonly string[] {
-  const before = lastCondition(observed, 'DataSetAside')?.message.split('; ') ?? []
-  const set = voterSetOf(observed)
-  return observed.claims.flatMap(({ volume, ordinal, initialized }) => {
-    if (set === undefined || volume !== 'data' || initialized === undefined) return []
-    const name = podName(set.name, ordinal)
-    if (observed.pods.some(pod => pod.name === name && pod.answer !== undefined)) return []
-    return before.filter(report => report.startsWith(`${name} ${KEEPS}`))
-  })
 }
 
 const ALL_WELL = no('AllWell', 'all members are synchronised')

@@ -32,6 +32,7 @@ import { reportOldObservers } from './member-tls.ts'
 import { beginMove, finishMove, reportHeldMove } from './move.ts'
 import { nameTaken, otherNameTaken } from './name-taken.ts'
 import { autoscale, dynamicObservers, observersReady, pools } from './observers.ts'
+import { reportOldMembers } from './old-members.ts'
 import { passwordNeeded, passwordUnknown, whenPasswordKnown } from './password.ts'
 import { prune } from './prune.ts'
 import { awaitDecision, holdSplit, recover } from './recover.ts'
@@ -184,6 +185,7 @@ const REPORT: Rules = {
   reportObserversWithoutKerberos: always(reportObserversWithoutKerberos),
   downgrade: always(downgrade),
   configRefused: always(configRefused),
+  reportOldMembers: always(reportOldMembers),
   reportAuth: always(reportAuth),
   reportLittleRoom: always(reportLittleRoom),
   reportHeldMove: outsideMigration(reportHeldMove),

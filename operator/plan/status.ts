@@ -29,6 +29,7 @@ import { externalAddress, externalEndpoint } from './member-services.ts'
 import type { Plan } from './plan.ts'
 import { rebalancings } from './rebalance.ts'
 import { recoveryStatus } from './recover.ts'
+import { setAsideData } from './set-aside.ts'
 import { reasonOf } from './steps.ts'
 import { STOPPED_TEXT } from './stop.ts'
 import { leastSize } from './volumes.ts'
@@ -52,6 +53,7 @@ export function clusterStatus(
   const versions = new Set(observed.pods.flatMap(pod => pod.answer?.version ?? []))
   const [version] = versions
   const initialized = isInitialized(observed)
+  const setAside = setAsideData(observed)
   const host = clientHost(plan.desired.input)
   const port = connectPort(plan.desired.input.cluster.spec)
   return {
@@ -86,6 +88,7 @@ export function clusterStatus(
     members: observed.pods.map(pod => memberStatus(observed, pod, leader)),
     ...defined({
       rebalance: rebalancings(observed, plan)?.map(each => each.status),
+      setAside: setAside.length === 0 ? undefined : setAside,
       recovery: recoveryStatus(observed),
       backup: backupStatus(observed),
       migration: migrationStatus(observed, plan.desired.input, plan.step),

@@ -53,6 +53,8 @@ export interface MemberAnswer {
   readonly loginRevision?: number | undefined
   /** Absent: its version ignores the subtrees of users. */
   readonly confinesUsers?: boolean
+  /** It limits the memory of clients. That tells release 0.2.0 from its development build. */
+  readonly hasClientBudget?: boolean
   /** Undefined: it does not report it. */
   readonly space: DiskSpace | undefined
   /** Why it stays out of the ensemble: its disk holds another history. */

@@ -168,6 +168,8 @@ export interface ObservedService {
 }
 
 export interface ObservedArchiver {
+  /** The image in its Deployment. */
+  readonly image: string | undefined
   readonly address: string | undefined
   /** Undefined: it does not answer. */
   readonly answer: ArchiverStatus | undefined

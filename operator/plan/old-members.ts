@@ -1,0 +1,61 @@
+/**
+ * The operator and its CRDs can be newer than the members, whose image `spec.image` may pin. An old
+ * member ignores settings that it doesn't know, so the operator has to report them.
+ */
+import type { MemberAnswer } from '../ports/ensemble-api.ts'
+import type { Observed } from '../ports/observed.ts'
+import { isOlder } from './versions.ts'
+import { listed, type Rule, refused } from './world.ts'
+
+/** A development build called itself 0.2.0 too, but lacks some fields of that release. */
+const EARLY_0_2 = '0.1.99'
+
+type Fields = (observed: Observed) => Readonly<Record<string, unknown>>
+
+/**
+ * By the first version that supports them: the fields that need the members' image, with their
+ * values. The archiver runs that image too. Fields that only shape Kubernetes objects don't belong
+ * here.
+ */
+const NEEDS: Readonly<Record<string, Fields>> = {
+  [EARLY_0_2]: ({ cluster: { spec }, migration }) => ({
+    'spec.auth': spec.auth,
+    'spec.backup': spec.backup,
+    'spec.kerberos': spec.kerberos,
+    'spec.migrateFrom': migration,
+  }),
+  '0.2.0': ({ cluster: { spec } }) => ({
+    'spec.rebalanceClients': spec.rebalanceClients,
+    'spec.backup.takeOver': spec.backup?.takeOver,
+    'spec.backup.destination.encryption': spec.backup?.destination.encryption,
+    'spec.backup.destination.kmsKeyId': spec.backup?.destination.kmsKeyId,
+    'spec.backup.destination.proxy': spec.backup?.destination.proxy,
+    'spec.backup.destination.proxySecretName': spec.backup?.destination.proxySecretName,
+    'spec.backup.destination.stsEndpoint': spec.backup?.destination.stsEndpoint,
+  }),
+}
+
+/** False if the version is unknown, as it is while the member doesn't serve. */
+function isBefore(answer: MemberAnswer | undefined, since: string): boolean {
+  const version = /-zkcluster-(\d+\.\d+\.\d+)/.exec(answer?.version ?? '')?.[1]
+  if (version === undefined) return false
+  const isEarly = version === '0.2.0' && answer?.hasClientBudget !== true
+  return isOlder(`zkcluster:${isEarly ? EARLY_0_2 : version}`, `zkcluster:${since}`)
+}
+
+/** Undefined if all members support all fields that are set. */
+export function unsupportedFields(observed: Observed): string | undefined {
+  const problems = Object.entries(NEEDS).flatMap(([since, fields]) => {
+    const used = Object.entries(fields(observed)).flatMap(([name, value]) => (value ? [name] : []))
+    const old = observed.pods.filter(({ answer }) => isBefore(answer, since))
+    if (used.length === 0 || old.length === 0) return []
+    return [`the image of ${listed(old.map(pod => pod.name))} is too old for ${listed(used)}`]
+  })
+  if (problems.length === 0) return undefined
+  return `${problems.join('; ')}. Upgrade the members to the operator's version, or remove the setting`
+}
+
+export const reportOldMembers: Rule = ({ observed }) => {
+  const message = unsupportedFields(observed)
+  return message === undefined ? undefined : refused('MemberTooOld', message)
+}

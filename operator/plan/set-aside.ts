@@ -1,0 +1,23 @@
+/** Builds `status.setAside`. */
+import { SET_ASIDE_MAX } from '../api/limits.ts'
+import type { SetAsideStatus } from '../api/types.ts'
+import { podName } from '../desired/names.ts'
+import type { Observed } from '../ports/observed.ts'
+import { voterSetOf } from './world.ts'
+
+/** A voter that doesn't answer keeps its last report, because its disk still holds the folders. */
+export function setAsideData(observed: Observed): readonly SetAsideStatus[] {
+  const set = voterSetOf(observed)
+  const withDisk = observed.claims.flatMap(({ volume, ordinal, initialized }) =>
+    set && volume === 'data' && initialized !== undefined ? [podName(set.name, ordinal)] : [],
+  )
+  const reports = observed.pods.flatMap(({ name, answer }) =>
+    answer === undefined ? [] : [{ pod: name, folders: answer.setAside.slice(0, SET_ASIDE_MAX) }],
+  )
+  const absent = (observed.cluster.status.setAside ?? []).filter(
+    ({ pod }) => withDisk.includes(pod) && !reports.some(each => each.pod === pod),
+  )
+  return [...reports, ...absent]
+    .filter(({ folders }) => folders.length > 0)
+    .sort((a, b) => (a.pod < b.pod ? -1 : 1))
+}
