@@ -20,6 +20,7 @@ import {
 } from '../ownership.ts'
 import type { HeaderFields } from '../records.ts'
 import type { Store } from '../store.ts'
+import { type Evidence, successionOf } from '../succession.ts'
 import { NEWEST } from '../target.ts'
 import { topDeletions, type Witness, witnessOf, witnessSearch } from '../witness.ts'
 import { replayChain, walk } from './archive-history.ts'
@@ -106,38 +107,52 @@ async function admitAfter(
   catalog: Catalog,
   parent: Timeline,
 ): Promise<Admitted | Refusal> {
-  const { store } = options
-  const { tree, former, contradicts } = candidate
   const refused = (reason: string, isPermanent: boolean): Refusal => ({
     refusal: refusalText(catalog, parent, reason),
     isPermanent,
   })
-  const line = lineOf(catalog.timelines, parent)
-  const isSame = hasIdentity(parent, candidate)
-  const descends = isSame || (await holdsWitness(store, line, witnessOf(tree.database)))
-  if (!descends && (await lacksData(store, line, candidate))) {
-    return refused('whose data this ensemble does not have', true)
-  }
-  const hasSeenItEnd = former?.name === parent.name && parent.end <= former.tip.zxid
-  const isAlike = descends && seemsWrittenBy(parent, candidate)
-  const mayBeClone = isAlike && !hasSeenItEnd && isElsewhere(parent, candidate.members)
-  const isGap =
-    isAlike &&
-    !mayBeClone &&
-    contradicts !== parent.name &&
-    line.every(each => each.history !== parent.history || each.end <= tree.database.lastZxid)
-  // Another archiver has begun it meanwhile, and the next attempt joins it.
-  if (isSame && isGap && candidate.foundNone) return COLLISION
-  if (!hasSeenItEnd && !(isSame && isGap)) {
-    if (descends && hasOutlived(parent, candidate, Date.now())) {
+  const succession = successionOf(await evidenceOf(options.store, candidate, catalog, parent))
+  switch (succession.kind) {
+    case 'lacks-data':
+      return refused('whose data this ensemble does not have', true)
+    case 'outlived':
       return refused('which still served after this ensemble began', true)
-    }
-    if (!(await areSilent(options, catalog, [parent]))) {
+    case 'collision':
+      return COLLISION
+    case 'follows-if-silent':
+      if (await areSilent(options, catalog, [parent])) break
       // A clone that kept asking would get in at the next restart of that archiver.
-      return refused('whose archiver still writes', mayBeClone)
-    }
+      return refused('whose archiver still writes', succession.mayBeClone)
+    case 'follows':
+      break
   }
-  return { catalog, placement: placeAfter(catalog, parent, isGap) }
+  return { catalog, placement: placeAfter(catalog, parent, succession.isGap) }
+}
+
+async function evidenceOf(
+  store: Store,
+  candidate: Candidate,
+  catalog: Catalog,
+  parent: Timeline,
+): Promise<Evidence> {
+  const { tree, former, contradicts } = candidate
+  const line = lineOf(catalog.timelines, parent)
+  const descentOf = async (): Promise<Evidence['descent']> => {
+    if (hasIdentity(parent, candidate)) return 'identity'
+    if (await holdsWitness(store, line, witnessOf(tree.database))) return 'witness'
+    return (await lacksData(store, line, candidate)) ? 'none' : 'no-data'
+  }
+  return {
+    descent: await descentOf(),
+    seemsWriter: seemsWrittenBy(parent, candidate),
+    isElsewhere: isElsewhere(parent, candidate.members),
+    hasAllTransactions:
+      contradicts !== parent.name &&
+      line.every(each => each.history !== parent.history || each.end <= tree.database.lastZxid),
+    hasSeenEnd: former?.name === parent.name && parent.end <= former.tip.zxid,
+    isParentNew: candidate.foundNone,
+    isOutlived: hasOutlived(parent, candidate, Date.now()),
+  }
 }
 
 /** An archiver with a leader writes at least at every second interval. */

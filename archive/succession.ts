@@ -1,0 +1,44 @@
+/** Whether a new timeline may follow an existing one, its parent (archive.md "Ownership"). */
+
+export interface Evidence {
+  /**
+   * What connects the ensemble to the parent. `identity`: it has the same ensemble id. `witness`:
+   * its oldest znode was created in the parent's line. `no-data`: neither, but that line has no
+   * data to lose. `none`: the line has data that this ensemble lacks.
+   */
+  readonly descent: 'identity' | 'witness' | 'no-data' | 'none'
+  /** Judging by its id or its epoch, this ensemble wrote the parent and wasn't restored since. */
+  readonly seemsWriter: boolean
+  /** It shares no address with the parent's ensemble. */
+  readonly isElsewhere: boolean
+  /** Its leader hasn't contradicted the archived transactions, and isn't behind them. */
+  readonly hasAllTransactions: boolean
+  /** This archiver wrote the end of the parent, so no other ensemble has continued it. */
+  readonly hasSeenEnd: boolean
+  /** The parent appeared after this archiver had looked for a timeline to continue. */
+  readonly isParentNew: boolean
+  /** The parent's ensemble kept serving after this one was restored. */
+  readonly isOutlived: boolean
+}
+
+export type Succession =
+  | { readonly kind: 'lacks-data' | 'outlived' | 'collision' }
+  /** `isGap`: the new timeline continues the same history. */
+  | { readonly kind: 'follows'; readonly isGap: boolean }
+  /** Watching the parent's archiver takes many seconds, so it is done only if it matters. */
+  | { readonly kind: 'follows-if-silent'; readonly isGap: boolean; readonly mayBeClone: boolean }
+
+export function successionOf(evidence: Evidence): Succession {
+  const { descent, hasSeenEnd } = evidence
+  if (descent === 'none') return { kind: 'lacks-data' }
+  const isAlike = descent !== 'no-data' && evidence.seemsWriter
+  const mayBeClone = isAlike && evidence.isElsewhere && !hasSeenEnd
+  const isGap = isAlike && !mayBeClone && evidence.hasAllTransactions
+  if (descent === 'identity' && isGap) {
+    // A second archiver of this ensemble has just begun the parent. The next attempt joins it.
+    return evidence.isParentNew ? { kind: 'collision' } : { kind: 'follows', isGap }
+  }
+  if (hasSeenEnd) return { kind: 'follows', isGap }
+  if (descent !== 'no-data' && evidence.isOutlived) return { kind: 'outlived' }
+  return { kind: 'follows-if-silent', isGap, mayBeClone }
+}
