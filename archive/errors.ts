@@ -8,16 +8,19 @@ type ArchiveErrorKind = 'store' | 'damaged' | 'target'
 
 export class ArchiveError extends Error {
   readonly kind: ArchiveErrorKind
+  /** The full name of the damaged object. */
+  readonly object: string | undefined
 
-  constructor(kind: ArchiveErrorKind, message: string) {
+  constructor(kind: ArchiveErrorKind, message: string, object?: string) {
     super(message)
     this.name = 'ArchiveError'
     this.kind = kind
+    this.object = object
   }
 }
 
 export function damaged(object: string, what: string): ArchiveError {
-  return new ArchiveError('damaged', `${object}: ${what}`)
+  return new ArchiveError('damaged', `${object}: ${what}`, object)
 }
 
 export function inColdStorage(object: string): ArchiveError {

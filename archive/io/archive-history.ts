@@ -1,4 +1,6 @@
 /** Restores states from an archive, and verifies its chains (archive.md "Restoring"). */
+
+import { groupBy } from '../../lib/base/node-20.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import {
@@ -13,7 +15,7 @@ import { type Choice, newestOf, ownerText, timelinesOf, windowOf } from '../choi
 import { lineOf, succeeds } from '../descent.ts'
 import { ArchiveError, damaged, isDamage, unlessDamage } from '../errors.ts'
 import type { End, History, Origin, Reader, State } from '../history.ts'
-import { type Copy, keyOf, type Segment } from '../names.ts'
+import { type Copy, dataOf, keyOf, type Segment } from '../names.ts'
 import { Replay, txnAt } from '../replay.ts'
 import { type Scope, WHOLE_TREE } from '../scope.ts'
 import { visitEntries } from '../segment-log.ts'
@@ -180,7 +182,8 @@ export class ArchiveHistory implements History {
         if (!isDamage(error)) throw error
         first ??= error
         // An older chain avoids a damaged copy, but has the same segments.
-        if (!error.message.includes(`${window.timeline}/copies/`)) break
+        const { object } = error
+        if (![chain.copy, dataOf(chain.copy)].some(each => object?.endsWith(keyOf(each)))) break
       }
     }
     throw first
@@ -190,7 +193,7 @@ export class ArchiveHistory implements History {
   async read(reader: Reader, sinceMs: number = 0): Promise<void> {
     const catalog = await readCatalog(this.#store)
     const line = lineOf(timelinesOf(catalog, this.#choice), newestOf(catalog, this.#choice))
-    for (const [history, timelines] of Map.groupBy(line, each => each.history)) {
+    for (const [history, timelines] of groupBy(line, each => each.history)) {
       const windows = timelines.flatMap(each => each.windows)
       await this.#readOnce(
         windows.sort((a, b) => Number(a.copies[0].zxid - b.copies[0].zxid)),

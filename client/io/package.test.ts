@@ -2,13 +2,22 @@
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { promisify } from 'node:util'
 import { fourLetter } from '../../test/interop/harness/four-letter.ts'
 import { poll } from '../../test/interop/harness/wait.ts'
+import { runEveryCommand } from '../../tools/every-command.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 
 const run = promisify(execFile)
@@ -84,6 +93,7 @@ void describe('the npm package', () => {
         const answer = await fourLetter(port, 'srvr', 1000).catch(() => '')
         return answer.includes('Mode: standalone') ? true : undefined
       })
+      assert.match(await fourLetter(port, 'srvr'), /-zkcluster-\S+-[0-9a-f]{12}, built on /)
       writeFileSync(join(folder, 'example.js'), example(port))
       const { stdout } = await run(USERS_NODE, ['example.js'], { cwd: folder })
       assert.equal(stdout, 'hello 0\n')
@@ -121,6 +131,19 @@ void describe('the npm package', () => {
       member.kill()
       await exited
     }
+  })
+
+  void test(`every command of zk works on ${USERS_NODE}`, () => runEveryCommand(USERS_NODE, folder))
+
+  // The bundler's target covers only syntax. These are the functions that the compiler allows
+  // (`lib` in tsconfig.io.json) and Node.js 20 lacks.
+  void test('zk and the client call no function that Node.js 20 lacks', () => {
+    const newer =
+      /.*(?:(?:Map|Object)\.groupBy|Promise\.withResolvers|\.transfer(?:ToFixedLength)?|DisposableStack)\(.*/g
+    const files = globSync(join(folder, 'node_modules/zkcluster/dist/{zk,client,kerberos}/*.*js'))
+    assert.ok(files.length > 10)
+    const calls = files.flatMap(file => readFileSync(file, 'utf8').match(newer) ?? [])
+    assert.deepEqual(calls, [], 'lib/base/node-20.ts has replacements')
   })
 
   void test('a member says which Node.js it needs', async () => {

@@ -1,5 +1,6 @@
 /** A short session with exactly one member. */
 
+import { withResolver } from '../../lib/base/node-20.ts'
 import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
 import type { ZkClient } from '../client.ts'
 import { type ConnectOptions, connect } from './connect.ts'
@@ -15,7 +16,7 @@ export async function inSession<T>(
   try {
     return await work(zk)
   } finally {
-    const { promise: timeout, resolve } = Promise.withResolvers<void>()
+    const { promise: timeout, resolve } = withResolver<void>()
     const timer = setTimeout(resolve, closeMs)
     await Promise.race([zk.close(), timeout])
     clearTimeout(timer)

@@ -3,7 +3,8 @@
  * would free it only much later, and in an idle member never.
  */
 export function giveBack({ buffer }: Uint8Array | Int32Array): void {
-  if (buffer instanceof ArrayBuffer && buffer.byteLength >= WORTH_BYTES) buffer.transfer(0)
+  // On Node.js 20, where `zk` may run, the garbage collector frees the buffer later.
+  if (buffer instanceof ArrayBuffer && buffer.byteLength >= WORTH_BYTES) buffer.transfer?.(0)
 }
 
 const WORTH_BYTES: number = 64 << 10

@@ -4,6 +4,7 @@ import type { Agent, RequestOptions } from 'node:https'
 import { setTimeout as pause } from 'node:timers/promises'
 import { defined } from '../../base/defined.ts'
 import { http, https } from '../../base/io/builtin-http.ts'
+import { withResolver } from '../../base/node-20.ts'
 import { type Answer, errorOf, KubeError } from '../errors.ts'
 import { type Account, identityOf } from './account.ts'
 import { pauseAfter, pauseAskedFor, RETRIES_MAX } from './retry.ts'
@@ -108,7 +109,7 @@ export class ApiServer {
             'content-length': Buffer.byteLength(text),
           }),
     }
-    const { promise, resolve } = Promise.withResolvers<Outcome>()
+    const { promise, resolve } = withResolver<Outcome>()
     const send = this.#account.server.protocol === 'http:' ? http.request : https.request
     const request = send({ ...options, headers, ...defined({ signal }) }, response => {
       const retryAfter = response.headers['retry-after']

@@ -4,6 +4,7 @@
  */
 import dns, { type LookupAddress } from 'node:dns'
 import type { LookupFunction } from 'node:net'
+import { withResolver } from '../../../lib/base/node-20.ts'
 
 /**
  * If an earlier answer is known, DNS gets only this long. With several addresses, the whole
@@ -34,7 +35,7 @@ export function resolveMember(name: string): Promise<readonly LookupAddress[]> {
   const asked = ask(name)
   const before = known.get(name)
   if (before === undefined) return asked
-  const { promise, resolve } = Promise.withResolvers<readonly LookupAddress[]>()
+  const { promise, resolve } = withResolver<readonly LookupAddress[]>()
   const limit = setTimeout(resolve, LOOKUP_WAIT_MS, before)
   asked.then(resolve, () => resolve(before))
   return promise.finally(() => clearTimeout(limit))

@@ -7,6 +7,7 @@
  * checks those certificates.
  */
 import { X509Certificate } from 'node:crypto'
+import { groupBy } from '../../../lib/base/node-20.ts'
 import { type Der, derAt, parts } from '../../auth/der.ts'
 import { ExtensionId, factsOf } from './certificate-facts.ts'
 
@@ -21,7 +22,7 @@ const VERSION = 0xa0
 
 /** The same certificates, except that one without a usable key replaces those that share a name. */
 export function withStandIns(authorities: readonly X509Certificate[]): readonly string[] {
-  const names = Map.groupBy(authorities, ({ subject }) => subject)
+  const names = groupBy(authorities, ({ subject }) => subject)
   return [...names.values()].flatMap(group => {
     const keys = new Set(group.map(({ publicKey }) => publicKey.export(AS_TEXT)))
     // Only OpenSSL evaluates name constraints.
