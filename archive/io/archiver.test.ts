@@ -1,7 +1,7 @@
 /** The archiver with a real ensemble, and a store that fails or loses objects. */
 import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { gunzipSync, gzipSync } from 'node:zlib'
@@ -9,6 +9,7 @@ import type { ZkClient } from '../../client/io/index.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { zxid } from '../../lib/wire/ids.ts'
 import type { Window } from '../catalog.ts'
+import { ArchiveError } from '../errors.ts'
 import { dataOf, keyOf, type Named, OWNERS } from '../names.ts'
 import { NEWEST, type Target } from '../target.ts'
 import { parseSchedule } from './maintenance.ts'
@@ -243,4 +244,38 @@ test('copies follow the schedule, which has five fields in UTC', async () => {
   await using stage = new Stage()
   const running = stage.archive(await stage.serve(), { schedule: afterMs => afterMs + 100 })
   await running.until(each => (each.lastCopyTime ?? '') > (each.restorableFrom ?? ''))
+})
+
+test('a store that answers 403 for missing objects gets one copy, and all transactions', async () => {
+  await using stage = new Stage()
+  const { store, folder } = stage
+  const read = store.read.bind(store)
+  store.read = async function* (key) {
+    if (!existsSync(join(folder, key))) throw new ArchiveError('store', `${key}: AccessDenied`)
+    yield* read(key)
+  }
+  const keys: string[] = []
+  const put = store.write.bind(store)
+  store.write = async (key, chunks) => {
+    const isFirstHeader = key.endsWith('/timeline.json') && !keys.includes(key)
+    keys.push(key)
+    if (isFirstHeader) throw new ArchiveError('store', 'SlowDown')
+    await put(key, chunks)
+  }
+  const served = await stage.serve()
+  const running = stage.archive(served)
+  const { timeline = '' } = await running.reaches(0n)
+  equal(await valueAt(stage, await write(served.client, running, 'one')), 'one')
+  equal(keys.filter(key => key.endsWith('.snapshot.gz')).length, 1)
+  const header = fileOf(stage, { kind: 'header', timeline })
+  rmSync(header)
+  await running.until(({ reason }) => reason === 'Archiving' && existsSync(header))
+})
+
+test('a fault of the program ends the archiver, and is not blamed on the store', async t => {
+  await using stage = new Stage()
+  const writes = t.mock.method(stage.store, 'write', () => Promise.reject(new TypeError('a bug')))
+  const running = stage.archive(await stage.serve())
+  await rejects(running.ended, /TypeError: a bug/)
+  equal(writes.mock.callCount(), 1)
 })

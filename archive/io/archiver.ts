@@ -29,8 +29,12 @@ export class Archiver {
     this.#maintenance = new Maintenance(options, this.#recorder)
   }
 
-  /** Works until `signal`. Returns whether the store has all transactions that have arrived. */
-  async run(signal: AbortSignal): Promise<boolean> {
+  /**
+   * Works until `stop`. Returns whether the store has all transactions that have arrived. Rejects
+   * after a fault of the program itself.
+   */
+  async run(stop: AbortSignal): Promise<boolean> {
+    const signal = AbortSignal.any([stop, this.#outbox.fault])
     let lastLogged = ''
     const alarm = setInterval(() => {
       const { reason, message } = this.status()
@@ -47,6 +51,7 @@ export class Archiver {
     if (this.#recorder.report().heard) await Promise.race([this.#outbox.drained(), late])
     const isComplete = this.#outbox.bytes === 0
     this.#ending.abort()
+    this.#outbox.fault.throwIfAborted()
     return isComplete
   }
 
@@ -58,7 +63,8 @@ export class Archiver {
   status(): ArchiverStatus {
     const { timeline } = this.#recorder
     const maintenance = this.#maintenance.report()
-    const [{ findings }, stored] = [maintenance, timeline?.stored]
+    const { findings } = maintenance
+    const stored = timeline?.stored
     const time = (wallMs: number | undefined): string | undefined =>
       wallMs === undefined || wallMs === 0 ? undefined : timeText(wallMs)
     const gap = stored?.header.cause === 'gap' ? stored.header : undefined

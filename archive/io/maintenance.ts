@@ -213,7 +213,7 @@ export class Maintenance {
     state.loss = own && lostBeginning(own, writer.stored?.header, Date.now())
     try {
       if (state.hasRecords !== true || !isRecorded || !hasTerms(record, terms)) {
-        await writer.writeRecords()
+        await writer.writeRecords(catalog)
         this.#retention.onWritten()
       }
       state.hasRecords = true

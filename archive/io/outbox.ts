@@ -1,8 +1,8 @@
-/** Writes to the store, one after the other. Each is repeated until it succeeds. */
+/** Writes to the store, one after the other. Each is repeated for as long as the store fails. */
 
 import { Backoff } from '../../lib/base/backoff.ts'
-import { messageOf } from '../../lib/base/error-message.ts'
 import type { Log } from '../../lib/base/ports.ts'
+import { ArchiveError } from '../errors.ts'
 import { pause } from './pauses.ts'
 
 export class Outbox {
@@ -10,6 +10,7 @@ export class Outbox {
   #failure: string | undefined = undefined
   readonly #log: Log
   readonly #signal: AbortSignal
+  readonly #fault: AbortController = new AbortController()
   #count = 0
   #last: Promise<void> = Promise.resolve()
 
@@ -27,6 +28,14 @@ export class Outbox {
   /** Why the oldest write has failed; undefined: it has not. */
   get failure(): string | undefined {
     return this.#failure
+  }
+
+  /**
+   * Aborts if a write throws an error that isn't the store's, such as a failed assertion. Repeating
+   * wouldn't help, and later writes depend on that one, so nothing more is written.
+   */
+  get fault(): AbortSignal {
+    return this.#fault.signal
   }
 
   get isEmpty(): boolean {
@@ -51,14 +60,15 @@ export class Outbox {
   async #repeat(write: () => Promise<void>): Promise<void> {
     const signal = this.#signal
     const backoff = new Backoff(200, 3000)
-    while (!signal.aborted) {
+    while (!signal.aborted && !this.fault.aborted) {
       try {
         await write()
         if (this.#failure !== undefined) this.#log.info('the store works again')
         this.#failure = undefined
         return
       } catch (error) {
-        const failure = messageOf(error)
+        if (!(error instanceof ArchiveError)) return this.#fault.abort(error)
+        const failure = error.message
         if (failure !== this.#failure) this.#log.error('the store fails', { error: failure })
         this.#failure = failure
       }

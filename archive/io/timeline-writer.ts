@@ -1,7 +1,7 @@
 /** Appends to one timeline: it cuts transactions into segments, and marks idle times. */
 import { invariant } from '../../lib/base/invariant.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
-import type { Timeline } from '../catalog.ts'
+import type { Catalog, Timeline } from '../catalog.ts'
 import { unlessDamage } from '../errors.ts'
 import type { ReceivedTree, Tip } from '../follower.ts'
 import { keyOf, type Mark, type Segment } from '../names.ts'
@@ -75,11 +75,16 @@ export class TimelineWriter {
     const zxid = database.lastZxid
     const writer = new TimelineWriter(place, name, { zxid, last: undefined, ensemble })
     let header: HeaderFields | undefined
+    let isCopied = false
+    // The outbox repeats this after a failure, so the expensive steps remember their success.
     writer.#write(0, async () => {
       header ??= await admit(writer)
       if (header === undefined) return writer.abandon()
-      await writeCopy(place.store, { kind: 'copy', timeline: name, zxid, timeMs }, database)
-      await writeRecords(place.store, name, header)
+      const copy = { kind: 'copy', timeline: name, zxid, timeMs } as const
+      if (!isCopied) await writeCopy(place.store, copy, database)
+      isCopied = true
+      await writeHeader(place.store, { kind: 'header', timeline: name }, header)
+      await writeHeader(place.store, { kind: 'owner', timeline: name }, header)
       writer.#stored = { header, zxid, untilMs: timeMs, transactionMs: undefined }
     })
     return writer
@@ -179,8 +184,15 @@ export class TimelineWriter {
   }
 
   /** Writes the owner record again, and the header if it cannot be read. */
-  async writeRecords(): Promise<void> {
-    if (this.#stored) await writeRecords(this.#place.store, this.name, this.#stored.header)
+  async writeRecords({ listed }: Catalog): Promise<void> {
+    const fields = this.#stored?.header
+    if (fields === undefined) return
+    const { store } = this.#place
+    const header = { kind: 'header', timeline: this.name } as const
+    // Some stores answer 403 instead of 404 for a missing object, so only a listed one is read.
+    const found = listed.has(keyOf(header)) && (await readHeader(store, header).catch(unlessDamage))
+    if (!found) await writeHeader(store, header, fields)
+    await writeHeader(store, { kind: 'owner', timeline: this.name }, fields)
   }
 
   #write(bytes: number, write: () => Promise<void>): void {
@@ -219,13 +231,6 @@ export class TimelineWriter {
     const untilMs = Math.max(timeMs, transactionMs ?? 0)
     this.#stored = { ...this.#stored, zxid, untilMs, transactionMs }
   }
-}
-
-async function writeRecords(store: Store, timeline: string, fields: HeaderFields): Promise<void> {
-  const header = { kind: 'header', timeline } as const
-  const found = await readHeader(store, header).catch(unlessDamage)
-  if (found === undefined) await writeHeader(store, header, fields)
-  await writeHeader(store, { kind: 'owner', timeline }, fields)
 }
 
 async function lastOf(store: Store, segment: Segment): Promise<Tip['last']> {

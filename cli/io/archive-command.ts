@@ -50,7 +50,11 @@ export async function archive({ words, values }: Given, world: ToolWorld): Promi
   const ending = new AbortController()
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => ending.abort())
   log.info('archiver', { archive: store.location })
-  const isComplete = await archiver.run(ending.signal)
+  const isComplete = await archiver.run(ending.signal).catch((error: unknown) => {
+    const stack = error instanceof Error ? error.stack : String(error)
+    log.error('the archiver stops because of an internal error', { error: stack })
+    return false
+  })
   if (!isComplete) log.error('the store lacks the last transactions')
   // Requests to a store that hangs would keep the process alive.
   return process.exit(isComplete ? 0 : 1)

@@ -40,6 +40,7 @@ export interface Running {
   /** Waits until it is healthy, and the store has this transaction. */
   readonly reaches: (zxid: bigint) => Promise<ArchiverStatus>
   readonly copy: () => Promise<void>
+  readonly ended: Promise<boolean>
   readonly stop: () => Promise<boolean>
 }
 
@@ -99,7 +100,8 @@ export class Stage implements AsyncDisposable {
       ending.abort()
       return ended
     }
-    this.#ends.push(stop)
+    // A rejection of `ended` fails the test by itself, unless the test expects it.
+    this.#ends.push(() => stop().catch(() => undefined))
     const until: Running['until'] = async isSo => {
       for (const endMs = Date.now() + WAIT_MS; ; await pause(10)) {
         const status = archiver.status()
@@ -116,6 +118,7 @@ export class Stage implements AsyncDisposable {
       lines,
       until,
       stop,
+      ended,
       reaches: zxid =>
         until(each => each.reason === 'Archiving' && BigInt(each.lastZxid ?? -1) >= zxid),
       copy: async () => {
