@@ -13,6 +13,13 @@ import type { Result, World } from './command.ts'
 import { CommandError } from './errors.ts'
 import { isNumbered, writeBesideClients } from './transfer.ts'
 import { folderOf, type Plan, pathsWith, planOf, type Source, type State } from './transfer-plan.ts'
+import {
+  type CounterChange,
+  counterChanges,
+  counterLines,
+  refuseBrokenOrder,
+  verifyOrder,
+} from './undo-counters.ts'
 
 /** A subtree as it was. */
 export interface Past {
@@ -39,8 +46,21 @@ export interface UndoOptions {
   readonly prunes: boolean
   readonly isDry: boolean
   readonly stepsMax: number
+  /** The user accepts that a counter which stays low breaks the order of a queue. */
+  readonly restartsCounters: boolean
   /** Shows the plan before the question. */
   readonly show: (text: string) => void
+}
+
+/** The plan, which is also the result for --json. */
+interface Changes extends Pick<Past, 'ephemerals' | 'hints'> {
+  created: readonly string[]
+  taken: readonly string[]
+  readonly changed: readonly string[]
+  readonly deleted: readonly string[]
+  readonly keptChanged: readonly string[]
+  readonly keptNewer: readonly string[]
+  readonly counters: readonly CounterChange[]
 }
 
 /** The limit of listed znodes for each kind of change. A dry run lists all. */
@@ -51,7 +71,7 @@ const TAKEN = '  (a new znode has its name: `export --at` has the earlier one)'
 export async function undo(
   world: Job & Pick<World, 'confirm'>,
   past: Past,
-  { overwrites, prunes, isDry, stepsMax, show }: UndoOptions,
+  { overwrites, prunes, isDry, stepsMax, restartsCounters, show }: UndoOptions,
 ): Promise<Result> {
   const { top, ephemerals, hints } = past
   const whole = await planOf(world, past.znodes)
@@ -72,7 +92,7 @@ export async function undo(
       'repeat the command',
     )
   }
-  const plan = {
+  const plan: Changes = {
     created: pathsWith(found, 'missing', 'unfinished'),
     changed: overwrites ? different : [],
     deleted: prunes ? newer.map(({ path }) => path) : [],
@@ -80,42 +100,29 @@ export async function undo(
     keptNewer: prunes ? [] : newer.map(({ path }) => path),
     taken: [...reused, ...pathsWith(found, 'ephemeral')],
     ephemerals,
+    counters: counterChanges(found, world.zk.chroot, stepsMax),
     hints,
   }
-  const list = (verb: string, paths: readonly string[], reason: string = ''): string[] => {
-    const shown = isDry ? paths : paths.slice(0, LISTED_MAX)
-    const more = paths.length > shown.length ? [`${verb} ${paths.length - shown.length} more`] : []
-    return [...shown.map(path => `${verb} ${shownName(path)}`), ...more].map(line => line + reason)
-  }
-  show(
-    [
-      `${shownName(top)} as it was at ${past.moment}`,
-      `from ${past.source}`,
-      ...list('create', plan.created),
-      ...list('change', plan.changed),
-      ...list('delete', plan.deleted),
-      ...list('keep', plan.keptChanged, '  (changed since: --overwrite changes it back)'),
-      ...list('keep', plan.keptNewer, '  (created since: --prune deletes it)'),
-      ...list('leave out', plan.taken, TAKEN),
-      ...list('leave out', ephemerals, '  (ephemeral)'),
-      ...hints,
-    ].join('\n'),
-  )
+  show(planText(past, plan, isDry ? Number.POSITIVE_INFINITY : LISTED_MAX))
   const [changed, deleted] = [plan.changed.length, plan.deleted.length]
   if (!isDry) {
+    if (!restartsCounters) refuseBrokenOrder(plan.counters)
     const created = plan.created.length
     if (created + changed + deleted > 0) {
       await world.confirm(`Create ${created}, change ${changed} and delete ${deleted} znodes?`)
+    } else if (plan.counters.some(each => each.isRaised)) {
+      await world.confirm('Raise the sequence counters?')
     }
     const taken = await writeBesideClients(world, found, znodes, {
       overwrites,
       isDry,
       stepsMax,
     })
-    if (taken.size > 0) show(list('leave out', [...taken], TAKEN).join('\n'))
+    if (taken.size > 0) show(lines(LISTED_MAX, 'leave out', [...taken], TAKEN).join('\n'))
     plan.created = plan.created.filter(path => !taken.has(path))
     plan.taken = [...plan.taken, ...taken]
     if (prunes) await prune(world, newer)
+    if (!restartsCounters) await verifyOrder(world, plan.counters)
   }
   const would = isDry ? 'would be ' : ''
   const leftOut = plan.taken.length + ephemerals.length
@@ -127,6 +134,29 @@ export async function undo(
     ...(leftOut === 0 ? [] : [`${leftOut} left out`]),
   ]
   return { text: counts.join(', '), json: plan }
+}
+
+function lines(max: number, verb: string, paths: readonly string[], reason: string = ''): string[] {
+  const more = paths.length > max ? [`${paths.length - max} more`] : []
+  return [...paths.slice(0, max).map(path => shownName(path)), ...more].map(
+    what => `${verb} ${what}${reason}`,
+  )
+}
+
+function planText({ top, moment, source }: Past, plan: Changes, max: number): string {
+  return [
+    `${shownName(top)} as it was at ${moment}`,
+    `from ${source}`,
+    ...lines(max, 'create', plan.created),
+    ...lines(max, 'change', plan.changed),
+    ...lines(max, 'delete', plan.deleted),
+    ...lines(max, 'keep', plan.keptChanged, '  (changed since: --overwrite changes it back)'),
+    ...lines(max, 'keep', plan.keptNewer, '  (created since: --prune deletes it)'),
+    ...lines(max, 'leave out', plan.taken, TAKEN),
+    ...lines(max, 'leave out', plan.ephemerals, '  (ephemeral)'),
+    ...counterLines(plan.counters, max),
+    ...plan.hints,
+  ].join('\n')
 }
 
 /** A parent that was created anew would give out the number of a sequential top again. */

@@ -81,7 +81,7 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
     run: async (given, world) => await (await import('./past-commands.ts')).blame(given, world),
   },
   undo: {
-    usage: `[${AT}] [--overwrite] [--prune] [--dry-run] [--yes] [--counters steps] ${FROM} path`,
+    usage: `[${AT}] [--overwrite] [--prune] [--dry-run] [--yes] [--counters steps] [--restart-counters] ${FROM} path`,
     does: 'brings a subtree back as it was then, or before it was deleted; later changes stay unless --overwrite or --prune',
     options: {
       ...HISTORY,
@@ -94,6 +94,9 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
       counters: valued(
         'steps',
         'raises a sequence counter by at most this number; default: 10 million',
+      ),
+      'restart-counters': flag(
+        'continues even if a counter beyond that limit breaks the order of a queue',
       ),
     },
     words: [1, 1],

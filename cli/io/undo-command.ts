@@ -74,6 +74,7 @@ export async function undoSubtree(given: Given, world: ToolWorld): Promise<Resul
     prunes: flags.has('prune'),
     isDry: flags.has('dry-run'),
     stepsMax,
+    restartsCounters: flags.has('restart-counters'),
     show: text => void (world.wantsJson || world.terminal.print(text)),
   })
 }

@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Stage } from '../../archive/io/testing/stage.ts'
 import { op } from '../../client/multi.ts'
+import { raiseSequence } from '../../client/subtree/sequence.ts'
 import { UNFINISHED } from '../transfer-plan.ts'
 import { typed } from './testing/run.ts'
 
@@ -254,3 +255,45 @@ for (const createsParent of [true, false]) {
     ok((await client.create('/q/n', '', how)).path >= `/q/n000000${count}`)
   })
 }
+
+test('the plan announces the cost of a counter, and a broken order needs consent', async () => {
+  await using stage = new Stage()
+  const { client, live, past } = await scene(stage)
+  await client.create('/queue')
+  await raiseSequence(client, '/queue', 2000, () => {})
+  await live('create -s /queue/job-')
+  const undo = `undo /queue --at 0x${(await client.setData('/queue', '')).mzxid.toString(16)}`
+  await live('deleteall /queue')
+  const dry = await past(`${undo} --dry-run`)
+  match(dry.out, /raise the sequence counter of \/queue from 1 to 2001\n.* about 0\.2 MB /)
+
+  const refused = await past(`${undo} --yes --counters 1999`)
+  match(refused.out, /restart the sequence counter of \/queue at 1 instead of 2001 .*sort before/)
+  match(refused.err, /Nothing was changed.*\n.*--counters 2000 .*0\.2 MB.*--restart-counters/)
+  deepEqual([refused.exitCode, await client.exists('/queue')], [1, undefined])
+
+  equal((await past(`${undo} --counters 1999 --restart-counters`)).exitCode, 0)
+  ok(await client.exists('/queue/job-0000002000'))
+
+  await live('setAcl /queue world:anyone:cra')
+  const denied = await past(undo)
+  match(denied.err, /new children of \/queue will sort before/)
+  equal(denied.exitCode, 1)
+
+  await live('setAcl /queue world:anyone:cdrwa')
+  equal((await past(`${undo} --counters 2000`)).exitCode, 0)
+  await live('create -s /queue/job-')
+  ok(await client.exists('/queue/job-0000002001'))
+})
+
+test('a counter that orders no restored znodes needs no consent', async () => {
+  await using stage = new Stage()
+  const { live, past } = await scene(stage)
+  await live('create -p /app/old', 'delete /app/old')
+  await live('create /app/at-1795615500')
+  await live('deleteall /app')
+  doesNotMatch((await past('undo /app --dry-run')).out, /counter/)
+  const { out, exitCode } = await past('undo /app --counters 0')
+  match(out, /restart the sequence counter of \/app .*used again/)
+  equal(exitCode, 0)
+})

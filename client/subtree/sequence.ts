@@ -19,6 +19,11 @@ export function sequenceAfter(path: string): number {
   return digits === undefined ? 0 : Number(digits) + 1
 }
 
+/** What one step of `raiseSequence` adds to the log: two records with the path of its child. */
+export function logBytesPerStep(path: string): number {
+  return 60 + 2 * `${path}/zk-12345678`.length
+}
+
 const STEPS_AT_ONCE = 1000
 const REQUEST_BYTES = 400_000
 

@@ -1,0 +1,116 @@
+/**
+ * What an undo does to sequence counters. No request sets a counter, so raising one is expensive.
+ * But if it stays low, the new entries of a queue sort before the restored ones.
+ */
+import { unless } from '../client/persist.ts'
+import type { Job } from '../client/subtree/job.ts'
+import { mapMany } from '../client/subtree/requests.ts'
+import { logBytesPerStep, sequenceOf } from '../client/subtree/sequence.ts'
+import { shownName } from '../lib/base/shown.ts'
+import { CommandError } from './errors.ts'
+import { isNumbered } from './transfer.ts'
+import { folderOf, type Plan } from './transfer-plan.ts'
+
+export interface CounterChange {
+  readonly path: string
+  readonly from: number
+  readonly to: number
+  /** An estimate of what raising the counter adds to the transaction log of each member. */
+  readonly logBytes: number
+  /** False if that takes more steps than the user allows. */
+  readonly isRaised: boolean
+  /** The highest number among the earlier sequential children, or -1 if there were none. */
+  readonly highest: number
+}
+
+/** Nearly every parent has lost a few children, and listing those counters would hide the plan. */
+const NOTABLE_BYTES = 100_000
+
+/** The counters that are lower than they were, the most expensive one first. */
+export function counterChanges(
+  plan: Plan,
+  chroot: string,
+  stepsMax: number,
+): readonly CounterChange[] {
+  const highest = new Map<string, number>()
+  for (const path of plan.states.keys()) {
+    if (!isNumbered(path)) continue
+    const parent = folderOf(path)
+    const number = Number(path.slice(-10))
+    // A larger number didn't come from this counter. It may be a time or an id.
+    if (number >= (plan.counters.get(parent)?.wanted ?? 0)) continue
+    highest.set(parent, Math.max(number, highest.get(parent) ?? -1))
+  }
+  return [...plan.counters]
+    .filter(([, { wanted, reached }]) => wanted > reached)
+    .map(([path, { wanted, reached }]) => ({
+      path,
+      from: reached,
+      to: wanted,
+      logBytes: (wanted - reached) * logBytesPerStep(chroot + path),
+      isRaised: wanted - reached <= stepsMax,
+      highest: highest.get(path) ?? -1,
+    }))
+    .sort((a, b) => b.logBytes - a.logBytes)
+}
+
+function breaksOrder({ isRaised, from, highest }: CounterChange): boolean {
+  return !isRaised && from <= highest
+}
+
+function logBytesOf(changes: readonly CounterChange[]): number {
+  return changes.reduce((sum, { logBytes }) => sum + logBytes, 0)
+}
+
+function costOf(changes: readonly CounterChange[]): string {
+  return `writes about ${(logBytesOf(changes) / 1e6).toFixed(1)} MB to the transaction log of each member`
+}
+
+/** The lines of the plan. */
+export function counterLines(
+  changes: readonly CounterChange[],
+  listedMax: number,
+): readonly string[] {
+  const raised = changes.filter(each => each.isRaised)
+  const isNotable = logBytesOf(raised) >= NOTABLE_BYTES
+  const lines = changes
+    .filter(each => isNotable || !each.isRaised)
+    .map(each => {
+      const counter = `the sequence counter of ${shownName(each.path)}`
+      if (each.isRaised) return `raise ${counter} from ${each.from} to ${each.to}`
+      const effect = breaksOrder(each)
+        ? 'new sequential znodes will sort before the restored ones'
+        : 'its numbers will be used again'
+      return `restart ${counter} at ${each.from} instead of ${each.to}  (${effect})`
+    })
+  return [
+    ...lines.slice(0, listedMax),
+    ...(lines.length > listedMax ? [`and ${lines.length - listedMax} more counters`] : []),
+    ...(isNotable ? [`Raising counters ${costOf(raised)}.`] : []),
+  ]
+}
+
+/** Scripts are never asked a question, so only an option can give this consent. */
+export function refuseBrokenOrder(changes: readonly CounterChange[]): void {
+  const broken = changes.filter(breaksOrder)
+  if (broken[0] === undefined) return
+  const steps = broken.reduce((most, { from, to }) => Math.max(most, to - from), 0)
+  const cost = costOf(changes.filter(({ from, to }) => to - from <= steps))
+  throw new CommandError(
+    `Nothing was changed, because restarting the sequence counter of ${shownName(broken[0].path)} would break the order of its children`,
+    `add --counters ${steps} to keep the order, which ${cost}, or accept the new order with --restart-counters`,
+  )
+}
+
+/** An ACL or a quota can keep a counter from being raised, which the plan can't foresee. */
+export async function verifyOrder({ zk }: Job, changes: readonly CounterChange[]): Promise<void> {
+  const queues = changes.filter(({ from, highest }) => from <= highest)
+  await mapMany(queues, async ({ path, highest }) => {
+    const stat = await unless('noAuth', zk.exists(path))
+    if (stat === undefined || sequenceOf(stat) > highest) return
+    throw new CommandError(
+      `The znodes are back, but new children of ${shownName(path)} will sort before the restored ones`,
+      'let its ACL and quota permit creating and deleting a child, and repeat the command with --at and the zxid of this plan',
+    )
+  })
+}
