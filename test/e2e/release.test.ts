@@ -104,10 +104,15 @@ void describe('a registry', () => {
     }
   })
 
+  void test('refuses a different build under the same version', async () => {
+    const again = command('npm', 'run', 'release', '--', ...OPTIONS, '--arch=amd64')
+    await assert.rejects(again, /already exists, and was built from different/)
+  })
+
   void test('the files of the release have checksums and an SBOM', async () => {
     const checked = await command('sh', '-c', 'cd build/release && sha256sum -c SHA256SUMS')
-    // Four images, two charts, install.yaml, the npm package and the SBOM.
-    assert.equal(checked.match(/: OK$/gm)?.length, 9)
+    // Four images, two charts, install.yaml, three monitoring files, the npm package and the SBOM.
+    assert.equal(checked.match(/: OK$/gm)?.length, 12)
     const sbom = readFileSync(`build/release/zkcluster-${VERSION}.cdx.json`, 'utf8')
     const names = (JSON.parse(sbom) as Sbom).components.map(({ name }) => name)
     for (const name of ['ws', 'preact', '@kubernetes/client-node', BASE]) {

@@ -34,6 +34,12 @@ export const IMAGE_USAGE = `  --registry HOST/PATH  push there; log in with the 
 /** With its registry, because buildah and podman do not assume one. */
 const BASE = 'docker.io/library/node:26-bookworm-slim'
 
+/**
+ * Some registries deny access to a repository that doesn't exist yet. If the login is really
+ * missing, the push fails afterwards.
+ */
+const NOT_THERE = /(manifest|name) unknown|no such manifest|not found|denied|unauthorized/i
+
 export function builderOf({ builder }: ImageOptions): string | undefined {
   if (builder === undefined) return BUILDERS.find(isInstalled)
   if (BUILDERS.includes(builder) && isInstalled(builder)) return builder
@@ -75,8 +81,8 @@ export class Images {
   }
 
   /** The name for all processors. */
-  nameOf(target: ReleaseTarget): string {
-    return `${this.repositoryOf(target)}:${this.#tag}`
+  nameOf(target: ReleaseTarget, tag: string = this.#tag): string {
+    return `${this.repositoryOf(target)}:${tag}`
   }
 
   /**
@@ -108,20 +114,17 @@ export class Images {
   }
 
   /** Pushes the built images under one name. */
-  push(target: ReleaseTarget, arches: readonly string[]): void {
-    const name = this.nameOf(target)
-    const parts = arches.map(arch => `${name}-${arch}`)
+  push(target: ReleaseTarget, arches: readonly string[], tag?: string): void {
+    const name = this.nameOf(target, tag)
+    const parts = arches.map(arch => `${this.nameOf(target)}-${arch}`)
     say(`Pushing ${name}`)
     if (this.#isDocker) {
-      const insecure = this.#isPlainHttp ? ['--insecure'] : []
       for (const part of parts) this.#run('push', part)
-      this.#run('manifest', 'create', '--amend', ...insecure, name, ...parts)
-      this.#run('manifest', 'push', '--purge', ...insecure, name)
+      this.#run('manifest', 'create', '--amend', ...this.#insecure, name, ...parts)
+      this.#run('manifest', 'push', '--purge', ...this.#insecure, name)
       return
     }
-    const list = `localhost/zkcluster-list-${process.pid}`
-    this.#run('manifest', 'create', list)
-    try {
+    this.#withList(list => {
       for (const part of parts) this.#run('manifest', 'add', list, `containers-storage:${part}`)
       this.#run(
         'manifest',
@@ -132,6 +135,29 @@ export class Images {
         list,
         `docker://${name}`,
       )
+    })
+  }
+
+  /** The manifest list that the registry has under this name, or undefined if it has none. */
+  manifestOf(name: string): string | undefined {
+    try {
+      if (this.#isDocker) return this.#run('manifest', 'inspect', ...this.#insecure, name)
+      // In buildah 1.28, `manifest inspect` can't reach a registry without TLS.
+      return this.#withList(list => {
+        this.#run('manifest', 'add', '--all', ...this.#tls, list, `docker://${name}`)
+        return this.#run('manifest', 'inspect', list)
+      })
+    } catch (error) {
+      if (error instanceof Failure && NOT_THERE.test(error.message)) return undefined
+      throw error
+    }
+  }
+
+  #withList<T>(use: (list: string) => T): T {
+    const list = `localhost/zkcluster-list-${process.pid}`
+    this.#run('manifest', 'create', list)
+    try {
+      return use(list)
     } finally {
       this.#run('manifest', 'rm', list)
     }
@@ -141,12 +167,16 @@ export class Images {
     return this.#builder === 'docker'
   }
 
+  get #insecure(): readonly string[] {
+    return this.#isPlainHttp ? ['--insecure'] : []
+  }
+
   get #tls(): readonly string[] {
     return this.#isPlainHttp ? ['--tls-verify=false'] : []
   }
 
-  #run(...args: readonly string[]): void {
-    run([this.#builder, ...args])
+  #run(...args: readonly string[]): string {
+    return run([this.#builder, ...args])
   }
 }
 

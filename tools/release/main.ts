@@ -6,7 +6,8 @@ import { join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
 import type { ReleaseTarget } from './images.ts'
 import { IMAGE_OPTIONS, IMAGE_USAGE, Images, STAND_INS, TARGETS } from './images.ts'
-import { CHARTS, installYaml, packageChart } from './manifests.ts'
+import { checkGitTag, inputsTag, isReleased } from './immutable.ts'
+import { CHARTS, installYaml, packageChart, runbookOf, writeMonitoring } from './manifests.ts'
 import { Failure, isInstalled, ROOT, run, runMain, say } from './programs.ts'
 import { type Artifact, sbomOf } from './sbom.ts'
 import { filesOfOtherVersions, packageVersion } from './version.ts'
@@ -17,6 +18,7 @@ const VERSION = packageVersion()
 const USAGE = `npm run release -- [options]: writes version ${VERSION} to build/release/
 ${IMAGE_USAGE}
   --arch LIST           processors of the images (default: amd64,arm64)
+  --docs-url URL        where docs/ is published, for the runbook links of the alerts
   --kerberos            also the image with Kerberos; needs the network, and QEMU for other CPUs
   --stand-ins           also the images for other people's charts; needs the same`
 
@@ -24,7 +26,14 @@ runMain(USAGE, () => {
   const arch = { type: 'string', default: 'amd64,arm64' } as const
   const flag = { type: 'boolean' } as const
   const { values } = parseArgs({
-    options: { ...IMAGE_OPTIONS, arch, kerberos: flag, 'stand-ins': flag, help: flag },
+    options: {
+      ...IMAGE_OPTIONS,
+      arch,
+      'docs-url': { type: 'string' },
+      kerberos: flag,
+      'stand-ins': flag,
+      help: flag,
+    },
   })
   if (values.help) return say(USAGE)
   const images = new Images(values, VERSION)
@@ -37,16 +46,28 @@ runMain(USAGE, () => {
   if (outdated !== '') {
     throw new Failure(`${outdated}: expected version ${VERSION}; \`npm run version\` writes it`)
   }
-  writeRelease(images, targets, arches)
+  const runbook = runbookOf(values['docs-url'])
+  checkGitTag(VERSION)
+  const inputs = inputsTag(images.base, arches)
+  const missing =
+    images.registry === undefined ? [] : targets.filter(each => !isReleased(images, each, inputs))
+  writeRelease(images, targets, arches, runbook)
   say(`Version ${VERSION} is in ${relative(ROOT, OUT)}/:\n  ${readdirSync(OUT).join('\n  ')}`)
+  if (images.registry === undefined) return
   // Only now, so that a failed build leaves no part of a version in the registry.
-  if (images.registry !== undefined) push(images, targets, arches, values['plain-http'] === true)
+  for (const target of targets) {
+    if (missing.includes(target))
+      for (const tag of [inputs, VERSION]) images.push(target, arches, tag)
+    else say(`Keeping ${images.nameOf(target)}, which was built from the same code`)
+  }
+  pushCharts(images, values['plain-http'] === true)
 })
 
 function writeRelease(
   images: Images,
   targets: readonly ReleaseTarget[],
   arches: readonly string[],
+  runbook: string,
 ): void {
   rmSync(OUT, { recursive: true, force: true })
   mkdirSync(OUT, { recursive: true })
@@ -58,7 +79,8 @@ function writeRelease(
       images.save(target, join(OUT, `zkcluster-${target}-${VERSION}-linux-${arch}.tar`))
     })
   }
-  for (const chart of CHARTS) packageChart(chart, images, OUT)
+  for (const chart of CHARTS) packageChart(chart, images, runbook, OUT)
+  writeMonitoring(runbook, OUT)
   const install = installYaml(target => images.nameOf(target))
   writeFileSync(join(OUT, 'install.yaml'), install)
   const sbom = JSON.stringify(sbomOf(VERSION, artifactsOf(images, targets)), null, 2)
@@ -89,15 +111,9 @@ function sha256Of(path: string): string {
   return createHash('sha256').update(readFileSync(path)).digest('hex')
 }
 
-function push(
-  images: Images,
-  targets: readonly ReleaseTarget[],
-  arches: readonly string[],
-  isPlainHttp: boolean,
-): void {
+function pushCharts(images: Images, isPlainHttp: boolean): void {
   const charts = `oci://${images.registry}/charts`
   const flags = isPlainHttp ? ['--plain-http'] : []
-  for (const target of targets) images.push(target, arches)
   for (const chart of CHARTS) {
     say(`Pushing ${charts}/${chart}`)
     run(['helm', 'push', join(OUT, `${chart}-${VERSION}.tgz`), charts, ...flags])

@@ -2,8 +2,9 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseDocument } from 'yaml'
+import { RUNBOOK } from '../monitoring/rules.ts'
 import type { Images, Target } from './images.ts'
-import { ROOT, run } from './programs.ts'
+import { Failure, ROOT, run } from './programs.ts'
 
 export const CHARTS = ['zk-operator', 'zk-cluster'] as const
 type Chart = (typeof CHARTS)[number]
@@ -16,20 +17,38 @@ export function installYaml(nameOf: (target: Target) => string): string {
 }
 
 /** Writes the chart's archive into `out`. With a registry, its defaults name the images there. */
-export function packageChart(chart: Chart, images: Images, out: string): void {
+export function packageChart(chart: Chart, images: Images, runbook: string, out: string): void {
   const copy = join(out, chart)
   cpSync(join(ROOT, 'charts', chart), copy, { recursive: true })
   for (const name of ['LICENSE', 'NOTICE']) cpSync(join(ROOT, name), join(copy, name))
+  const path = join(copy, 'values.yaml')
+  const values = parseDocument(readFileSync(path, 'utf8'))
+  values.setIn(['metrics', 'prometheusRule', 'runbookUrl'], runbook)
   if (images.registry !== undefined) {
-    const path = join(copy, 'values.yaml')
-    const values = parseDocument(readFileSync(path, 'utf8'))
     if (chart === 'zk-cluster') values.setIn(['test', 'image'], images.nameOf('node'))
     else {
       values.setIn(['image', 'repository'], images.repositoryOf('operator'))
       values.setIn(['nodeImage', 'repository'], images.repositoryOf('node'))
     }
-    writeFileSync(path, values.toString({ lineWidth: 0 }))
   }
+  writeFileSync(path, values.toString({ lineWidth: 0 }))
   run(['helm', 'package', copy, '--destination', out])
   rmSync(copy, { recursive: true })
+}
+
+/** The address of the alerts' runbook, if docs/ is published at `docsUrl`. */
+export function runbookOf(docsUrl: string | undefined): string {
+  if (docsUrl === undefined) return RUNBOOK
+  if (!/^https?:\/\/[\w.:/@%~+-]+$/.test(docsUrl)) {
+    throw new Failure(`--docs-url ${docsUrl}: expected an http or https URL without a query`)
+  }
+  return RUNBOOK.replace('docs', docsUrl.replace(/\/+$/, ''))
+}
+
+/** The alerts and the Grafana dashboard, for users without Helm. */
+export function writeMonitoring(runbook: string, out: string): void {
+  for (const name of ['rules.yaml', 'prometheus-rule.yaml', 'grafana-dashboard.json']) {
+    const text = readFileSync(join(ROOT, 'manifests', 'monitoring', name), 'utf8')
+    writeFileSync(join(out, name), text.replaceAll(RUNBOOK, runbook))
+  }
 }

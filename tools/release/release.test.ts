@@ -5,11 +5,12 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { noticesOf } from '../notices.ts'
-import { registryOf } from './images.ts'
-import { installYaml } from './manifests.ts'
-import { ROOT } from './programs.ts'
+import { registryOf, STAND_INS, TARGETS } from './images.ts'
+import { checkGitTag, isReleased } from './immutable.ts'
+import { installYaml, runbookOf } from './manifests.ts'
+import { ROOT, run } from './programs.ts'
 import { sbomOf } from './sbom.ts'
-import { filesOfOtherVersions } from './version.ts'
+import { filesOfOtherVersions, versionsIn } from './version.ts'
 
 test('charts, manifests and the Dockerfile have the version of package.json', () => {
   deepEqual(filesOfOtherVersions(), [])
@@ -50,4 +51,47 @@ test('the SBOM lists staged and bundled packages once each', t => {
   equal(components[2]?.purl, 'pkg:npm/%40a/b@1.2.3')
   deepEqual(components[3]?.licenses, [{ expression: '(BSD-3-Clause OR GPL-2.0)' }])
   equal(dependencies[1]?.dependsOn.length, 5)
+})
+
+test('a new version reaches the names of all images', () => {
+  for (const target of [...TARGETS, ...STAND_INS, 'kerberos']) {
+    const text = `zkcluster-${target}:1.2.3 zkcluster-${target}-1.2.3-linux-amd64.tar`
+    deepEqual(versionsIn(text), ['1.2.3', '1.2.3'], target)
+  }
+})
+
+test('a version with a git tag is only released from the code of that tag', t => {
+  const folder = mkdtempSync(join(tmpdir(), 'tagged-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgSign=false']
+  const git = (...args: string[]) =>
+    run(['git', '-C', folder, ...settings.flatMap(each => ['-c', each]), ...args])
+  writeFileSync(join(folder, 'code'), 'one')
+  git('init')
+  git('add', 'code')
+  git('commit', '-m', 'one')
+  git('update-ref', 'refs/tags/v1.0.0', 'HEAD')
+  checkGitTag('1.0.0', folder)
+  writeFileSync(join(folder, 'code'), 'another')
+  throws(() => checkGitTag('1.0.0', folder), /v1\.0\.0 has different code/)
+  checkGitTag('1.0.1', folder)
+})
+
+test('a version in the registry is kept if it has the same inputs, and refused otherwise', () => {
+  const ask = (tags: Record<string, string>) =>
+    isReleased(
+      { nameOf: (_, tag = 'version') => tag, manifestOf: tag => tags[tag] },
+      'node',
+      'inputs',
+    )
+  equal(ask({}), false)
+  equal(ask({ inputs: 'a' }), false)
+  equal(ask({ inputs: 'a', version: 'a' }), true)
+  throws(() => ask({ version: 'b' }), /already exists/)
+  throws(() => ask({ inputs: 'a', version: 'b' }), /already exists/)
+})
+
+test('the runbook lies below the published docs', () => {
+  equal(runbookOf('https://example.com/v1/'), 'https://example.com/v1/troubleshooting/alerts.md')
+  throws(() => runbookOf('example.com/docs'), /expected an http/)
 })

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { ROOT } from './programs.ts'
 
 /** A release is refused if one of these has another version. */
-const SHIPPED = ['Dockerfile', 'charts/*/Chart.yaml', 'manifests/**/*.yaml']
+const SHIPPED = ['Dockerfile', 'compose.yaml', 'charts/*/Chart.yaml', 'manifests/**/*.yaml']
 const PAGES = ['README.md', 'docs/**/*.md']
 
 const BEFORE_VERSION = [
@@ -15,13 +15,18 @@ const BEFORE_VERSION = [
   '^(?:version|appVersion): ',
   'app\\.kubernetes\\.io/version: "',
   '\\b(?:zkcluster|zk-operator|zk-cluster)-',
-  '\\bzkcluster-(?:node|operator)[:-]',
+  '\\bzkcluster-(?:node|operator|kerberos|as-bitnami|as-official)[:-]',
   '--version ',
 ]
 const VERSION = new RegExp(
   `(?<=${BEFORE_VERSION.join('|')})\\d+\\.\\d+\\.\\d+(?:-(?:alpha|beta|rc)\\.\\d+)?`,
   'gm',
 )
+
+/** The versions of zkcluster that a text names. */
+export function versionsIn(text: string): readonly string[] {
+  return text.match(VERSION) ?? []
+}
 
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8')
 
@@ -33,11 +38,7 @@ export function packageVersion(): string {
 export function filesOfOtherVersions(): readonly string[] {
   const version = packageVersion()
   const files = globSync(SHIPPED, { cwd: ROOT })
-  return files.filter(file =>
-    read(file)
-      .match(VERSION)
-      ?.some(found => found !== version),
-  )
+  return files.filter(file => versionsIn(read(file)).some(found => found !== version))
 }
 
 function copyVersion(): void {
