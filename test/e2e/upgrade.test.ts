@@ -1,12 +1,29 @@
 /**
- * The upgrade from the previous release, as docs/kubernetes/upgrade.md describes it, under client writes.
+ * The upgrade from the previous release and its rollback, under client writes. Neither sets an
+ * image tag: as in docs/kubernetes/upgrade.md, each chart brings its own.
+ *
  * Add-ons: previous.
  */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { command, IMAGES, kubectl } from './kube.ts'
-import { removeEnsemble, replaced, uids, valuesOf } from './members.ts'
+import { parse } from 'yaml'
+import { commandBlocks } from '../../tools/manual.ts'
+import { packageVersion } from '../../tools/release/version.ts'
+import { buildId } from '../../tools/source-digest.ts'
+import { poll } from '../interop/harness/wait.ts'
+import { clustersIn, has, isArchiving } from './backups.ts'
+import { apply, command, kubectl } from './kube.ts'
+import {
+  awaitCondition,
+  removeEnsemble,
+  replaced,
+  STEP_MS,
+  uids,
+  valuesOf,
+  zkIn,
+} from './members.ts'
 import { removeOperator } from './no-operator.ts'
 import {
   assertUnnoticed,
@@ -14,25 +31,78 @@ import {
   leader,
   NAME,
   OPERATOR_NAMESPACE,
+  patch,
   ready,
   underLoad,
-  VOTERS,
 } from './scene.ts'
 
 const PREVIOUS_CHART = join(process.env['E2E_STATE'] ?? '', 'previous', 'zk-operator')
+const { appVersion: PREVIOUS } = parse(
+  readFileSync(join(PREVIOUS_CHART, 'Chart.yaml'), 'utf8'),
+) as {
+  appVersion: string
+}
+const CURRENT = packageVersion()
+const REPOSITORY = 'localhost/zkcluster-node'
+const ARCHIVER = `deployment/${NAME}-archiver`
+const CLAIM = 'upgrade-archive'
+const { awaitStatus } = clustersIn('default')
 
-async function helm(action: string, chart: string, ...flags: readonly string[]): Promise<void> {
-  const where = ['--namespace', OPERATOR_NAMESPACE, '--create-namespace']
-  await command('helm', action, 'zk-operator', chart, ...where, '--wait', ...flags)
+/** Runs a code block of a section of the manual, with the names of this test. */
+function follow(heading: string, block = 0): Promise<string> {
+  const text = commandBlocks('kubernetes/upgrade.md', heading)[block]
+  assert.ok(text !== undefined, heading)
+  const own = text
+    .replace('oci://registry.example/team/', '')
+    .replace('zk-system', OPERATOR_NAMESPACE)
+    .replace(' zk zk ', ` zk ${NAME} `)
+  return command('sh', '-ec', own)
 }
 
-async function imagesOfVoters(): Promise<ReadonlySet<string>> {
-  const path = '--output=jsonpath={.items[*].spec.containers[0].image}'
-  return new Set((await kubectl('get', 'pods', '-l', VOTERS, path)).split(' '))
+function imageOf(...deployment: string[]): Promise<string> {
+  return kubectl('get', ...deployment, '-o=jsonpath={.spec.template.spec.containers[0].image}')
 }
 
 async function zk(...args: readonly string[]): Promise<string> {
-  return kubectl('exec', await leader(), '-c', 'zookeeper', '--', 'node', '/app/bin/zk', ...args)
+  return (await zkIn('default', await leader(), ...args)).trim()
+}
+
+/** Checks what the processes report, and that the archiver stores a new write. */
+async function assertRuns(version: string): Promise<void> {
+  await ready(3)
+  const build = version === CURRENT ? `-${buildId()}` : '(-[0-9a-f]{12})?'
+  const expected = new RegExp(`-zkcluster-${version}${build}$`)
+  await awaitStatus(
+    NAME,
+    status => status.members?.filter(each => expected.test(each.version ?? '')).length === 3,
+  )
+  const printed = (await follow('3. Check the running builds')).trim().split('\n')
+  assert.equal(printed.filter(line => expected.test(line)).length, 3, printed.join('\n'))
+  const operator = await imageOf('-n', OPERATOR_NAMESPACE, 'deployment/zk-operator')
+  assert.equal(operator, `localhost/zkcluster-operator:${version}`)
+  const isUpdated = async () =>
+    (await imageOf(ARCHIVER)) === `${REPOSITORY}:${version}` || undefined
+  await poll(`the archiver has version ${version}`, isUpdated, STEP_MS, 500)
+  await kubectl('rollout', 'status', ARCHIVER, '--timeout=2m')
+  const zxid = /^mZxid = (\w+)/m.exec(await zk('set', '-s', '/', version))?.[1]
+  assert.ok(zxid !== undefined)
+  await awaitStatus(
+    NAME,
+    status => isArchiving(status) && BigInt(status.backup?.lastZxid ?? 0) >= BigInt(zxid),
+  )
+}
+
+/** Waits under load until `change` has replaced all voters with this version. */
+async function moveTo(version: string, clients: string, change: () => Promise<unknown>) {
+  const old = await uids()
+  const report = await underLoad(clients, async () => {
+    await change()
+    await replaced(old)
+    await assertRuns(version)
+  })
+  assertUnnoticed(report)
+  assert.equal(await zk('get', '/before'), 'from the previous release')
+  assert.ok((await valuesOf(clients, NAME)) >= report.writes, 'no acknowledged write is lost')
 }
 
 void describe('the previous release', () => {
@@ -40,33 +110,47 @@ void describe('the previous release', () => {
 
   after(async () => {
     await removeEnsemble()
+    await kubectl('delete', 'pvc', CLAIM, '--ignore-not-found', '--timeout=2m')
     await removeOperator()
   })
 
-  void test('runs an ensemble', async () => {
-    await helm(
-      'install',
-      PREVIOUS_CHART,
-      '--set=image.repository=localhost/zkcluster-operator,image.tag=previous',
-      '--set=nodeImage.repository=localhost/zkcluster-node,nodeImage.tag=previous',
-    )
-    await createEnsemble({ voters: 3 })
-    await ready(3)
-    assert.deepEqual(await imagesOfVoters(), new Set(['localhost/zkcluster-node:previous']))
+  void test('runs an ensemble with backups', async () => {
+    assert.notEqual(CURRENT, PREVIOUS, 'with the same image tag, an upgrade would change nothing')
+    const where = ['--namespace', OPERATOR_NAMESPACE, '--create-namespace', '--wait']
+    const images = `--set=image.repository=localhost/zkcluster-operator,nodeImage.repository=${REPOSITORY}`
+    await command('helm', 'install', 'zk-operator', PREVIOUS_CHART, ...where, images)
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } }
+    const metadata = { name: CLAIM, namespace: 'default' }
+    await apply({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec })
+    await createEnsemble({ voters: 3, backup: { destination: { claimName: CLAIM } } })
+    await assertRuns(PREVIOUS)
     await zk('create', '/before', 'from the previous release')
   })
 
   void test('is upgraded with helm; clients notice nothing, and the data stays', async () => {
-    const old = await uids()
-    const report = await underLoad('upgrade', async () => {
-      const tags = '--set=image.tag=e2e,nodeImage.tag=e2e'
-      await helm('upgrade', 'charts/zk-operator', '--reset-then-reuse-values', tags)
-      await replaced(old)
-      await ready(3)
+    await moveTo(CURRENT, 'upgrade', () => follow('2. Upgrade the operator'))
+    await zk('create', '/between', 'from this release')
+  })
+
+  void test('a typo in spec.image does not reach the archiver', async () => {
+    await patch({ image: `${REPOSITORY}:typo` })
+    try {
+      await awaitCondition('Degraded', 'False', /ErrImagePull|ImagePullBackOff/)
+      assert.equal(await imageOf(ARCHIVER), `${REPOSITORY}:${CURRENT}`)
+    } finally {
+      await patch({ image: null })
+    }
+    await assertRuns(CURRENT)
+  })
+
+  void test('returns with a rollback, and reads the data and backups of this release', async () => {
+    await moveTo(PREVIOUS, 'rollback', async () => {
+      await follow('Roll back')
+      const held = await awaitStatus(NAME, status => has(status, 'Degraded', 'DowngradeRefused'))
+      assert.ok(held.version?.endsWith(buildId()), `members keep their build: ${held.version}`)
+      await follow('Roll back', 1)
     })
-    assertUnnoticed(report)
-    assert.deepEqual(await imagesOfVoters(), new Set([IMAGES.node]))
-    assert.equal((await zk('get', '/before')).trim(), 'from the previous release')
-    assert.ok((await valuesOf('upgrade', NAME)) >= report.writes, 'no acknowledged write is lost')
+    assert.equal(await zk('get', '/between'), 'from this release')
+    await kubectl('exec', ARCHIVER, '--', 'node', '/app/bin/zk', 'backups', '--verify')
   })
 })

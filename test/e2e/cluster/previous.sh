@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Builds the release before this one from the git history, once, and its images with the tag "previous". Its charts go to
+# Builds the release before this one from the git history, once, and its images with its version as tag. Its charts go to
 # E2E_STATE/previous. With --obstacle it only prints why that is impossible, or nothing.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-: "${E2E_PREVIOUS:=578654a}"   # 0.1.0
+: "${E2E_PREVIOUS:=dfd6a23a}"   # 0.2.0
 if [ "${1:-}" = --obstacle ]; then
   git cat-file -e "$E2E_PREVIOUS^{commit}" 2> /dev/null ||
     echo "the git history with the previous release ($E2E_PREVIOUS) is absent; in a shallow clone, run git fetch --unshallow"
@@ -16,7 +16,10 @@ if [ ! -d "$BUILT" ]; then
   (cd "$T" && npm ci --ignore-scripts --no-audit --no-fund && npm run build && npm run stage:images) > /dev/null
   rm -rf "$T/node_modules"; mv -T "$T" "$BUILT"
 fi
+version_in() { sed -n 's/^appVersion: //p' "$1/charts/zk-operator/Chart.yaml"; }
 for target in node operator; do
-  "$E2E_DIR/image-build.sh" "localhost/zkcluster-$target:previous" "$BUILT" --build-arg "BASE=$BASE" --target "$target" > /dev/null
+  "$E2E_DIR/image-build.sh" "localhost/zkcluster-$target:$(version_in "$BUILT")" "$BUILT" --build-arg "BASE=$BASE" --target "$target" > /dev/null
+  # The present images get their version as a tag too, so that the upgrade can rely on the chart's defaults.
+  echo "localhost/zkcluster-$target:e2e localhost/zkcluster-$target:$(version_in .)" >> "$E2E_STATE/images/names"
 done
 ln -sfn "$BUILT/charts" "$E2E_STATE/previous"
