@@ -5,11 +5,11 @@
 # tools.sh metrics csi netpol crds prometheus: compiles the add-ons (addons.sh), and puts their manifests in E2E_BIN/addons.
 # Programs from Debian's packages (etcd, containerd, runc, CNI plugins, iptables, conntrack) are not built here.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-: "${K8S_VERSION:=1.36.3}" "${COREDNS_VERSION:=v1.13.1}" "${HELM_VERSION:=v3.22.0}"
+: "${K8S_VERSION:=1.36.3}" "${COREDNS_VERSION:=v1.13.1}" "${HELM_VERSION:=v3.22.1}"
 : "${CONDA_K8S_VERSION:=1.34.3}" "${CONDA_COREDNS_VERSION:=1.8.4}" "${CONDA_HELM_VERSION:=3.19.0}"
 : "${E2E_TOOLS_FROM:=$(command -v micromamba > /dev/null && echo conda-forge || echo source)}"
 : "${K8S_COMMANDS:=kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl}"
-: "${METRICS_SERVER_VERSION:=v0.9.0}" "${CSI_PROVISIONER_VERSION:=v6.4.0}" "${CSI_RESIZER_VERSION:=v2.3.0}"
+: "${METRICS_SERVER_VERSION:=v0.8.1}" "${CSI_PROVISIONER_VERSION:=v6.4.0}" "${CSI_RESIZER_VERSION:=v2.3.0}"
 : "${CSI_SNAPSHOTTER_VERSION:=v8.7.0}" "${NETPOL_VERSION:=v0.8.0}"
 : "${PROMETHEUS_OPERATOR_VERSION:=v0.85.0}" "${PROMETHEUS_VERSION:=v0.313.0}" # v0.313.0 is Prometheus 3.13.0
 : "${E2E_TOOLS:=$E2E_STATE/tools}" "${E2E_JOBS:=$(nproc)}"
@@ -70,14 +70,14 @@ download() {
   rm -rf "$d"
 }
 # --- add-ons
-# addons: one module for all of them, for the same reason; recreated when the driver has changed; changes to its folder
+# addons: one module for all but metrics-server, for the same reason; recreated when the driver has changed; changes to its folder
 addons() {
-  local d="$E2E_TOOLS/addons-$METRICS_SERVER_VERSION-$CSI_PROVISIONER_VERSION-$CSI_RESIZER_VERSION-$CSI_SNAPSHOTTER_VERSION-$NETPOL_VERSION-$PROMETHEUS_VERSION"
+  local d="$E2E_TOOLS/addons-$CSI_PROVISIONER_VERSION-$CSI_RESIZER_VERSION-$CSI_SNAPSHOTTER_VERSION-$NETPOL_VERSION-$PROMETHEUS_VERSION"
   need go; mkdir -p "$d/driver"; cd "$d"
   [ ! -e resolved ] || ! cmp -s "$E2E_DIR/csi-loop.go" driver/main.go || return 0
   cp "$E2E_DIR/csi-loop.go" driver/main.go
   printf 'module e2e.test/addons\n\ngo 1.26.0\n' > go.mod; rm -f go.sum
-  go get -tool "$METRICS/cmd/metrics-server@$METRICS_SERVER_VERSION" "$NETPOL/cmd@$NETPOL_VERSION" "$PROMETHEUS/cmd/prometheus@$PROMETHEUS_VERSION" \
+  go get -tool "$NETPOL/cmd@$NETPOL_VERSION" "$PROMETHEUS/cmd/prometheus@$PROMETHEUS_VERSION" \
     "$CSI/external-provisioner/v6/cmd/csi-provisioner@$CSI_PROVISIONER_VERSION" "$CSI/external-resizer/v2/cmd/csi-resizer@$CSI_RESIZER_VERSION" \
     "$CSI/external-snapshotter/v8/cmd/"{csi-snapshotter,snapshot-controller}"@$CSI_SNAPSHOTTER_VERSION"
   # last, so that the driver takes the versions of the tools: the newest ones may lack its packages
@@ -96,8 +96,13 @@ manifests() {
   local d="$E2E_BIN/addons/$1" m f; go mod download "$2"; m="$(go mod download -json "$2" | sed -n 's/^\t"Dir": "\(.*\)",$/\1/p')"; shift 2; mkdir -p "$d"
   for f in "$@"; do install -m644 "$m"/$f "$d/"; done
 }
+# in a module of its own, because it needs older Kubernetes libraries than the other add-ons
 build_metrics() {
-  addons; compile metrics-server "$METRICS/cmd/metrics-server"
+  local d="$E2E_TOOLS/metrics-$METRICS_SERVER_VERSION"
+  need go; mkdir -p "$d"; cd "$d"
+  printf 'module e2e.test/metrics\n\ngo 1.26.0\n' > go.mod; rm -f go.sum
+  go get -tool "$METRICS/cmd/metrics-server@$METRICS_SERVER_VERSION"
+  compile metrics-server "$METRICS/cmd/metrics-server"
   manifests metrics "$METRICS" manifests/base/{apiservice,rbac,service}.yaml
 }
 build_csi() {
