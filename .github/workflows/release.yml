@@ -1,4 +1,4 @@
-# A tag such as v0.2.0 publishes that version to the container registry and the releases of the
+# A tag such as v1.2.3 publishes that version to the container registry and the releases of the
 # repository in which this runs. The npm package is attached as a file.
 name: Release
 
@@ -13,8 +13,11 @@ jobs:
   test:
     uses: ./.github/workflows/ci.yml
 
+  scan:
+    uses: ./.github/workflows/scan.yml
+
   release:
-    needs: test
+    needs: [test, scan]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -38,5 +41,7 @@ jobs:
         run: |
           buildah login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
-      - run: npm run release -- --kerberos --stand-ins --builder buildah --registry "ghcr.io/${GITHUB_REPOSITORY,,}"
+      - run: >-
+          npm run release -- --kerberos --stand-ins --builder buildah --registry "ghcr.io/${GITHUB_REPOSITORY,,}"
+          --docs-url "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs"
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md build/release/*

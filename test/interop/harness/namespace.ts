@@ -7,15 +7,17 @@ import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { needProgram, run } from '../peers/command.ts'
-import { hasNetAdmin } from './capabilities.ts'
+import { hasNetAdmin, skipBecause } from './capabilities.ts'
 import { within } from './wait.ts'
 
 /** Why this process cannot create namespaces. Undefined if it can. */
 export function checkNamespaceSupport(): string | undefined {
-  if (!hasNetAdmin()) return 'network namespaces need Linux and CAP_NET_ADMIN'
+  if (!hasNetAdmin()) return skipBecause('network namespaces need Linux and CAP_NET_ADMIN')
   const { status, stderr, error } = spawnSync('unshare', ['--net', 'true'], { encoding: 'utf8' })
   if (status === 0) return undefined
-  return `network namespaces cannot be created here: ${error?.message ?? stderr.trim()}`
+  return skipBecause(
+    `network namespaces cannot be created here: ${error?.message ?? stderr.trim()}`,
+  )
 }
 
 export class Namespace {

@@ -6,7 +6,7 @@ import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { QuorumAddress } from '../../../lib/wire/config-string.ts'
 import { loopback, type Place, type Route } from '../ensemble/ensemble.ts'
 import { ALLOCATOR_SETTING } from '../harness/allocator.ts'
-import { checkWritable } from '../harness/capabilities.ts'
+import { checkWritable, skipBecause } from '../harness/capabilities.ts'
 
 const ROOT = '/sys/fs/cgroup'
 const IS_VERSION_1 = existsSync(join(ROOT, 'memory'))
@@ -15,11 +15,14 @@ const IS_VERSION_1 = existsSync(join(ROOT, 'memory'))
 export const WITH_GROUPS: { skip: string | false } = { skip: skipReason() ?? false }
 
 function skipReason(): string | undefined {
-  if (process.getuid?.() !== 0 || !existsSync(ROOT)) return 'control groups need Linux and root'
+  if (process.getuid?.() !== 0 || !existsSync(ROOT))
+    return skipBecause('control groups need Linux and root')
   const readOnly = checkWritable(parentGroup())
   if (IS_VERSION_1 || readOnly !== undefined) return readOnly
   const controllers = readFileSync(join(ROOT, 'cgroup.subtree_control'), 'utf8')
-  return controllers.includes('memory') ? undefined : 'control groups have no memory controller'
+  return controllers.includes('memory')
+    ? undefined
+    : skipBecause('control groups have no memory controller')
 }
 
 /** In version 2, a group with processes cannot have limited groups below it. */
