@@ -57,7 +57,11 @@ class Zk {
 /** `folder` has the package in its node_modules. Fails if `zk` has a command that isn't run. */
 export async function runEveryCommand(node: string, folder: string): Promise<void> {
   const digest = `super:${createHash('sha1').update(SUPER).digest('base64')}`
-  const cfg = { reconfigEnabled: true, 'DigestAuthenticationProvider.superDigest': digest }
+  const cfg = {
+    reconfigEnabled: true,
+    'admin.enableServer': true,
+    'DigestAuthenticationProvider.superDigest': digest,
+  }
   await withEnsemble([OURS, OURS, OURS], { cfg }, async ensemble => {
     const server = `127.0.0.1:${ensemble.member(1).ports.client}`
     const zk = new Zk(node, folder, server)
@@ -77,7 +81,7 @@ export async function runEveryCommand(node: string, folder: string): Promise<voi
     const { isSuccess, output } = await archiver.ended
     assert.ok(isSuccess, output)
     await zk.expect('blame /app', /delete \/app\/a/)
-    await zk.expect('backups --verify', /verified|sound/i)
+    await zk.expect('backups --verify', /the right digests/)
     await zk.expect('restore archive restored', /znodes/)
     await zk.expect('snapshot restored/version-2', /znodes/)
     await runOnMembers(zk, ensemble)
@@ -87,16 +91,17 @@ export async function runEveryCommand(node: string, folder: string): Promise<voi
 
 async function runOnMembers(zk: Zk, ensemble: Ensemble): Promise<void> {
   const admin = `--admin-port ${ensemble.members.map(({ ports }) => ports.admin).join()}`
-  await zk.expect(`log ${ensemble.member(1).dataDir}/version-2`, /transactions/)
-  await zk.expect('health', /serves/)
+  const first = ensemble.member(1)
+  await zk.expect(`log ${first.dataDir}/version-2`, /transactions/)
+  await zk.expect(`health ${first.server.configFile}`, /serves/)
   await zk.expect(`status ${admin}`, /leader/)
   await zk.expect(`top --once ${admin}`, /ROLE/)
   await zk.expect(`rebalance --dry-run ${admin}`, /client|connection/i)
   await zk.expect(`recover ${admin}`, /ZXID/i)
   // These two report what is wrong with a test ensemble, and exit with an error for it.
   for (const [line, printed] of [
-    [`doctor ${admin}`, /purge/i],
-    ['migrate --check', /Shadow|Switch/],
+    [`doctor ${admin}`, /Every client may change/],
+    [`migrate --check --admin-port ${first.ports.admin}`, /Shadow|Switch/],
   ] as const) {
     const { output } = await zk.start(line).ended
     assert.match(output, printed)

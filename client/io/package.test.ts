@@ -138,8 +138,7 @@ void describe('the npm package', () => {
   // The bundler's target covers only syntax. These are the functions that the compiler allows
   // (`lib` in tsconfig.io.json) and Node.js 20 lacks.
   void test('zk and the client call no function that Node.js 20 lacks', () => {
-    const newer =
-      /.*(?:(?:Map|Object)\.groupBy|Promise\.withResolvers|\.transfer(?:ToFixedLength)?|DisposableStack)\(.*/g
+    const newer = /(\w\.(groupBy|withResolvers|transfer(ToFixedLength)?)|DisposableStack)\(.*/g
     const files = globSync(join(folder, 'node_modules/zkcluster/dist/{zk,client,kerberos}/*.*js'))
     assert.ok(files.length > 10)
     const calls = files.flatMap(file => readFileSync(file, 'utf8').match(newer) ?? [])
