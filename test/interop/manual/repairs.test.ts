@@ -40,7 +40,9 @@ function machineOf(ensemble: Ensemble, { dataDir, ports, server }: Member): Repl
 
 /** Deletes /app while an archiver runs, and follows the example of `zk undo`. */
 async function undoDeletion(shell: Shell, member: Member): Promise<void> {
-  const [transcript = ''] = commandBlocks('operate/undo.md', 'Undo and history', 'console')
+  const transcript = ['1. Find out what happened', '2. Undo the deletion']
+    .flatMap(heading => commandBlocks('operate/undo.md', heading, 'console'))
+    .join('')
   const [blame, get, save, undo] = transcript.match(/(?<=^\$ ).*/gm) ?? []
   const client = await member.connect()
   ok(await client.create('/app/config', { data: 'v2' }))
@@ -50,7 +52,7 @@ async function undoDeletion(shell: Shell, member: Member): Promise<void> {
   const deletion = async (): Promise<string | undefined> =>
     /(0x\w+) +0x\w+ +delete \/app\/config/.exec(await shell.run(blame))?.[1]
   const zxid = await poll('the archive has the deletion', deletion, START_MS, POLL_MS)
-  assert.match(await shell.run(get, { '0x100000a2f': zxid }), /^v2/)
+  assert.match(await shell.run(get, { '0x100000009': zxid }), /^v2/)
   await shell.run(save, { '15m': before })
   assert.match(readFileSync(join(shell.folder, 'app.json'), 'utf8'), /"v2"/)
   assert.match(await shell.run(undo), /create \/app\/config/)
