@@ -296,7 +296,8 @@ function closeIdle(pipeline: Pipeline): void {
       const limitMs = isFresh
         ? config.client.sessionlessTimeoutMs
         : (connection.session?.timeoutMs ?? Number.POSITIVE_INFINITY) + config.tickTimeMs
-      if (nowMs - connection.heardAtMs <= limitMs) continue
+      // During back-pressure no data is read, and `Connection.keepSession` stands in for it.
+      if (nowMs - Math.max(connection.heardAtMs, connection.touchedAtMs) <= limitMs) continue
       if (isFresh) pipeline.metrics.sessionless_connections_expired.value++
       connection.close('no data within the session timeout')
     }

@@ -292,7 +292,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   onSignOfLife(): void {
-    if (this.isPausedFor(Pause.backPressure)) this.keepSession()
+    if (!this.isPausedFor(Pause.backPressure)) return
+    this.heardAtMs = this.#owner.time.nowMs
+    this.keepSession()
   }
 
   /** Stands in for the client's pings, which the member does not read during back-pressure. */

@@ -9,6 +9,7 @@ import { FAULTS } from './faults/table.ts'
 import { WRONG_DISKS } from './faults/wrong-disks.ts'
 import type { Volume } from './machine/volume.ts'
 import type { Scene } from './scenes/scene.ts'
+import { Violation } from './violation.ts'
 import { SeededRandom } from './world.ts'
 
 export interface Plan extends EnsembleOptions {
@@ -97,7 +98,7 @@ export async function runSeed(
   ensemble.start()
   await ensemble.until('the ensemble begins', () => workload.isReady)
   if (plan.procedure !== undefined) await administer(ensemble, plan, plan.procedure)
-  const crowd = plan.hasCrowd ? await gatherCrowd(ensemble) : undefined
+  const crowd = plan.hasCrowd ? await gatherCrowd(ensemble, plan) : undefined
   for (let round = 0; round < ROUNDS; round++) {
     let isFaulty = true
     for (const fault of plan.faults) {
@@ -122,12 +123,15 @@ export async function runSeed(
   return ensemble
 }
 
-async function gatherCrowd(ensemble: Ensemble): Promise<Crowd> {
+async function gatherCrowd(ensemble: Ensemble, { procedure }: Plan): Promise<Crowd> {
   const { machines, world } = ensemble
   await ensemble.rest()
-  ensemble.workload.isOn = true
   const crowd = new Crowd(world, world.random.pick(machines))
   await ensemble.until('slow readers get their replies', () => crowd.isServed)
+  // Roles may still change shortly after a procedure.
+  if (crowd.hasLostReaders && procedure === undefined) {
+    throw new Violation('nothing breaks without a fault', 'a slow reader lost its connection')
+  }
   return crowd
 }
 

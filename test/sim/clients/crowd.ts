@@ -5,7 +5,7 @@
 import { isSameBytes } from '../../../lib/base/bytes.ts'
 import { AnswerFrames, RequestFrames, type Write } from '../../../lib/wire/client-frames.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
-import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { createRequest } from '../../../lib/wire/records/proto.ts'
@@ -40,9 +40,13 @@ export class Crowd {
     this.#visitors = manners.map(manner => new Visitor(world, machine, manner))
   }
 
-  /** Every reader has got the value twice, or a fault has ended its connection. */
+  /** Every reader has got the value, or has lost its connection. */
   get isServed(): boolean {
-    return this.#visitors.every(each => each.manner !== 'reads' || each.values >= 2 || each.isGone)
+    return this.#visitors.every(each => each.manner !== 'reads' || each.values > 0 || each.isGone)
+  }
+
+  get hasLostReaders(): boolean {
+    return this.#visitors.some(each => each.manner === 'reads' && each.isGone)
   }
 
   leave(): void {
@@ -67,7 +71,7 @@ class Visitor implements ClientEnd {
     this.manner = manner
     this.#world = world
     this.#socket = new Socket(world, machine, this)
-    this.#socket.write(this.#requests.connect({ timeOut: 2 * TIMEOUT_MS }).take())
+    this.#socket.write(this.#requests.connect({ timeOut: TIMEOUT_MS }).take())
   }
 
   leave(): void {
@@ -86,7 +90,9 @@ class Visitor implements ClientEnd {
   #begin(): void {
     const socket = this.#socket
     socket.isGreedy = this.manner !== 'reads' && this.manner !== 'writes'
-    if (this.manner === 'reads') socket.bytesPerMs = this.#world.random.pick([30, 60, 200])
+    if (!socket.isGreedy) this.#keepPinging()
+    // The slowest readers need two session timeouts for one reply.
+    if (this.manner === 'reads') socket.bytesPerMs = this.#world.random.pick([15, 30, 100])
     if (this.manner === 'writes') {
       const acl = OPEN_ACL.map(({ perms, id }) => ({ perms, ...id }))
       const request = { path: PATH, data: valueFrom(0), acl, flags: 0 }
@@ -96,6 +102,12 @@ class Visitor implements ClientEnd {
       new DataView(request.buffer).setInt32(0, request.length)
       socket.write(request)
     } else this.#ask()
+  }
+
+  #keepPinging(): void {
+    if (this.isGone) return
+    this.#send(Xid.ping, OpCode.ping, () => {})
+    this.#world.after(TIMEOUT_MS / 3, () => this.#keepPinging())
   }
 
   #ask(): void {

@@ -102,6 +102,10 @@ export class Socket implements Transport {
     return this.#queued.reduce((sum, { length }) => sum + length, 0)
   }
 
+  unreadBytes(): number {
+    return this.#refused.reduce((sum, { length }) => sum + length, 0)
+  }
+
   pause(): void {
     this.#isPaused = true
   }
