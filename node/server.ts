@@ -456,7 +456,7 @@ export class Server {
       ...storage,
       dir: this.#dirs.logs,
       lastZxid,
-      mustNotBlock: () => this.snapshots.isWriting || this.#housekeeping.mayHandOver,
+      mustNotBlock: () => this.snapshots.isWriting || this.#housekeeping.servesWithoutDisk,
       onDurable,
       onFailure: onFatal,
       reclaimSpace: () => this.#reclaimSpace(),

@@ -24,7 +24,7 @@ class Scene {
   hasSuccessor = true
   fullVoters: readonly number[] = []
   readonly log = new RecordingLog()
-  readonly writer = { writingForMs: 0, durableZxid: NO_ZXID }
+  readonly writer = { writingForMs: 0, durableZxid: NO_ZXID, pendingBytes: 0 }
   #nowMs = 0
   readonly #every: { readonly ms: number; readonly callback: () => void }[] = []
 
@@ -164,12 +164,24 @@ test('a leader whose disk hangs hands over only if the others commit without it'
   assert.deepEqual([scene.handOvers, scene.count(/does not end/)], [0, 2], 'all disks hang')
   assert.match(scene.housekeeping.diskProblem ?? '', /hangs: .* 40 s ago/)
   pipeline.database.lastZxid = zxid(pipeline.database.lastZxid + 1n)
-  await scene.hang(4500)
+  await scene.hang(29_500)
   assert.equal(scene.handOvers, 0)
   await scene.hang(CHECK_MS)
   assert.equal(scene.handOvers, 1)
   await scene.hang(50_000)
   assert.equal(scene.handOvers, 1, 'at most once a minute')
+})
+
+test('a leader whose buffer fills up hands over sooner, but not after a short stall', async () => {
+  const scene = new Scene({ tickTime: 2000, syncLimit: 2 }, 1)
+  const { pipeline } = scene.member
+  pipeline.role = 'leader'
+  pipeline.database.lastZxid = zxid(100n)
+  scene.writer.pendingBytes = pipeline.memory.unwrittenMaxBytes
+  await scene.hang(4500)
+  assert.equal(scene.handOvers, 0)
+  await scene.hang(1500)
+  assert.equal(scene.handOvers, 1)
 })
 
 test('a leader whose disk is slower than the others, but works, keeps leading', async () => {

@@ -34,6 +34,10 @@ const FULL_AGAIN_MS = 30_000
 const HAND_OVER_LEAST_MS = 60_000
 /** A member that still leads after this time has found no successor. */
 const HAND_OVER_GRACE_MS = 3000
+/** A leader keeps its role through a disk stall of this length, even with a short `syncLimit`. */
+const STALL_TOLERATED_MS = 30_000
+/** The same while the transactions that wait for the disk are about to fill their buffer. */
+const STALL_WITH_BACKLOG_MS = 5000
 
 /** The member's part in an ensemble, if it has one, and its present log. */
 interface Lead {
@@ -55,8 +59,7 @@ export class Housekeeping {
   readonly stall: StallWatch
   readonly memory: MemoryReport
   readonly setAside: SetAsideWatch
-  /** This member leads other voters. A hung disk must not stop its event loop then. */
-  mayHandOver = false
+  #leadsOthers = false
   readonly #config: Config
   readonly #pipeline: Pipeline
   readonly #snapshots: SnapshotKeeper
@@ -122,6 +125,16 @@ export class Housekeeping {
     return `writes are refused until voters have free disk space: ${this.#fullVoters.join(', ')}`
   }
 
+  /**
+   * Whether this member can keep serving while its disk stalls, because other members commit. Its
+   * event loop must then never wait for a write.
+   */
+  get servesWithoutDisk(): boolean {
+    const { connections, role } = this.#pipeline
+    if (role !== 'learner') return this.#leadsOthers
+    return connections.size > 0 || (this.#config.quorum?.observerMasterPort ?? 0) > 0
+  }
+
   start(): void {
     const { timers } = this.#ports
     const { tickTimeMs, features, storage } = this.#config
@@ -175,8 +188,9 @@ export class Housekeeping {
   }
 
   /**
-   * A leader drops a follower whose disk hangs after `syncLimit`. After half of that time, a leader
-   * whose own disk hangs hands over to the voters that have committed without it.
+   * A leader whose disk hangs keeps serving, because the other voters commit without it. A hand-over
+   * would disconnect its clients, so it waits until the disk seems to have failed for good. It acts
+   * earlier if its buffer fills up: with a full buffer it would stop reading from its followers.
    */
   #checkStall(): void {
     this.stall.check(CHECK_MS)
@@ -186,7 +200,10 @@ export class Housekeeping {
     const limitMs = (quorum.syncLimitTicks * tickTimeMs) / 2
     const nowMs = pipeline.ports.clock.monotonicMs()
     const isPastCooldown = nowMs - this.#stallHandOverAtMs >= HAND_OVER_LEAST_MS
-    if (this.stall.overtakenMs >= limitMs && isPastCooldown && this.#lead.handOver()) {
+    const pendingBytes = this.#lead.writer()?.pendingBytes ?? 0
+    const hasBacklog = pendingBytes > pipeline.memory.unwrittenMaxBytes / 2
+    const toleratedMs = Math.max(limitMs, hasBacklog ? STALL_WITH_BACKLOG_MS : STALL_TOLERATED_MS)
+    if (this.stall.overtakenMs >= toleratedMs && isPastCooldown && this.#lead.handOver()) {
       this.#ports.log.warn('the leadership is handed over: the disk of this member hangs')
       this.#stallHandOverAtMs = nowMs
     }
@@ -209,7 +226,7 @@ export class Housekeeping {
     const { limits, role, ports } = this.#pipeline
     const decides = role === 'standalone' || role === 'leader'
     if (!this.space.isShort) this.#handOverWaitMs = HAND_OVER_LEAST_MS
-    this.mayHandOver = role === 'leader' && this.#lead.hasOthers()
+    this.#leadsOthers = role === 'leader' && this.#lead.hasOthers()
     this.#noteFullVoters(role === 'leader' ? this.#lead.fullVoters() : [])
     if (this.#fullVoters.length > 0) {
       limits.writesRefusedUntilMs = Number.POSITIVE_INFINITY

@@ -12,7 +12,9 @@ export interface StallWatchOptions {
   readonly log: Log
   /** The directory of the transaction log. */
   readonly dir: string
-  readonly writer: () => Pick<LogWriter, 'writingForMs' | 'durableZxid'> | undefined
+  readonly writer: () =>
+    | Pick<LogWriter, 'writingForMs' | 'durableZxid' | 'pendingBytes'>
+    | undefined
   /** The newest committed transaction. */
   readonly committed: () => Zxid
   /** A longer write counts as stalled. */

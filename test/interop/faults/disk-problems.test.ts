@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { freePorts } from '../../../tools/free-ports.ts'
-import { type Ensemble, type Member, OURS, withEnsemble } from '../ensemble/ensemble.ts'
+import {
+  type Ensemble,
+  type Member,
+  OURS,
+  type Settings,
+  withEnsemble,
+} from '../ensemble/ensemble.ts'
 import { assertSameState } from '../ensemble/state.ts'
 import { ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
@@ -11,6 +17,8 @@ import { SmallDisks } from './disks.ts'
 import { checkDiskSupport } from './small-disk.ts'
 
 const NOTICED_MS = 20_000
+/** A leader tolerates a stall for 30 s. */
+const HAND_OVER_MS = 70_000
 const reason = checkDiskSupport()
 
 interface Scene {
@@ -21,13 +29,17 @@ interface Scene {
   readonly stalledSeconds: (member: Member) => Promise<number>
 }
 
-async function withDisks(work: (scene: Scene) => Promise<void>): Promise<void> {
+async function withDisks(
+  work: (scene: Scene) => Promise<void>,
+  settings: Settings = {},
+): Promise<void> {
   const disks = new SmallDisks()
   const ports = await freePorts(3)
   const plans = ports.map(port => ({ ...OURS, cfg: { 'metricsProvider.httpPort': port } }))
   const cfg = {
     forceSync: 'yes',
     syncLimit: 12,
+    maxSessionTimeout: HAND_OVER_MS,
     // Every disk counts as quick enough for writes on the event loop.
     'fsync.quickms': 20,
     'admin.enableServer': true,
@@ -35,6 +47,7 @@ async function withDisks(work: (scene: Scene) => Promise<void>): Promise<void> {
     'metricsProvider.httpHost': '127.0.0.1',
     'metricsProvider.className':
       'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
+    ...settings,
   }
   const stalledSeconds = async ({ id }: Member): Promise<number> => {
     const { text } = await http(ports[id - 1]!, '/metrics')
@@ -63,13 +76,38 @@ function awaitDiskProblem(member: Member, text: RegExp): Promise<void> {
 }
 
 void describe('disk problems', reason === undefined ? {} : { skip: reason }, () => {
+  void test('a member serves its clients throughout a short stall of its disk', async () => {
+    const work = async ({ disks, leader, followers, stalledSeconds }: Scene): Promise<void> => {
+      // A follower is dropped after syncLimit, as with Apache, so its stall is shorter.
+      for (const [member, seconds] of [
+        [leader, 4],
+        [followers[0]!, 1],
+      ] as const) {
+        const client = await member.connect({ timeOut: 30_000 })
+        // After this many quick writes, the event loop would wait for the next one.
+        for (let i = 0; i < 100; i++) ok(await client.setData('/', 'before'))
+        await disks.of(member).freeze()
+        const isLongEnough = async (): Promise<boolean> => {
+          ok(await client.setData('/', 'during'))
+          return (await stalledSeconds(member)) > seconds
+        }
+        await until(`the disk stalls for ${seconds} s`, isLongEnough, NOTICED_MS, 100)
+        disks.of(member).thaw()
+        ok(await client.setData('/', 'after'))
+        await client.close()
+      }
+      assert.equal(leader.logged(/handed over/), undefined)
+    }
+    await withDisks(work, { tickTime: 2000, syncLimit: 2 })
+  })
+
   void test('a leader whose disk hangs warns, shows it in a gauge and hands over', async () => {
     await withDisks(async ({ ensemble, disks, leader, followers, stalledSeconds }) => {
-      const client = await followers[0]!.connect({ timeOut: 10_000 })
+      const client = await followers[0]!.connect({ timeOut: HAND_OVER_MS })
       for (let i = 0; i < 100; i++) ok(await client.create(`/n${i}`))
       await disks.of(leader).freeze()
       ok(await client.create('/frozen'))
-      await ensemble.awaitServing(followers)
+      await ensemble.awaitServing(followers, HAND_OVER_MS)
       assert.ok(leader.logged(/"warn".*a write of the transaction log does not end/))
       assert.ok(leader.logged(/handed over: the disk of this member hangs/))
       assert.ok((await stalledSeconds(leader)) >= 3)
@@ -89,7 +127,7 @@ void describe('disk problems', reason === undefined ? {} : { skip: reason }, () 
       for (const member of ensemble.members) await disks.of(member).freeze()
       const written = client.create('/frozen')
       for (const member of ensemble.members) await awaitDiskProblem(member, /hangs/)
-      await until('the limit has passed', async () => (await stalledSeconds(leader)) > 4, 5000, 100)
+      await until('the stall lasts', async () => (await stalledSeconds(leader)) > 4, 5000, 100)
       for (const member of ensemble.members) disks.of(member).thaw()
       ok(await written)
       await client.close()
