@@ -7,6 +7,7 @@ import { type Membership, parseMembership } from '../../../lib/wire/config-strin
 import { type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import {
   encodeLearnerInfo,
+  Feature,
   PacketType,
   type QuorumPacket,
 } from '../../../lib/wire/records/quorum.ts'
@@ -246,15 +247,19 @@ test('a learner that no configuration lists is logged with its address', async (
   const [port = 0] = await freePorts(1)
   const [leader, ofLeader, learner, ofLearner] = pair(port)
   leader.listen('quorum')
-  const introduce = async (serverId: bigint): Promise<void> => {
+  const introduce = async (
+    serverId: bigint,
+    type: number = PacketType.followerInfo,
+    features = 0,
+  ): Promise<void> => {
     const packets = ofLeader.zxids.length
     await reachLeader(learner, ofLearner)
-    const head = { protocolVersion: 0x10000, configVersion: 0n, features: 0, ensembleId: 0n }
+    const head = { protocolVersion: 0x10000, configVersion: 0n, features, ensembleId: 0n }
     const info = { serverId, ...head }
     const data = encodeLearnerInfo(info)
     learner.send(ofLearner.connected.at(-1)!, [
       {
-        type: PacketType.followerInfo,
+        type,
         zxid: zxid(0n),
         data,
         authinfo: null,
@@ -266,6 +271,8 @@ test('a learner that no configuration lists is logged with its address', async (
   warnings.length = 0
   await introduce(1n)
   deepEqual(warnings, [], 'that is a member')
+  await introduce(-77n, PacketType.observerInfo, Feature.ancestry)
+  deepEqual(warnings, [], 'that is an archiver')
   await introduce(9n)
   await introduce(9n)
   const event = 'a learner joins that no configuration lists'

@@ -234,8 +234,14 @@ export class QuorumLinks {
   #identify(link: Link, { type, data }: QuorumPacket): void {
     const isInfo = type === PacketType.followerInfo || type === PacketType.observerInfo
     if (!isInfo || data === null) return
-    const id = Number(readLearnerInfo(data).serverId)
-    if (memberOf(this.#membership, id) === undefined) {
+    const { features, processId, serverId } = readLearnerInfo(data)
+    const id = Number(serverId)
+    // Apache's observers state no features, and zkcluster's members name their process.
+    const isArchiver =
+      type === PacketType.observerInfo && id < 0 && features !== 0 && processId === undefined
+    if (isArchiver) {
+      this.#options.log.info('an archiver has connected', { address: link.socket.remoteAddress })
+    } else if (memberOf(this.#membership, id) === undefined) {
       // A new member connects before the reconfig that adds it, and observers may never be listed.
       this.#warnings.warn('a learner joins that no configuration lists', {
         learner: Number.isSafeInteger(id) ? id : 'without an id',
