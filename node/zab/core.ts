@@ -4,7 +4,7 @@
  */
 import { type Membership, printMembership } from '../../lib/wire/config-string.ts'
 import type { DiskReport, Recovery } from '../../lib/wire/disk-report.ts'
-import { makeZxid, type PeerId, type Zxid, zxid } from '../../lib/wire/ids.ts'
+import { counterOf, makeZxid, type PeerId, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import {
   NO_VOTE,
   NOTIFICATION_VERSION,
@@ -85,7 +85,7 @@ export class Core {
     this.quorumWait = new QuorumWait(tickTimeMs, initLimitTicks, epochWaitMs)
     this.masters = new MasterChoice(me, connectRetryMs.length)
     this.#readTree = readTree ?? (() => factsOf(this.history))
-    this.#configText = printMembership(committed)
+    this.#configText = printMembership(this.#announced(committed))
     this.#configOf = committed
     this.disk.load(state)
     this.voting.resetVote(this.ownVote())
@@ -299,12 +299,23 @@ export class Core {
     // of it.
     if (this.#configOf !== this.members.proven) {
       this.#configOf = this.members.proven
-      this.#configText = printMembership(this.#configOf)
+      this.#configText = printMembership(this.#announced(this.#configOf))
     }
     const { ensembleId } = this.disk
     const disk = this.isReporting ? this.report() : undefined
     const config = this.#configText
     return { state, ...vote, version: NOTIFICATION_VERSION, config, ensembleId, disk }
+  }
+
+  /**
+   * A pinned observer leaves out a version that no reconfig has made. An Apache voter with reconfig
+   * disabled stays at version 0. It restarts its election for every vote with a higher version,
+   * unless all addresses resolve as they did before, which they don't after a pod was replaced.
+   */
+  #announced(config: Membership): Membership {
+    const isStatic = counterOf(config.version as Zxid) === 0
+    const isBystander = this.options.isPinnedObserver && this.isObserver
+    return isStatic && isBystander ? { ...config, version: 0n } : config
   }
 
   /** Whether this member tells others about its disk. Apache's members do not. */
