@@ -134,6 +134,17 @@ async function restartWith(old: ApacheEnsemble, changes: Partial<ApacheOptions>)
   await poll(`${leader} serves again`, () => apacheMode(old, leader), WAIT_MS, 1000)
 }
 
+/** Shows whether a pause came from an unreachable leader or from an election that was restarted. */
+async function printElections({ pods }: ApacheEnsemble): Promise<void> {
+  const telling = /Peer state changed|connecting to|restarting leader election|Received version/
+  for (const pod of pods) {
+    const lines = (await kubectl('logs', pod, '--limit-bytes=900000')).split('\n')
+    for (const line of lines.filter(each => telling.test(each))) {
+      process.stdout.write(`# ${pod}: ${line}\n`)
+    }
+  }
+}
+
 async function session(namespace: string, pod: string): ReturnType<typeof connect> {
   const { status } = await read<Pod>('-n', namespace, 'pod', pod)
   return await connect(`${status.podIP}:2181`)
@@ -387,6 +398,48 @@ void describe('live migration', () => {
       assert.equal(await roles('default', `${NAME}-1`), NEW_VOTERS)
     })
     await phases.report('bitnami')
+  })
+
+  // Apache's voters may elect a pod whose former address they have cached, and the rollout does not
+  // wait for a quorum. So sessions may expire here, but no acknowledged write may be lost.
+  void test('a rolling update of the old voters during Shadow loses no write', async () => {
+    await cleanUp()
+    const options = { layout: 'bitnami', name: 'old' } as const
+    const old = await start(options)
+    await kubectl('patch', 'statefulset', 'old', '-p', '{"spec":{"minReadySeconds":20}}')
+    const oldPods = { matchLabels: { 'app.kubernetes.io/instance': 'old' } }
+    const from = [{ podSelector: { matchLabels: { 'zkcluster.dev/cluster': NAME } } }]
+    await policy('old-in', oldPods, {
+      ingress: [{ from, ports: [{ port: 2888 }, { port: 3888 }] }],
+    })
+    const servers = `${old.clientHost}:2181`
+    await createEnsemble({ migrateFrom: { servers } })
+    await obstacles('ReconfigOff NoPermission SettingsUnknown')
+    await ask('Shadow')
+    await reached('Shadow')
+
+    await startLoad('rolling', { servers, env: LOAD })
+    await start({ ...options, reconfig: true, superPassword: PASSWORD })
+    await reached('Shadow')
+    await printElections(old)
+    const { errors, expiredSessions } = await stopLoad('rolling')
+    const lostEphemerals = new Set(errors.filter(error => error.endsWith('-alive is gone')))
+    assert.ok(lostEphemerals.size <= expiredSessions, 'only expired sessions lose ephemerals')
+    assert.deepEqual(
+      errors.filter(error => !lostEphemerals.has(error)),
+      [],
+    )
+
+    await addressesAreKnown()
+    await startLoad('rolled', { servers, env: LOAD })
+    await storeSuperUser()
+    await ask('Switch', {
+      superUserSecret: 'old-super',
+      accept: ['SettingsUnknown', 'StaticServers'],
+    })
+    await reached('Switch')
+    await until('the digests are equal', ({ migration }) => migration?.digests === 'Equal')
+    assertUnnoticed(await stopLoad('rolled'))
   })
 
   void test("the commands of the status lead from Bitnami's layout back, and to the end", async () => {

@@ -21,7 +21,8 @@ function victimOf({ machines }: Ensemble, random: SeededRandom): Machine | undef
   // Whatever a leader has synchronised is whole again.
   for (const machine of machines) if (machine.serving !== undefined) machine.isHarmed = false
   if (machines.every(({ serving }) => serving === undefined)) return undefined
-  // A member that serves may not have heard of the newest reconfig yet.
+  // A member that serves may not have heard of the newest reconfig yet. A loss that is a minority
+  // only in the older configuration may need a person: see `diskLostAfterDemotion`.
   const configs = machines.flatMap(({ peer }) => peer?.committedConfig ?? [])
   const { members } = configs.reduce((a, b) => (b.version > a.version ? b : a))
   const voters = members.filter(({ role }) => role === 'participant').length

@@ -21,6 +21,7 @@ export class SimulatedConfig {
   readonly #id: PeerId
   readonly #files: Map<string, string>
   readonly #historyCount: number | undefined
+  readonly #firstZooCfg: string
   #nextVersion = 0n
 
   /**
@@ -30,6 +31,7 @@ export class SimulatedConfig {
   constructor(id: PeerId, zooCfg: string, historyCount: number | undefined) {
     this.#historyCount = historyCount
     this.#id = id
+    this.#firstZooCfg = zooCfg
     this.#files = new Map([[PATH, `${zooCfg}\ndataDir=/data`]])
   }
 
@@ -42,6 +44,11 @@ export class SimulatedConfig {
   replace(lines: readonly string[]): void {
     this.#files.clear()
     this.#files.set(PATH, [...lines, 'dataDir=/data'].join('\n'))
+  }
+
+  /** The files are as they were before the member stored any reconfig. */
+  forgetReconfigs(): void {
+    this.replace([this.#firstZooCfg])
   }
 
   /** The configuration that a starting process reads. */

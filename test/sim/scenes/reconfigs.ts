@@ -8,6 +8,7 @@ import {
 } from '../../../lib/wire/notification.ts'
 import { type Ensemble, serverLine } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
+import { Volume } from '../machine/volume.ts'
 import type { Scene } from './scene.ts'
 import {
   ask,
@@ -16,6 +17,7 @@ import {
   leaderOf,
   members,
   others,
+  recover,
   scene,
   serve,
   slowLog,
@@ -217,11 +219,47 @@ async function twoWaitingReconfigs(ensemble: Ensemble): Promise<void> {
   invariant(versionOf(successor) === first, 'only the first reconfig is committed')
 }
 
+/**
+ * A reconfig leaves two voters. One of them loses its disk and has not stored the reconfig, so it
+ * waits for a vote of the demoted member. If none comes, the members ask for a decision, and
+ * choosing the survivor must bring them back. In both cases no acknowledged write may be lost.
+ */
+async function diskLostAfterDemotion(ensemble: Ensemble): Promise<void> {
+  const { machines, world } = ensemble
+  const demoted = world.random.pick(others(ensemble, leaderOf(ensemble)))
+  const victim = world.random.pick(others(ensemble, demoted))
+  const [survivor] = others(ensemble, demoted, victim)
+  await propose(ensemble, leaderOf(ensemble), 'observer', demoted)
+  await ensemble.rest()
+  // An observer repeats no vote from an earlier round than its own, and a restart resets the round.
+  for (let election = 0; election < 4; election++) {
+    leaderOf(ensemble).keepOff(false)
+    await ensemble.run(1000)
+    await ensemble.rest()
+  }
+  survivor.keepOff(false)
+  victim.keepOff(true)
+  victim.isHarmed = true
+  victim.volume.become(new Volume())
+  victim.config.forgetReconfigs()
+  await ensemble.run(3000)
+  start(survivor, victim)
+  const isAsking = (): boolean => survivor.peer?.question?.text.includes('zk recover') === true
+  await ensemble.until('the members serve or ask', () => victim.serving !== undefined || isAsking())
+  if (isAsking()) {
+    await recover(ensemble, survivor, [survivor])
+    await serve(ensemble, ...machines)
+    await recover(ensemble, survivor, [survivor, victim])
+  }
+  await ensemble.rest()
+}
+
 const FIVE = { size: members(5, 0) }
 
 export const RECONFIGS: readonly Scene[] = [
   scene('1699: the quorum of a proposed configuration is lost', proposedQuorumLost, FIVE),
   scene('a reconfig that was never logged stays void', voidReconfig, FIVE),
+  scene('one of two voters loses its disk after a demotion', diskLostAfterDemotion, { seeds: 6 }),
   scene('two reconfigs wait for a new leader', twoWaitingReconfigs),
   scene('an observer is promoted, and its vote is needed', promotedInNeed, {
     size: members(3, 1),
