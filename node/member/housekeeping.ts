@@ -188,7 +188,7 @@ export class Housekeeping {
   }
 
   /**
-   * A leader whose disk hangs keeps serving, because the other voters commit without it. A hand-over
+   * A leader whose disk hangs keeps serving, because other voters commit without it. A hand-over
    * would disconnect its clients, so it waits until the disk seems to have failed for good. It acts
    * earlier if its buffer fills up: with a full buffer it would stop reading from its followers.
    */

@@ -120,8 +120,8 @@ function readInner(reader: Reader): SingleTxn {
   const type = reader.int()
   const length = reader.range()
   if (length < 0) throw new JuteError(`null body of a ${type} inside a multi`)
-  // When Apache applies a failed multi, it relabels the parts before the failure as errors but keeps
-  // their bodies. Their result is OK.
+  // When Apache applies a failed multi, it relabels the parts before the failure as errors but
+  // keeps their bodies. Their result is OK.
   if (type === OpCode.error && length > 4) return { type, err: ErrorCode.ok }
   const { end, position: next } = reader
   reader.position = reader.rangeStart

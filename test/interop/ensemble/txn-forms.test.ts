@@ -3,7 +3,7 @@
  * that hold different forms must still agree, also with the previous release.
  */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { counterOf, epochOf, type Zxid, zxid } from '../../../lib/wire/ids.ts'
@@ -99,5 +99,29 @@ void test('a failed multi causes no conflict, in any mix with the previous relea
       await assertLeads(two, one, two, three)
       await assertSameState(ensemble)
     })
+  })
+})
+
+void test('a real conflict is still found by both this release and the previous one', async () => {
+  const ensemble = await Ensemble.prepare([OURS, OURS, OURS])
+  await ensemble.during(async () => {
+    const [one, two, three] = [ensemble.member(1), ensemble.member(2), ensemble.member(3)]
+    await ensemble.replace(one, 'ours', await earlierRelease(PREVIOUS_RELEASE))
+    // Members 1 and 2 each begin a history with an empty member 3, and use the same zxids.
+    for (const member of [one, two]) {
+      ensemble.emptyDisk(three)
+      for (const { dataDir, server } of [member, three]) {
+        writeFileSync(join(dataDir, 'initialize'), '')
+        await server.launch()
+      }
+      await ensemble.awaitServing()
+      const client = await member.connect()
+      ok(await client.create('/data', { data: `of ${member.id}` }))
+      await client.close()
+      for (const { server } of [member, three]) await server.terminate()
+    }
+    for (const { server } of [one, two]) await server.launch()
+    const bothAsk = () => [one, two].every(member => member.logged(/histories conflict/))
+    await until('both members report the conflict', bothAsk, WAIT_MS)
   })
 })
