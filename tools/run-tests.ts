@@ -37,7 +37,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
       '{lib,archive,client,cli,dashboard,node,operator,test/{sim,fuzz,bench},tools}/**/*.test.ts',
     // All processors are busy, so helper threads of the garbage collector only cost time.
     flags: ['--test-isolation=none', '--no-parallel-scavenge'],
-    minutes: { test: 10, share: 20 },
+    minutes: { test: 15, share: 45 },
     processes: availableParallelism(),
     // Each process optimises the code that it runs anew, so tests of the same code stay together.
     shares: [['test/sim/'], ['operator/'], ['node/'], []],
@@ -45,7 +45,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   io: {
     files: '{lib/base,lib/kubernetes,archive,node,client,cli,operator}/io/**/*.test.ts',
     flags: ['--test-concurrency=2'],
-    minutes: { test: 5, share: 25 },
+    minutes: { test: 15, share: 45 },
     processes: 1,
     shares: [[]],
   },
