@@ -72,6 +72,19 @@ test('new connections and busy clients each get half of the time, and clients ta
   assert.ok(loop.served.length >= before + SLICE_MS, 'the break ends with the backlog')
 })
 
+test('rounds with many TLS handshakes starve neither connected clients nor new ones', () => {
+  const loop = new Loop()
+  loop.addReaders(1000)
+  loop.backlog = 1000
+  for (let servedBefore = 0; loop.backlog > 0; loop.round()) {
+    // The handshakes that arrive during a slice are all handled in the next round.
+    if (loop.served.length > servedBefore) loop.nowMs += 200
+    servedBefore = loop.served.length
+  }
+  const facts = `${loop.served.length} requests in ${loop.nowMs} ms`
+  assert.ok(loop.served.length > 0.45 * loop.nowMs && loop.nowMs < 12_000, facts)
+})
+
 test('the first chunk never waits, and later ones are served together and before later work', () => {
   const loop = new Loop()
   const { input, send } = loop.connect()

@@ -11,6 +11,8 @@ import { Ring } from '../../../lib/base/ring.ts'
 
 /** Long enough that the cost of a round, and of its write to the log, hardly matters. */
 export const SLICE_MS = 10
+/** A slice makes up for a long break, but not for a pause of the whole process. */
+const SLICE_MAX_MS = 500
 /** The break between two slices ends when no connection waits, or at one of these limits. */
 const BREAK_MAX_ROUNDS = 64
 export const BREAK_MAX_MS = 50
@@ -32,6 +34,7 @@ export class ClientWork {
   #state: 'idle' | 'slice' | 'break' = 'idle'
   #sliceEndMs = 0
   #breakBeganMs = 0
+  #breakEndMs = 0
   #breakRounds = 0
   #hasAccepted = false
 
@@ -92,9 +95,11 @@ export class ClientWork {
   }
 
   #endBreakIfDue(hasAccepted: boolean): void {
-    const tookMs = this.#clock.monotonicMs() - this.#breakBeganMs
-    if (hasAccepted && ++this.#breakRounds < BREAK_MAX_ROUNDS && tookMs < BREAK_MAX_MS) return
+    const nowMs = this.#clock.monotonicMs()
+    // The first round handles all that has arrived during the slice, and could use up the break.
+    if (this.#breakRounds++ === 0) this.#breakEndMs = nowMs + BREAK_MAX_MS
+    if (hasAccepted && this.#breakRounds < BREAK_MAX_ROUNDS && nowMs < this.#breakEndMs) return
     // A longer slice follows a long break, so that connected clients keep half of the time.
-    this.#beginSlice(Math.max(SLICE_MS, Math.min(tookMs, BREAK_MAX_MS)))
+    this.#beginSlice(Math.max(SLICE_MS, Math.min(nowMs - this.#breakBeganMs, SLICE_MAX_MS)))
   }
 }
