@@ -64,13 +64,13 @@ export async function rebalance(ports: RebalancePorts, isDryRun: boolean): Promi
 }
 
 function planText(members: readonly MemberClients[], sheds: readonly Shed[]): string {
-  const { mean, limit, surplus } = spreadOf(members)
+  const { mean, limit, floor, surplus } = spreadOf(members)
   const rows = members.map(({ id, connections }) =>
     [id, connections, sheds.find(shed => shed.id === id)?.connections ?? 0].map(String),
   )
   const moves = sheds.length === 0 ? '' : ` Clients above the mean: ${surplus}.`
   return [
     ...tableOf([['member', 'connections', 'to close first'], ...rows]),
-    `The mean is ${Math.round(mean)}, and a member may keep ${limit}.${moves}`,
+    `The mean is ${Math.round(mean)}, and each member should have ${floor} to ${limit}.${moves}`,
   ].join('\n')
 }

@@ -241,6 +241,10 @@ spec:
       jsonPath: .status.version
       name: Version
       type: string
+    - description: The load, and the target of the autoscaler.
+      jsonPath: .status.load
+      name: Load
+      type: string
     - description: The current state.
       jsonPath: .status.summary
       name: Status
@@ -252,6 +256,11 @@ spec:
     - description: Connect string for clients.
       jsonPath: .status.clientEndpoint
       name: Endpoint
+      priority: 1
+      type: string
+    - description: Why observers were last scaled.
+      jsonPath: .status.autoscaling[0].lastStep.message
+      name: Last step
       priority: 1
       type: string
     name: v1alpha1
@@ -1158,13 +1167,21 @@ spec:
                   of the same name for it.
                 properties:
                   autoscaling:
-                    description: The operator sets `replicas` according to connections
-                      and read latency. Do not combine it with a HorizontalPodAutoscaler.
+                    description: The operator sets `replicas` according to the load.
+                      With several targets, the one that needs the most observers
+                      applies. Do not combine it with a HorizontalPodAutoscaler.
                     properties:
+                      connectionsPerMember:
+                        description: Add observers when the same members have more
+                          client connections than this on average.
+                        format: int64
+                        maximum: 100000
+                        minimum: 1
+                        type: integer
                       connectionsPerObserver:
-                        default: 500
                         description: Client connections for which one observer is
-                          enough.
+                          enough. Only the pool's own connections count. The default
+                          is 500, unless one of the two targets above is set.
                         format: int64
                         maximum: 100000
                         minimum: 1
@@ -1177,14 +1194,15 @@ spec:
                         type: integer
                       minReplicas:
                         default: 1
-                        description: Minimum number of observers.
+                        description: Minimum number of observers. 0 needs `targetUtilizationPercent`
+                          or `connectionsPerMember`.
                         format: int64
                         maximum: 20
-                        minimum: 1
+                        minimum: 0
                         type: integer
                       readLatencyMs:
-                        description: Above this 99th percentile of read latency, the
-                          operator adds one observer.
+                        description: Above this 99th percentile of read latency on
+                          a busy observer, the operator adds one observer.
                         format: int64
                         maximum: 60000
                         minimum: 1
@@ -1198,12 +1216,33 @@ spec:
                         maximum: 86400
                         minimum: 30
                         type: integer
+                      scaleUpAfterSeconds:
+                        description: How long utilization or latency must stay too
+                          high before observers are added. The default is 30.
+                        format: int64
+                        maximum: 3600
+                        minimum: 15
+                        type: integer
+                      targetUtilizationPercent:
+                        description: Add observers when the members that serve the
+                          same clients use more than this share of the CPU that they
+                          can use. That includes the voters, unless the pool is dedicated.
+                          Set `rebalanceClients` too, so that connected clients move
+                          to the new observers.
+                        format: int64
+                        maximum: 80
+                        minimum: 10
+                        type: integer
                     required:
                     - maxReplicas
                     type: object
                     x-kubernetes-validations:
                     - message: 'minReplicas: at most maxReplicas'
                       rule: self.minReplicas <= self.maxReplicas
+                    - message: 'minReplicas: 0 needs targetUtilizationPercent or connectionsPerMember,
+                        because the other targets measure only running observers'
+                      rule: self.minReplicas > 0 || has(self.targetUtilizationPercent)
+                        || has(self.connectionsPerMember)
                   dedicated:
                     default: false
                     description: Only the Service of the pool leads to these observers.
@@ -1504,6 +1543,10 @@ spec:
                 x-kubernetes-validations:
                 - message: 'replicas: not together with autoscaling'
                   rule: '!has(self.replicas) || !has(self.autoscaling)'
+                - message: 'autoscaling.minReplicas: a dedicated pool needs at least
+                    1, because no other member serves its clients'
+                  rule: '!self.dedicated || !has(self.autoscaling) || self.autoscaling.minReplicas
+                    > 0'
               paused:
                 default: false
                 description: The operator reports the status, but changes nothing.
@@ -1867,6 +1910,16 @@ spec:
                   Curator''s recipes give up their leadership, and ClickHouse starts
                   a new session.'
                 type: boolean
+              rebalanceExempt:
+                description: With `EphemeralOwners`, rebalancing never disconnects
+                  a session that owns ephemeral znodes, such as a lock holder. By
+                  default these sessions move last. They always have to leave a member
+                  that stops. Members before 0.3.0 cannot exempt sessions, and are
+                  not rebalanced then.
+                enum:
+                - None
+                - EphemeralOwners
+                type: string
               recover:
                 description: Decides that the data of one member is right, after a
                   quorum of disks was lost or when disks hold different histories.
@@ -2437,6 +2490,70 @@ spec:
               observedGeneration: 0
             description: The state that the operator last observed.
             properties:
+              autoscaling:
+                description: The pools that the operator scales. Their ZkObservers
+                  have the details.
+                items:
+                  description: The state of the autoscaler of one pool.
+                  properties:
+                    lastStep:
+                      description: The last change of the number of observers that
+                        the load caused.
+                      properties:
+                        from:
+                          description: Number of observers before the step.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        generation:
+                          description: Generation of the ZkObservers before the step.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        message:
+                          description: The reason for the step.
+                          maxLength: 1024
+                          type: string
+                        time:
+                          description: Time of the decision.
+                          format: date-time
+                          type: string
+                        to:
+                          description: Number of observers after the step.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                      required:
+                      - time
+                      - from
+                      - to
+                      - generation
+                      - message
+                      type: object
+                    message:
+                      description: The state in a sentence.
+                      maxLength: 1024
+                      type: string
+                    pool:
+                      description: Name of the ZkObservers.
+                      maxLength: 1024
+                      type: string
+                    reason:
+                      description: The state in one word; docs/kubernetes/observers.md
+                        explains them.
+                      maxLength: 1024
+                      type: string
+                  required:
+                  - pool
+                  type: object
+                maxItems: 11
+                type: array
+                x-kubernetes-list-map-keys:
+                - pool
+                x-kubernetes-list-type: map
               backup:
                 description: The last report of the archiver. The condition BackupHealthy
                   says whether it works.
@@ -2560,6 +2677,11 @@ spec:
                 description: Pod of the leader.
                 maxLength: 253
                 type: string
+              load:
+                description: 'The load for people, followed by the target of the autoscaler
+                  if there is one: `85%/60%`.'
+                maxLength: 1024
+                type: string
               logSize:
                 description: The same for log volumes.
                 maxLength: 32
@@ -2572,6 +2694,12 @@ spec:
                 items:
                   description: The state of a member, as it reports it.
                   properties:
+                    connections:
+                      description: Client connections. Updated about once a minute.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
                     externalAddress:
                       description: Address for clients outside Kubernetes, with `memberServices`.
                       maxLength: 512
@@ -2608,6 +2736,13 @@ spec:
                     synced:
                       description: Whether it serves clients in the quorum.
                       type: boolean
+                    utilizationPercent:
+                      description: How much of the CPU that the member can use is
+                        in use. Updated as often.
+                      format: int64
+                      maximum: 100
+                      minimum: 0
+                      type: integer
                     version:
                       description: Version and build of the member, as `3.9.6-zkcluster-VERSION-BUILD`.
                       maxLength: 128
@@ -2904,12 +3039,23 @@ spec:
                       description: The rounds so far, while clients move.
                       properties:
                         checkedSurplus:
-                          description: Connections above the mean when the effect
+                          description: Connections that they lacked when the effect
                             was last checked.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
+                        receivers:
+                          description: The members that should gain clients.
+                          items:
+                            description: Id of a member.
+                            format: int64
+                            maximum: 255
+                            minimum: 0
+                            type: integer
+                          maxItems: 256
+                          type: array
+                          x-kubernetes-list-type: atomic
                         rounds:
                           description: Number of rounds.
                           format: int64
@@ -3767,10 +3913,22 @@ spec:
       jsonPath: .spec.membership
       name: Membership
       type: string
+    - description: The load, and the target of the autoscaler.
+      jsonPath: .status.load
+      name: Load
+      type: string
+    - description: The state of the autoscaler.
+      jsonPath: .status.autoscaling.reason
+      name: Scaling
+      type: string
     - description: Time of creation.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
+    - description: Why the pool was last scaled.
+      jsonPath: .status.autoscaling.lastStep.message
+      name: Last step
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -3788,12 +3946,21 @@ spec:
               and the settings of pods.
             properties:
               autoscaling:
-                description: The operator sets `replicas` according to connections
-                  and read latency. Do not combine it with a HorizontalPodAutoscaler.
+                description: The operator sets `replicas` according to the load. With
+                  several targets, the one that needs the most observers applies.
+                  Do not combine it with a HorizontalPodAutoscaler.
                 properties:
+                  connectionsPerMember:
+                    description: Add observers when the same members have more client
+                      connections than this on average.
+                    format: int64
+                    maximum: 100000
+                    minimum: 1
+                    type: integer
                   connectionsPerObserver:
-                    default: 500
                     description: Client connections for which one observer is enough.
+                      Only the pool's own connections count. The default is 500, unless
+                      one of the two targets above is set.
                     format: int64
                     maximum: 100000
                     minimum: 1
@@ -3806,14 +3973,15 @@ spec:
                     type: integer
                   minReplicas:
                     default: 1
-                    description: Minimum number of observers.
+                    description: Minimum number of observers. 0 needs `targetUtilizationPercent`
+                      or `connectionsPerMember`.
                     format: int64
                     maximum: 20
-                    minimum: 1
+                    minimum: 0
                     type: integer
                   readLatencyMs:
-                    description: Above this 99th percentile of read latency, the operator
-                      adds one observer.
+                    description: Above this 99th percentile of read latency on a busy
+                      observer, the operator adds one observer.
                     format: int64
                     maximum: 60000
                     minimum: 1
@@ -3827,12 +3995,33 @@ spec:
                     maximum: 86400
                     minimum: 30
                     type: integer
+                  scaleUpAfterSeconds:
+                    description: How long utilization or latency must stay too high
+                      before observers are added. The default is 30.
+                    format: int64
+                    maximum: 3600
+                    minimum: 15
+                    type: integer
+                  targetUtilizationPercent:
+                    description: Add observers when the members that serve the same
+                      clients use more than this share of the CPU that they can use.
+                      That includes the voters, unless the pool is dedicated. Set
+                      `rebalanceClients` too, so that connected clients move to the
+                      new observers.
+                    format: int64
+                    maximum: 80
+                    minimum: 10
+                    type: integer
                 required:
                 - maxReplicas
                 type: object
                 x-kubernetes-validations:
                 - message: 'minReplicas: at most maxReplicas'
                   rule: self.minReplicas <= self.maxReplicas
+                - message: 'minReplicas: 0 needs targetUtilizationPercent or connectionsPerMember,
+                    because the other targets measure only running observers'
+                  rule: self.minReplicas > 0 || has(self.targetUtilizationPercent)
+                    || has(self.connectionsPerMember)
               cluster:
                 description: Name of the ZkCluster. Cannot be changed.
                 maxLength: 63
@@ -4135,29 +4324,118 @@ spec:
             required:
             - cluster
             type: object
+            x-kubernetes-validations:
+            - message: 'autoscaling.minReplicas: a dedicated pool needs at least 1,
+                because no other member serves its clients'
+              rule: '!self.dedicated || !has(self.autoscaling) || self.autoscaling.minReplicas
+                > 0'
           status:
             default:
               observedGeneration: 0
             description: The state that the operator last observed.
             properties:
               autoscaling:
-                description: The figures of the operator's autoscaler.
+                description: The state of the operator's autoscaler.
                 properties:
+                  baseline:
+                    description: The load before the last scale-up, until the overload
+                      has ended.
+                    properties:
+                      members:
+                        description: Number of members that served the clients.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      readsPerSecond:
+                        description: The reads that they served together.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      utilizationPercent:
+                        description: Their utilization.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                    required:
+                    - members
+                    - utilizationPercent
+                    - readsPerSecond
+                    type: object
                   connections:
                     description: Client connections of the pool.
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
                     type: integer
+                  highSince:
+                    description: Since when utilization or latency has been too high.
+                    format: date-time
+                    type: string
+                  lastStep:
+                    description: The last change of the number of observers that the
+                      load caused.
+                    properties:
+                      from:
+                        description: Number of observers before the step.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      generation:
+                        description: Generation of the ZkObservers before the step.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      message:
+                        description: The reason for the step.
+                        maxLength: 1024
+                        type: string
+                      time:
+                        description: Time of the decision.
+                        format: date-time
+                        type: string
+                      to:
+                        description: Number of observers after the step.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                    required:
+                    - time
+                    - from
+                    - to
+                    - generation
+                    - message
+                    type: object
                   lowSince:
                     description: Since when fewer observers have been enough.
                     format: date-time
+                    type: string
+                  message:
+                    description: The state in a sentence.
+                    maxLength: 1024
                     type: string
                   readLatencyMs:
                     description: Highest 99th percentile of read latency among the
                       observers.
                     format: int64
                     maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  reason:
+                    description: The state in one word; docs/kubernetes/observers.md
+                      explains them.
+                    maxLength: 1024
+                    type: string
+                  utilizationPercent:
+                    description: Mean utilization of the voters, or of a pool with
+                      the same clients if that is higher.
+                    format: int64
+                    maximum: 100
                     minimum: 0
                     type: integer
                   wantedReplicas:
@@ -4217,6 +4495,36 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              drain:
+                description: Present while clients move away from observers that are
+                  about to stop.
+                properties:
+                  replicas:
+                    description: Number of observers that stay.
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  roundsLeft:
+                    description: Remaining rounds in which clients are disconnected.
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  since:
+                    description: When the drain began.
+                    format: date-time
+                    type: string
+                  time:
+                    description: Time of the last round.
+                    format: date-time
+                    type: string
+                required:
+                - replicas
+                - roundsLeft
+                - since
+                - time
+                type: object
               externalEndpoint:
                 description: Connect string for clients outside Kubernetes, with the
                   addresses of `memberServices`.
@@ -4228,6 +4536,11 @@ spec:
                 maximum: 255
                 minimum: 0
                 type: integer
+              load:
+                description: 'The load for people, followed by the target of the autoscaler
+                  if there is one: `85%/60%`.'
+                maxLength: 1024
+                type: string
               observedGeneration:
                 description: The generation of the spec that this status describes.
                 format: int64

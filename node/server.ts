@@ -6,6 +6,7 @@
 import type { Audit } from '../lib/base/audit.ts'
 import { type Metrics, makeMetrics } from '../lib/base/metrics.ts'
 import type { Clock, Crc32, Hash, Log, Random, Timers } from '../lib/base/ports.ts'
+import type { ShedRequest } from '../lib/base/rebalance.ts'
 import { Slices } from '../lib/base/slices.ts'
 import type { Acceptor } from '../lib/kerberos/ports.ts'
 import { isLoopback, votersOf } from '../lib/wire/config-string.ts'
@@ -199,7 +200,7 @@ export class Server {
       this.#dirs,
       this.ensemble,
       body => this.#restore(body),
-      percentage => this.#shed(percentage),
+      request => this.#shed(request),
     )
     connectGauges(metrics, this.view)
   }
@@ -272,12 +273,12 @@ export class Server {
   }
 
   /** See `AdminView.shedConnections`. */
-  async #shed(percentage: number): Promise<number | undefined> {
+  async #shed(request: ShedRequest): Promise<number | undefined> {
     const { clock, log } = this.#ports
-    const shedding = Shedding.begin(this.pipeline, percentage, clock.monotonicMs())
+    const shedding = Shedding.begin(this.pipeline, request, clock.monotonicMs())
     if (shedding === undefined) return undefined
     await this.#until(() => shedding.poll(clock.monotonicMs()), SHED_POLL_MS)
-    log.info('connections shed', { percentage, connections: shedding.closedCount })
+    log.info('connections shed', { ...request, connections: shedding.closedCount })
     return shedding.closedCount
   }
 

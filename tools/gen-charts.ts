@@ -31,6 +31,7 @@ const ENUMS: Readonly<Record<string, readonly string[]>> = {
   'persistence.whenScaled': ['Retain', 'Delete'],
   'networkPolicy.mesh': ['', 'IstioAmbient'],
   'observers.membership': ['Pinned', 'Dynamic'],
+  rebalanceExempt: ['None', 'EphemeralOwners'],
   podAntiAffinityPreset: ['soft', 'hard', 'none'],
   'tls.client.auth': ['need', 'want', 'none'],
   'global.compatibility.openshift.adaptSecurityContext': ['auto', 'force', 'disabled'],
@@ -49,6 +50,10 @@ const LOOSE: Readonly<Record<string, readonly string[]>> = {
   'observers.replicaCount': ['integer', 'null'],
   'observers.maxUnavailable': ['string', 'integer'],
   'observers.service.nodePorts.client': ['string', 'integer'],
+  'observers.autoscaling.targetUtilizationPercent': ['string', 'integer'],
+  'observers.autoscaling.connectionsPerMember': ['string', 'integer'],
+  'observers.autoscaling.connectionsPerObserver': ['string', 'integer'],
+  'observers.autoscaling.scaleUpAfterSeconds': ['string', 'integer'],
   'observers.autoscaling.readLatencyMs': ['string', 'integer'],
 }
 

@@ -29,6 +29,8 @@ allowEvenReplicaCount: false
 stopped: false
 # Spread clients evenly after restarts and new observers. Read docs/operate/rebalance.md first.
 rebalanceClients: false
+# With EphemeralOwners, rebalancing never disconnects sessions that own ephemeral znodes.
+rebalanceExempt: None
 
 image:
   # Registry of the members' image. If you set no registry, repository, tag or digest, the operator chooses the image.
@@ -212,14 +214,20 @@ observers:
   autoscaling:
     # Let the operator choose the number of observers: docs/kubernetes/observers.md.
     enabled: false
-    # Smallest number of observers.
+    # Smallest number of observers. 0 needs targetUtilizationPercent or connectionsPerMember.
     minReplicas: 1
     # Largest number of observers.
     maxReplicas: 5
-    # Target number of client connections for each observer.
-    connectionsPerObserver: 500
+    # Add observers when the members, including the voters, are busier than this. We recommend 60, with rebalanceClients.
+    targetUtilizationPercent: ""
+    # Add observers when the members, including the voters, have more connections than this on average.
+    connectionsPerMember: ""
+    # Target number of client connections for each observer. Default: 500, unless one of the two targets above is set.
+    connectionsPerObserver: ""
     # Above this 99th percentile of read latency, one observer is added. Default: never.
     readLatencyMs: ""
+    # How long utilization or latency must stay too high before observers are added. Default: 30.
+    scaleUpAfterSeconds: ""
     # The operator removes an observer after the pool has been larger than necessary for this many seconds.
     scaleDownAfterSeconds: 300
 

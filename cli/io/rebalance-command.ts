@@ -2,9 +2,16 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseAddresses } from '../../client/addresses.ts'
 import { askAdmin, askToShed } from '../../lib/base/io/ask.ts'
-import { type MemberClients, ROUND_PAUSE_MS } from '../../lib/base/rebalance.ts'
+import {
+  EXEMPT_TEXT,
+  type MemberClients,
+  ROUND_PAUSE_MS,
+  shedBody,
+} from '../../lib/base/rebalance.ts'
 import { shownName } from '../../lib/base/shown.ts'
 import {
+  type Answer,
+  asNumber,
   type ConnectedObserver,
   readObservers,
   readZabState,
@@ -47,11 +54,13 @@ export async function rebalanceClients(
     const advice = `the members are ${[...admins.keys()].join(', ')}`
     throw new CommandError(`--members: there is no member ${unknown}`, advice)
   }
+  const exemptsOwners = flags.has('exempt-ephemeral-owners')
   const ports: RebalancePorts = {
-    count: () => Promise.all(ids.map(id => countClients(id, admins.get(id)!))),
+    count: () => Promise.all(ids.map(id => countClients(id, admins.get(id)!, exemptsOwners))),
     shed: async ({ id, percentage }) => {
       signal.throwIfAborted()
-      const answer = await askToShed(admins.get(id)!, adminAuth(settings), percentage)
+      const body = shedBody({ percentage, exemptsOwners })
+      const answer = await askToShed(admins.get(id)!, adminAuth(settings), body)
       if (typeof answer === 'number') return answer
       const message = `shed_connections fails on member ${id}: ${shownName(answer)}`
       throw new CommandError(message, adviceFor(answer))
@@ -60,6 +69,7 @@ export async function rebalanceClients(
     confirm: flags.has('yes') ? async () => {} : world.confirm,
     print: world.wantsJson ? () => {} : text => terminal.print(text),
   }
+  if (exemptsOwners) ports.print(EXEMPT_TEXT)
   return await rebalance(ports, flags.has('dry-run'))
 }
 
@@ -124,7 +134,19 @@ async function connectedObservers(admins: Admins): Promise<readonly ConnectedObs
   return answers.flatMap(answer => readObservers(answer ?? {}))
 }
 
-async function countClients(id: number, admin: string): Promise<MemberClients> {
+/** A member that does not count these sessions would also ignore the request to exempt them. */
+function ephemeralOwners(id: number, monitor: Answer): number {
+  const count = asNumber(monitor['load_ephemeral_owners'])
+  if (count !== undefined) return count
+  const message = `Member ${id} does not support --exempt-ephemeral-owners`
+  throw new CommandError(message, `upgrade it to zkcluster 0.3.0 or later, or ${OTHERS}`)
+}
+
+async function countClients(
+  id: number,
+  admin: string,
+  exemptsOwners: boolean,
+): Promise<MemberClients> {
   const [monitor, zabState] = await Promise.all(
     ['monitor', 'zabstate'].map(command => askAdmin(admin, command, ANSWER_MS)),
   )
@@ -141,7 +163,9 @@ async function countClients(id: number, admin: string): Promise<MemberClients> {
   const member = memberOf(known, { monitor, zabState }, undefined, undefined)
   const { connections, isSynced } = member
   const problem = member.split ?? member.diskTrouble
-  if (connections !== null && isSynced && problem === undefined) return { id, connections }
+  if (connections !== null && isSynced && problem === undefined) {
+    return { id, connections: connections - (exemptsOwners ? ephemeralOwners(id, monitor) : 0) }
+  }
   const message = `Member ${id} cannot take clients: ${shownName(problem ?? 'it does not serve')}`
   throw new CommandError(message, `try again when it has recovered, or ${OTHERS}`)
 }

@@ -138,11 +138,13 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     },
   },
   rebalance: {
-    usage: '[--dry-run] [--yes] [--members id,id] [--admin-port port,port] [zoo.cfg]',
+    usage:
+      '[--dry-run] [--yes] [--exempt-ephemeral-owners] [--members id,id] [--admin-port port,port] [zoo.cfg]',
     does: 'spreads the clients evenly over the members, by disconnecting some in small rounds',
     options: {
       'dry-run': flag('only shows what would happen'),
       yes: flag('does not ask'),
+      'exempt-ephemeral-owners': flag('never disconnects a session that owns ephemeral znodes'),
       members: valued('id,id', 'the members that share the clients; default: all'),
       'admin-port': ADMIN_PORTS,
     },

@@ -6,13 +6,14 @@ import type { Sample } from './live.ts'
 
 export interface Metric {
   readonly name: string
-  readonly unit: '' | 'ms' | 'bytes' | '/s'
+  readonly unit: '' | 'ms' | 'bytes' | '/s' | '%'
   readonly of: (member: Member) => number | null
 }
 
 export type MetricName =
   | 'requests'
   | 'writes'
+  | 'utilization'
   | 'latency'
   | 'fsync'
   | 'eventLoop'
@@ -29,6 +30,7 @@ export type MetricName =
 export const METRICS: Readonly<Record<MetricName, Metric>> = {
   requests: { name: 'Requests', unit: '/s', of: requestsOf },
   writes: { name: 'Writes', unit: '/s', of: member => member.writesPerSecond },
+  utilization: { name: 'Utilization', unit: '%', of: member => member.utilizationPercent ?? null },
   latency: { name: 'Latency, p99', unit: 'ms', of: member => member.latencyMs.p99 },
   fsync: { name: 'Flush to disk, p99', unit: 'ms', of: member => member.fsyncMs.p99 },
   eventLoop: { name: 'Event-loop delay, p99', unit: 'ms', of: member => member.eventLoopMs.p99 },

@@ -42,17 +42,41 @@ test('clients that choose a member at random end within 1.2 times the mean', () 
     [100, 100, 100, 0, 0],
     [3000, 3000, 3000, 0, 0],
   ]) {
-    const { mean, surplus } = spreadOf(membersOf(start))
+    const { mean, surplus, total } = spreadOf(membersOf(start))
     let allClosed = 0
     for (let seed = 0; seed < seeds; seed++) {
       const random = new TestRandom(seed)
       const { outcome, counts, closed, rounds } = play(start, () => random.int(start.length))
       const facts = `seed ${seed}: ${start.join()} to ${counts.join()} in ${rounds} rounds`
-      ok(outcome === 'Balanced' && Math.max(...counts) <= 1.2 * mean && rounds <= 14, facts)
+      ok(outcome === 'Balanced' && Math.max(...counts) <= 1.2 * mean && rounds <= 16, facts)
       allClosed += closed
     }
-    ok(allClosed / seeds <= 2 * surplus, `${start.join()}: ${allClosed / seeds} closes on average`)
+    // To give an empty member 0.75 times the mean takes 0.75 closes for each client at best.
+    ok(
+      allClosed / seeds <= Math.max(2 * surplus, 0.9 * total),
+      `${start.join()}: ${allClosed / seeds} closes on average`,
+    )
   }
+})
+
+test('a single new member gets its share too', () => {
+  for (const start of [
+    [30, 30, 30, 30, 31, 0],
+    [...Array<number>(22).fill(2200), 0],
+  ]) {
+    const { mean, total } = spreadOf(membersOf(start))
+    for (let seed = 0; seed < 30; seed++) {
+      const random = new TestRandom(seed)
+      const { outcome, counts, closed } = play(start, () => random.int(start.length))
+      const isEven = counts.every(count => count >= 0.75 * mean && count <= 1.2 * mean)
+      ok(outcome === 'Balanced' && isEven && closed < 1.5 * total, `seed ${seed}: ${counts.join()}`)
+    }
+  }
+})
+
+test('few clients are disconnected to find out that they know only some members', () => {
+  const { outcome, closed } = play([0, 0, 0, 45, 45], from => 7 - from)
+  deepEqual([outcome, closed], ['NoEffect', 14])
 })
 
 test('nothing is closed for a small difference', () => {
@@ -81,5 +105,6 @@ test('the number of rounds has a limit', () => {
 test('an imbalance is named if it is large and a rebalancing would reduce it', () => {
   const isNamed = (...counts: number[]): boolean => imbalanceText(membersOf(counts)) !== undefined
   ok(isNamed(26, 22, 0) && isNamed(100, 100, 100, 0) && isNamed(400, 100, 100))
-  ok(!isNamed() && !isNamed(9, 0, 0) && !isNamed(130, 90, 80) && !isNamed(115, 115, 115, 55))
+  ok(isNamed(115, 115, 115, 55))
+  ok(!isNamed() && !isNamed(9, 0, 0) && !isNamed(130, 90, 80))
 })

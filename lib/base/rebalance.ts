@@ -9,6 +9,21 @@ export interface MemberClients {
   readonly connections: number
 }
 
+/** The arguments of `shed_connections`. Apache and releases before 0.3.0 read only the first. */
+export interface ShedRequest {
+  readonly percentage: number
+  /** Sessions that own ephemeral znodes stay, and the percentage applies to the others. */
+  readonly exemptsOwners?: boolean
+  /** The member fails its readiness probe for this time, but goes on serving. */
+  readonly unreadySeconds?: number
+}
+
+/** The request as the AdminServer takes it. */
+export function shedBody(request: ShedRequest): Readonly<Record<string, unknown>> {
+  const { percentage, exemptsOwners, unreadySeconds } = request
+  return { percentage, exempt_ephemeral_owners: exemptsOwners, unready_seconds: unreadySeconds }
+}
+
 /** One call of `shed_connections`. */
 export interface Shed {
   readonly id: number
@@ -25,7 +40,9 @@ export interface Progress {
   readonly shed: number
   /** How often the planner has waited for those clients. */
   readonly waits: number
-  /** The surplus when the effect of the rounds was last checked, and the closes since then. */
+  /** The members that should gain clients. */
+  readonly receivers?: readonly number[]
+  /** How many clients they lacked when the effect was last checked, and the closes since then. */
   readonly checkedSurplus: number
   readonly shedSinceCheck: number
 }
@@ -33,13 +50,15 @@ export interface Progress {
 export type Outcome = 'Balanced' | 'NoEffect' | 'ClientsMissing' | 'TooManyRounds'
 
 export const OUTCOME_TEXTS: Readonly<Record<Outcome, string>> = {
-  Balanced: 'The clients are spread evenly enough: no member is far above the mean.',
+  Balanced: 'The clients are spread evenly enough: no member is far from the mean.',
   NoEffect:
     'The clients do not move. Check that their connect strings or their load balancer include all members, and that their sessions are not local.',
   ClientsMissing:
     "Many clients have not reconnected to these members. Check the other members and the clients' logs before you try again.",
   TooManyRounds: 'The clients are still uneven after the last round. Run zk rebalance to continue.',
 }
+
+export const EXEMPT_TEXT = 'Sessions that own ephemeral znodes are exempt, and are not counted.'
 
 /** Without `sheds`, the caller only waits and counts again. */
 export type Decision =
@@ -53,9 +72,14 @@ export const ROUND_PAUSE_MS = 3000
 const TOLERATED = 1.2
 /** A round aims below the limit, because some clients return. */
 const AIMED = 1.12
+/** The same two bounds for a member with too few clients. */
+const TOLERATED_LOW = 0.75
+const AIMED_LOW = 0.8
+/** If this many clients should have reached the emptier members and none has, it is not chance. */
+const CHECK_ARRIVALS = 8
 /** Limits for one member in one round. */
 const ROUND_PERCENTAGE_MAX = 20
-const ROUND_CONNECTIONS_MAX = 500
+export const ROUND_CONNECTIONS_MAX = 500
 const ROUNDS_MAX = 40
 const WAITS_MAX = 4
 /** This part of all clients may end between two counts for reasons of their own. */
@@ -68,6 +92,8 @@ export interface Spread {
   readonly mean: number
   /** A member with more connections sheds some. */
   readonly limit: number
+  /** If a member has fewer connections, all members above the mean shed some. */
+  readonly floor: number
   /** This many clients must move until no member is above the mean. */
   readonly surplus: number
 }
@@ -78,12 +104,14 @@ export function spreadOf(members: readonly MemberClients[]): Spread {
   const mean = total / Math.max(1, members.length)
   const share = Math.ceil(mean)
   const surplus = members.reduce((sum, each) => sum + Math.max(0, each.connections - share), 0)
-  return { total, mean, limit: Math.max(Math.floor(mean * TOLERATED), share + 1), surplus }
+  const limit = Math.max(Math.floor(mean * TOLERATED), share + 1)
+  const floor = Math.max(0, Math.min(Math.ceil(mean * TOLERATED_LOW), Math.floor(mean) - 2))
+  return { total, mean, limit, floor, surplus }
 }
 
 /** Call it again after ROUND_PAUSE_MS, with new counts of the same members, until it ends. */
 export function planRound(members: readonly MemberClients[], before?: Progress): Decision {
-  const { total, mean, limit, surplus } = spreadOf(members)
+  const { total, mean, floor } = spreadOf(members)
   if (before !== undefined && total < before.total) {
     const areManyMissing = before.total - total > Math.max(1, before.shed / 2, total * TURNOVER)
     if (before.waits < (areManyMissing ? WAITS_MAX : 1)) {
@@ -91,28 +119,60 @@ export function planRound(members: readonly MemberClients[], before?: Progress):
     }
     if (areManyMissing) return { outcome: 'ClientsMissing' }
   }
-  const sheds = members.filter(each => each.connections > limit).map(each => shedOf(each, mean))
-  if (sheds.length === 0) return { outcome: 'Balanced' }
-  const { rounds = 0, checkedSurplus = surplus, shedSinceCheck = 0 } = before ?? {}
+  const closes = wantedCloses(members)
+  if (closes.size === 0) return { outcome: 'Balanced' }
+  const { rounds = 0, receivers = [], checkedSurplus = 0, shedSinceCheck = 0 } = before ?? {}
   if (rounds >= ROUNDS_MAX) return { outcome: 'TooManyRounds' }
-  // Of clients that choose among N members at random, at least every Nth reduces the surplus.
-  // The check waits for a sample in which a quarter of that is unlikely to be chance.
-  const expected = shedSinceCheck / members.length
-  const isCheckDue = expected >= Math.min(12, Math.max(4, mean))
-  if (isCheckDue && checkedSurplus - surplus < expected / 4) return { outcome: 'NoEffect' }
+  const lack = (group: readonly MemberClients[]): number =>
+    Math.max(0, Math.round(group.length * mean - sumOf(group)))
+  const watched = members.filter(({ id }) => receivers.includes(id))
+  // Clients that choose among N members at random reach each of them once in N closes.
+  const expected = (shedSinceCheck * watched.length) / members.length
+  const isCheckDue = expected >= CHECK_ARRIVALS
+  const needed = Math.floor(Math.min(expected / 5, Math.max(1, checkedSurplus / 5)))
+  if (isCheckDue && checkedSurplus - lack(watched) < needed) return { outcome: 'NoEffect' }
+  const bound = members.some(each => each.connections < floor) ? floor : mean
+  const emptier = members.filter(each => each.connections < bound)
+  // The first round is only as large as the check needs, in case clients cannot move at all.
+  const trial = Math.max((CHECK_ARRIVALS * members.length) / emptier.length, total * TURNOVER)
+  const wanted = [...closes.values()].reduce((sum, count) => sum + count)
+  const scale = rounds === 0 ? Math.min(1, trial / wanted) : 1
+  const sheds = [...closes].map(([member, count]) => shedOf(member, Math.ceil(count * scale)))
   const shed = sumOf(sheds)
-  const check = isCheckDue
-    ? { checkedSurplus: surplus, shedSinceCheck: shed }
-    : { checkedSurplus, shedSinceCheck: shedSinceCheck + shed }
+  const isNewCheck = isCheckDue || watched.length === 0 || watched.some(each => closes.has(each))
+  const check = isNewCheck
+    ? {
+        receivers: emptier.map(({ id }) => id),
+        checkedSurplus: lack(emptier),
+        shedSinceCheck: shed,
+      }
+    : { receivers, checkedSurplus, shedSinceCheck: shedSinceCheck + shed }
   return { sheds, progress: { rounds: rounds + 1, total, shed, waits: 0, ...check } }
 }
 
-function shedOf({ id, connections }: MemberClients, mean: number): Shed {
-  const count = Math.min(
-    connections - Math.ceil(mean * AIMED),
-    Math.ceil((connections * ROUND_PERCENTAGE_MAX) / 100),
-    ROUND_CONNECTIONS_MAX,
-  )
+/** How many connections to close on each member, to relieve the fullest and fill the emptiest. */
+function wantedCloses(members: readonly MemberClients[]): ReadonlyMap<MemberClients, number> {
+  const { mean, limit, floor } = spreadOf(members)
+  const least = Math.min(...members.map(each => each.connections))
+  const donors = members.filter(each => each.connections > mean)
+  // Clients that the fullest members lose may be enough to fill the emptiest.
+  const fullest = donors.filter(each => each.connections > limit)
+  const excess = sumOf(fullest) - fullest.length * Math.ceil(mean * AIMED)
+  const toFill = least < floor ? (mean * AIMED_LOW - least) * members.length - excess : 0
+  const closes = donors.map(member => {
+    const { connections } = member
+    const toRelieve = connections > limit ? connections - Math.ceil(mean * AIMED) : 0
+    const count = Math.min(
+      toRelieve + Math.ceil(Math.max(0, toFill) / donors.length),
+      Math.ceil((connections * ROUND_PERCENTAGE_MAX) / 100),
+      ROUND_CONNECTIONS_MAX,
+    )
+    return [member, count] as const
+  })
+  return new Map(closes.filter(([, count]) => count > 0))
+}
+
+function shedOf({ id, connections }: MemberClients, count: number): Shed {
   // Apache's command takes whole numbers.
   const percentage = Math.max(1, Math.round((100 * count) / connections))
   return { id, percentage, connections: Math.round((connections * percentage) / 100) }
@@ -123,10 +183,10 @@ export function imbalanceText(members: readonly MemberClients[]): string | undef
   const sorted = [...members].sort((a, b) => b.connections - a.connections)
   const [most, least] = [sorted[0], sorted.at(-1)]
   if (most === undefined || least === undefined) return undefined
-  const { mean, limit } = spreadOf(members)
+  const { mean, limit, floor } = spreadOf(members)
   const difference = most.connections - least.connections
   const isNotable = difference >= Math.max(NOTABLE_CONNECTIONS, least.connections)
-  if (!isNotable || most.connections <= limit) return undefined
+  if (!isNotable || (most.connections <= limit && least.connections >= floor)) return undefined
   return `Clients are spread unevenly: member ${most.id} has ${most.connections} connections, member ${least.id} has ${least.connections}, and the mean is ${Math.round(mean)}.`
 }
 

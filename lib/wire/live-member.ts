@@ -92,6 +92,7 @@ export function memberOf(
     watches: numberOf(monitor['watch_count']),
     ephemerals: numberOf(monitor['ephemerals_count']),
     ...memoryOf(monitor),
+    ...defined({ utilizationPercent: asNumber(monitor['load_utilization_percent']) }),
     readsPerSecond: rateOf('reads', before, now),
     writesPerSecond: rateOf('writes', before, now),
     latencyMs: { average: numberOf(monitor['avg_latency']), p99: latencyOf(monitor) },

@@ -53,6 +53,8 @@ export interface Member {
   /** `p99` may cover all the time since the start. `recent` is the mean since the last report. */
   readonly fsyncMs: { readonly p99: number | null; readonly recent?: number }
   readonly eventLoopMs: { readonly p99: number | null }
+  /** How much of the CPU that it can use is in use. Apache does not report it. */
+  readonly utilizationPercent?: number
   /** The data or the log volume, whichever has less free space. */
   readonly disk: { readonly freeBytes: number | null; readonly sizeBytes: number | null }
   readonly uptimeMs: number | null

@@ -25,6 +25,7 @@ import type { Watcher } from '../tree/watch-table.ts'
 import type { Disks } from '../zab/disks/verdict.ts'
 import { firstOf, groups } from './groups.ts'
 import { handOverRefusal } from './hand-over.ts'
+import { LoadMeter } from './load-meter.ts'
 import { Outlook } from './outlook.ts'
 import { NOT_LEADING } from './own-commands.ts'
 import { quorumView } from './quorum-view.ts'
@@ -41,6 +42,7 @@ import type {
   ExpiryBucket,
   FileDescriptorCounts,
   Groups,
+  LoadView,
   MemoryView,
   OutlookView,
   PrometheusView,
@@ -91,6 +93,7 @@ export class MemberView implements AdminView {
   certificate: AdminView['certificate'] = () => undefined
   readonly snapshots: SnapshotOperations
   readonly shedConnections: AdminView['shedConnections']
+  readonly loadMeter: LoadMeter
   readonly #pipeline: Pipeline
   readonly #config: Config
   readonly #ports: ViewPorts
@@ -100,6 +103,7 @@ export class MemberView implements AdminView {
   readonly #ensemble: Ensemble | undefined
   readonly #startedMs: number
   readonly #outlook: Outlook
+  #withdrawnUntilMs = Number.NEGATIVE_INFINITY
   #traceMask = FIRST_TRACE_MASK
   #quotas: { readonly zxid: Zxid; readonly counts: QuotaCounts } | undefined = undefined
 
@@ -126,6 +130,7 @@ export class MemberView implements AdminView {
     this.#dirs = dirs
     this.#ensemble = ensemble
     this.#startedMs = ports.clock.monotonicMs()
+    this.loadMeter = new LoadMeter(pipeline)
     this.#outlook = new Outlook(pipeline, this)
     this.snapshots = {
       isSnapshotEnabled: config.admin.snapshotEnabled,
@@ -336,6 +341,18 @@ export class MemberView implements AdminView {
 
   outlook(): OutlookView {
     return this.#outlook.view()
+  }
+
+  load(): LoadView {
+    return this.loadMeter.view()
+  }
+
+  withdraw(forMs: number): void {
+    this.#withdrawnUntilMs = this.#ports.clock.monotonicMs() + forMs
+  }
+
+  isWithdrawn(): boolean {
+    return this.#ports.clock.monotonicMs() < this.#withdrawnUntilMs
   }
 
   /** See `Outlook.sample`. */

@@ -136,14 +136,20 @@ function stateEntries(view: AdminView): readonly (readonly [string, string | num
 }
 
 /** Apache has none of these. They follow the samples of either metrics provider. */
-function memoryEntries(view: AdminView): readonly (readonly [string, number])[] {
+function ownEntries(view: AdminView): readonly (readonly [string, number])[] {
   const { clientsBytes, clientsMaxBytes, limitBytes, treeBytes, treeMaxBytes } = view.memory()
+  const load = view.load()
   return [
     ['memory_limit_bytes', limitBytes],
     ['memory_used_bytes', treeBytes],
     ['memory_refusal_bytes', treeMaxBytes],
     ['memory_clients_bytes', clientsBytes],
     ['memory_clients_max_bytes', clientsMaxBytes],
+    ['load_utilization_percent', Math.round(100 * load.utilization)],
+    ['load_write_utilization_percent', Math.round(100 * load.writeUtilization)],
+    ['load_reads_per_second', Math.round(load.readsPerSecond)],
+    ['load_busiest_client_percent', Math.round(100 * load.busiestClientShare)],
+    ['load_ephemeral_owners', load.ephemeralOwners],
   ]
 }
 
@@ -172,7 +178,7 @@ export function* mntrText(view: AdminView): Pieces {
   for (const { key, value, isDouble } of providerSamples(view)) {
     yield `zk_${key}\t${isDouble ? javaDouble(Number(value)) : String(value)}\n`
   }
-  for (const [key, value] of memoryEntries(view)) yield `zk_${key}\t${value}\n`
+  for (const [key, value] of ownEntries(view)) yield `zk_${key}\t${value}\n`
 }
 
 /** The entries of `monitor`. */
@@ -181,5 +187,5 @@ export function* monitorEntries(view: AdminView): Iterable<readonly [string, Jso
   for (const { key, value, isDouble } of providerSamples(view)) {
     yield [key, isDouble ? new JsonDouble(Number(value)) : value]
   }
-  yield* memoryEntries(view)
+  yield* ownEntries(view)
 }

@@ -26,6 +26,7 @@ test('a gauge without a value is left out', () => {
       'zkcluster_has_leader',
       'zkcluster_set_aside_folders',
       'zkcluster_log_write_stalled_seconds',
+      'zkcluster_utilization',
     ],
   )
 })

@@ -5,6 +5,7 @@
 
 import type { Metrics, Summary } from '../../lib/base/metrics.ts'
 import type { LogLevel } from '../../lib/base/ports.ts'
+import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { ServerStats } from '../../lib/base/server-stats.ts'
 import type { PeerId, SessionId, Zxid } from '../../lib/wire/ids.ts'
 import type { MemberTop } from '../../lib/wire/top.ts'
@@ -53,6 +54,7 @@ export interface AdminView {
   /** The clients and paths with the most load. Each call keeps the member counting for a while. */
   top(): MemberTop
   outlook(): OutlookView
+  load(): LoadView
 
   configuration(): ConfigurationView
   /** Sizes of all files in the data and log directories. */
@@ -85,7 +87,10 @@ export interface AdminView {
   /** See `AdminOperations.recover`. */
   recover(voters: readonly PeerId[] | undefined): Promise<string | undefined>
   /** Closes this share of the connections, and counts them. Undefined: another call runs. */
-  readonly shedConnections: (percentage: number) => Promise<number | undefined>
+  readonly shedConnections: (request: ShedRequest) => Promise<number | undefined>
+  /** Fails the readiness probe for this time, so that load balancers send no new clients. */
+  withdraw(forMs: number): void
+  isWithdrawn(): boolean
   /** Applies at once, until the next start. */
   setLogLevel(level: LogLevel): void
 
@@ -110,6 +115,20 @@ export interface PrometheusSample {
   /** In the order in which they are printed. */
   readonly labels: readonly (readonly [name: string, value: string])[]
   readonly value: number
+}
+
+/** The load of the last ten seconds. Shares range from 0 to 1. */
+export interface LoadView {
+  /** The CPU time that the member used, as a share of what it could have used. */
+  readonly utilization: number
+  /** An estimate of the part of `utilization` that the ensemble's writes caused. */
+  readonly writeUtilization: number
+  /** Includes pings and watch events, which also move to another member with their client. */
+  readonly readsPerSecond: number
+  /** The share of all requests that came from the busiest connection. */
+  readonly busiestClientShare: number
+  /** Connections whose sessions own ephemeral znodes now. */
+  readonly ephemeralOwners: number
 }
 
 /** What may become a problem. Growth is in bytes. */

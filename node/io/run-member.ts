@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { type Audit, NO_AUDIT } from '../../lib/base/audit.ts'
 import { LineLog, parseLogLevel } from '../../lib/base/line-log.ts'
 import type { Log, LogLevel } from '../../lib/base/ports.ts'
+import { LOAD_SAMPLE_MS } from '../admin/load-meter.ts'
 import { SAMPLE_MS } from '../admin/trend.ts'
 import type { Config } from '../config/config.ts'
 import { memoryShares } from '../config/memory.ts'
@@ -39,6 +40,7 @@ import {
 import { AuditFile, AuditLog, LoggedAudit } from './log/audit-log.ts'
 import { lineWriter, standardOutput } from './log/log-output.ts'
 import { followOwnLine, type MovingPort } from './net/moving-port.ts'
+import { cpuTimes } from './process/cpu-times.ts'
 import {
   EXIT_DATA_DIR,
   EXIT_ELECTION_PORT,
@@ -144,6 +146,9 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     updateConfinements(server.pipeline)
   })
   systemTimers.every(SAMPLE_MS, () => server.view.sampleGrowth())
+  systemTimers.every(LOAD_SAMPLE_MS, () =>
+    server.view.loadMeter.sample(cpuTimes(), systemClock.monotonicMs()),
+  )
   // Again, because the directories exist only now.
   await takeDirectories(locks, config, log)
   const member = { config, isLaptop, server, security, log }

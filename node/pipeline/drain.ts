@@ -64,6 +64,8 @@ export class Drain {
 
 /** Ends each of the given connections at a moment when it awaits no reply. */
 export class IdleCloser {
+  /** Has the last word before each close. */
+  mayClose: (connection: Connection) => boolean = () => true
   readonly #pipeline: Pipeline
   readonly #connections: ReadonlySet<Connection>
   /** When each connection got its last reply since the start. */
@@ -108,6 +110,7 @@ export class IdleCloser {
         if (this.#closedIdle >= maxClosed) return
         const silenceMs = this.#answeredMs.has(connection) ? afterReplyMs : idleMs
         if (!connection.isOpen || !this.#isIdleSince(connection, nowMs - silenceMs)) continue
+        if (!this.mayClose(connection)) continue
         connection.endAfterFlush(this.#reason)
         this.#closedIdle++
       }
@@ -143,7 +146,7 @@ export class IdleCloser {
 
   /** The connection's pending replies have left. This may be the moment to end it. */
   #onFlushed(connection: Connection): void {
-    if (!this.#connections.has(connection)) return
+    if (!this.#connections.has(connection) || !this.mayClose(connection)) return
     const nowMs = this.#pipeline.time.nowMs
     // Events and pings do not show when the client will send its next request.
     if (!connection.isOpen || connection.stats.lastResponseAtMs !== nowMs) return

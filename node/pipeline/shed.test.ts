@@ -8,8 +8,10 @@ import { SHED_AFTER_REPLY_MS, SHED_IDLE_MS, SHED_MAX_MS, Shedding } from './shed
 import { TestEnsemble } from './testing/ensemble.ts'
 import { TestMember } from './testing/member.ts'
 
-function shed({ pipeline, clock }: TestMember, percentage: number) {
-  const shedding = Shedding.begin(pipeline, percentage, clock.nowMs)
+const EPHEMERAL = 1
+
+function shed({ pipeline, clock }: TestMember, percentage: number, exemptsOwners = false) {
+  const shedding = Shedding.begin(pipeline, { percentage, exemptsOwners }, clock.nowMs)
   ok(shedding !== undefined)
   return { shedding, pollAfter: (ms: number) => shedding.poll((clock.nowMs += ms)) }
 }
@@ -28,6 +30,32 @@ test('the given share of the connections ends, and all sessions stay', () => {
     equal(member.pipeline.onFlushed, undefined)
     ok(member.connect().isOpen)
   }
+})
+
+test('owners of ephemeral znodes move last, or never if they are exempt', () => {
+  const closed = (percentage: number, exemptsOwners: boolean) => {
+    const member = new TestMember()
+    const clients = Array.from({ length: 20 }, () => member.connect())
+    const owners = clients.splice(0, 10)
+    for (const [i, owner] of owners.entries()) owner.create(`/lock-${i}`, null, EPHEMERAL)
+    member.settle()
+    ok(shed(member, percentage, exemptsOwners).pollAfter(SHED_IDLE_MS))
+    return [clients, owners].map(group => group.filter(each => !each.isOpen).length)
+  }
+  deepEqual(closed(50, false), [10, 0])
+  deepEqual(closed(75, false), [10, 5])
+  deepEqual(closed(50, true), [5, 0])
+  deepEqual(closed(100, true), [10, 0])
+})
+
+test('a session that takes a lock after it was chosen is exempt too', () => {
+  const member = new TestMember()
+  const client = member.connect()
+  const { pollAfter } = shed(member, 100, true)
+  member.clock.nowMs += DRAIN_PAUSE_WAIT_MS
+  client.create('/lock', null, EPHEMERAL)
+  member.settle()
+  ok(pollAfter(SHED_MAX_MS) && client.isOpen)
 })
 
 test('a connection ends only after its pending reply, and stays if that takes too long', () => {
@@ -66,7 +94,7 @@ test('one shedding runs at a time, and its end does not disturb a shutdown', () 
   const client = member.connect()
   client.create('/a')
   const { pollAfter } = shed(member, 100)
-  equal(Shedding.begin(pipeline, 100, clock.nowMs), undefined)
+  equal(Shedding.begin(pipeline, { percentage: 100 }, clock.nowMs), undefined)
   ok(!new Drain(pipeline, 'the member stops', clock.nowMs).poll(clock.nowMs))
   ok(pollAfter(SHED_MAX_MS))
   member.settle()

@@ -1,5 +1,6 @@
 /** Disconnects some clients of a member that goes on serving, so that they choose another one. */
 import type { Random } from '../../lib/base/ports.ts'
+import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import { type Connection, Phase } from './connection.ts'
 import { DRAIN_PAUSE_WAIT_MS, IdleCloser } from './drain.ts'
 import type { Pipeline } from './pipeline.ts'
@@ -19,17 +20,30 @@ export class Shedding {
   readonly #endMs: number
 
   /** Undefined while the member sheds or drains already. */
-  static begin(pipeline: Pipeline, percentage: number, nowMs: number): Shedding | undefined {
-    return pipeline.onFlushed === undefined ? new Shedding(pipeline, percentage, nowMs) : undefined
+  static begin(pipeline: Pipeline, request: ShedRequest, nowMs: number): Shedding | undefined {
+    return pipeline.onFlushed === undefined ? new Shedding(pipeline, request, nowMs) : undefined
   }
 
-  private constructor(pipeline: Pipeline, percentage: number, nowMs: number) {
+  private constructor(pipeline: Pipeline, request: ShedRequest, nowMs: number) {
+    const { random } = pipeline.ports
+    const isOwner = (connection: Connection): boolean => ownsEphemerals(pipeline, connection)
+    // Asked again before each close, because a chosen session may take a lock in the meantime.
+    const mayClose = (connection: Connection): boolean =>
+      request.exemptsOwners !== true || !isOwner(connection)
     // No other member knows a local session, so its client would lose it.
-    const movable = [...pipeline.connections].filter(
-      ({ phase, session }) => phase === Phase.attached && session?.isLocal === false,
+    const movable = [...pipeline.connections]
+      .filter(({ phase, session }) => phase === Phase.attached && session?.isLocal === false)
+      .filter(mayClose)
+    const size = Math.floor((movable.length * request.percentage + random.int(100)) / 100)
+    const first = sample(
+      movable.filter(each => !isOwner(each)),
+      size,
+      random,
     )
-    this.#chosen = sample(movable, percentage, pipeline.ports.random)
+    const rest = sample(movable.filter(isOwner), size - first.size, random)
+    this.#chosen = new Set([...first, ...rest])
     this.#closer = new IdleCloser(pipeline, this.#chosen, 'shed_connections', nowMs)
+    this.#closer.mayClose = mayClose
     this.#endMs = nowMs + SHED_MAX_MS
   }
 
@@ -47,12 +61,16 @@ export class Shedding {
   }
 }
 
+/** Such a client may hold a lock or a leadership, which many libraries give up on a disconnect. */
+export function ownsEphemerals({ database }: Pipeline, { sessionId }: Connection): boolean {
+  return database.tree.ephemerals.countOf(sessionId) > 0
+}
+
 /**
- * Each item has the same probability, as in Apache, but the size is exact apart from rounding.
- * Any fixed order could choose the same clients each time, and those may know no other member.
+ * Chooses up to `size` items at random. Any fixed order could choose the same clients each time,
+ * and those may know no other member.
  */
-function sample<T>(items: readonly T[], percentage: number, random: Random): Set<T> {
-  const size = Math.floor((items.length * percentage + random.int(100)) / 100)
+function sample<T>(items: readonly T[], size: number, random: Random): Set<T> {
   const chosen = new Set<T>()
   for (const [i, item] of items.entries()) {
     if (random.int(items.length - i) < size - chosen.size) chosen.add(item)

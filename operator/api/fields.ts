@@ -1,5 +1,6 @@
 /** Parts of the schema that several places share. */
 
+import { AUTOSCALING } from './autoscaling-fields.ts'
 import { MEMBER_RESOURCES } from './resource-fields.ts'
 import { type Field, integer, type ListSchema, type ObjectSchema } from './schema.ts'
 import { MEMBER_SERVICES, SERVICE } from './service-fields.ts'
@@ -71,40 +72,6 @@ export const EXTERNAL_ENDPOINT: Field = {
   maxLength: 8192,
   description:
     'Connect string for clients outside Kubernetes, with the addresses of `memberServices`.',
-}
-
-const AUTOSCALING: ObjectSchema = {
-  kind: 'object',
-  name: 'Autoscaling',
-  description:
-    'The operator sets `replicas` according to connections and read latency. Do not ' +
-    'combine it with a HorizontalPodAutoscaler.',
-  fields: {
-    minReplicas: { ...integer(1, 20), default: 1, description: 'Minimum number of observers.' },
-    maxReplicas: { ...integer(1, 20), required: true, description: 'Maximum number of observers.' },
-    connectionsPerObserver: {
-      ...integer(1, 100_000),
-      default: 500,
-      description: 'Client connections for which one observer is enough.',
-    },
-    readLatencyMs: {
-      ...integer(1, 60_000),
-      description: 'Above this 99th percentile of read latency, the operator adds one observer.',
-    },
-    scaleDownAfterSeconds: {
-      ...integer(30, 86_400),
-      default: 300,
-      description:
-        'An observer is removed after it has not been needed for this time. Use at ' +
-        'least the session timeout, because its clients must reconnect.',
-    },
-  },
-  rules: [
-    {
-      rule: 'self.minReplicas <= self.maxReplicas',
-      message: 'minReplicas: at most maxReplicas',
-    },
-  ],
 }
 
 /** Fields of a pool of observers, whether it is a ZkObservers or part of a ZkCluster. */

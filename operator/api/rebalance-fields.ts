@@ -11,6 +11,15 @@ export const REBALANCE_CLIENTS: Field = {
     'starts a new session.',
 }
 
+export const REBALANCE_EXEMPT: Field = {
+  kind: 'string',
+  enum: ['None', 'EphemeralOwners'],
+  description:
+    'With `EphemeralOwners`, rebalancing never disconnects a session that owns ephemeral znodes, ' +
+    'such as a lock holder. By default these sessions move last. They always have to leave a ' +
+    'member that stops. Members before 0.3.0 cannot exempt sessions, and are not rebalanced then.',
+}
+
 function count(description: string): Field {
   return { ...integer(0), required: true, description }
 }
@@ -46,7 +55,14 @@ export const REBALANCE_STATUS: Field = {
           total: count('Connections before the last round.'),
           shed: count('Connections that the last round was to close.'),
           waits: count('How often the operator has waited for those clients.'),
-          checkedSurplus: count('Connections above the mean when the effect was last checked.'),
+          receivers: {
+            kind: 'list',
+            listType: 'atomic',
+            maxItems: 256,
+            items: { ...integer(0, 255), description: 'Id of a member.' },
+            description: 'The members that should gain clients.',
+          },
+          checkedSurplus: count('Connections that they lacked when the effect was last checked.'),
           shedSinceCheck: count('Connections that were to close since then.'),
         },
       },

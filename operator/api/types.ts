@@ -68,16 +68,33 @@ export interface MemberServices {
   readonly ipFamilies?: readonly string[]
 }
 
-/** The operator sets `replicas` according to connections and read latency. */
+/** The operator sets `replicas` according to the load. */
 export interface Autoscaling {
-  /** Minimum number of observers. */
+  /**
+   * Minimum number of observers. 0 needs `targetUtilizationPercent` or
+   * `connectionsPerMember`.
+   */
   readonly minReplicas: number
   /** Maximum number of observers. */
   readonly maxReplicas: number
+  /**
+   * Add observers when the members that serve the same clients use more than this share of
+   * the CPU that they can use.
+   */
+  readonly targetUtilizationPercent?: number
+  /**
+   * Add observers when the same members have more client connections than this on average.
+   */
+  readonly connectionsPerMember?: number
   /** Client connections for which one observer is enough. */
-  readonly connectionsPerObserver: number
-  /** Above this 99th percentile of read latency, the operator adds one observer. */
+  readonly connectionsPerObserver?: number
+  /**
+   * Above this 99th percentile of read latency on a busy observer, the operator adds one
+   * observer.
+   */
   readonly readLatencyMs?: number
+  /** How long utilization or latency must stay too high before observers are added. */
+  readonly scaleUpAfterSeconds?: number
   /** An observer is removed after it has not been needed for this time. */
   readonly scaleDownAfterSeconds: number
 }
@@ -109,7 +126,7 @@ export interface ObserversSpec {
    * restarts.
    */
   readonly maxUnavailable: string
-  /** The operator sets `replicas` according to connections and read latency. */
+  /** The operator sets `replicas` according to the load. */
   readonly autoscaling?: Autoscaling
 }
 
@@ -610,6 +627,11 @@ export interface ZkClusterSpec {
   /** Spread the clients evenly after members have restarted or were added. */
   readonly rebalanceClients: boolean
   /**
+   * With `EphemeralOwners`, rebalancing never disconnects a session that owns ephemeral
+   * znodes, such as a lock holder.
+   */
+  readonly rebalanceExempt?: 'None' | 'EphemeralOwners'
+  /**
    * Decides that the data of one member is right, after a quorum of disks was lost or when
    * disks hold different histories.
    */
@@ -650,6 +672,10 @@ export interface MemberStatus {
   readonly ready: boolean
   /** Whether it serves clients in the quorum. */
   readonly synced: boolean
+  /** Client connections. */
+  readonly connections?: number
+  /** How much of the CPU that the member can use is in use. */
+  readonly utilizationPercent?: number
   /** Last transaction. */
   readonly zxid?: string
   /** Number of transactions behind the leader, in the same epoch. */
@@ -658,6 +684,32 @@ export interface MemberStatus {
   readonly version?: string
   /** Address for clients outside Kubernetes, with `memberServices`. */
   readonly externalAddress?: string
+}
+
+/** The last change of the number of observers that the load caused. */
+export interface ScalingStep {
+  /** Time of the decision. */
+  readonly time: string
+  /** Number of observers before the step. */
+  readonly from: number
+  /** Number of observers after the step. */
+  readonly to: number
+  /** Generation of the ZkObservers before the step. */
+  readonly generation: number
+  /** The reason for the step. */
+  readonly message: string
+}
+
+/** The state of the autoscaler of one pool. */
+export interface PoolScaling {
+  /** Name of the ZkObservers. */
+  readonly pool: string
+  /** The state in one word; docs/kubernetes/observers.md explains them. */
+  readonly reason?: string
+  /** The state in a sentence. */
+  readonly message?: string
+  /** The last change of the number of observers that the load caused. */
+  readonly lastStep?: ScalingStep
 }
 
 /** The rounds so far, while clients move. */
@@ -670,7 +722,9 @@ export interface RebalanceProgress {
   readonly shed: number
   /** How often the operator has waited for those clients. */
   readonly waits: number
-  /** Connections above the mean when the effect was last checked. */
+  /** The members that should gain clients. */
+  readonly receivers?: readonly number[]
+  /** Connections that they lacked when the effect was last checked. */
   readonly checkedSurplus: number
   /** Connections that were to close since then. */
   readonly shedSinceCheck: number
@@ -902,6 +956,13 @@ export interface ZkClusterStatus {
   readonly externalEndpoint?: string
   /** All members. */
   readonly members?: readonly MemberStatus[]
+  /**
+   * The load for people, followed by the target of the autoscaler if there is one:
+   * `85%/60%`.
+   */
+  readonly load?: string
+  /** The pools that the operator scales. */
+  readonly autoscaling?: readonly PoolScaling[]
   /** The last rebalancing of the cluster and of each dedicated pool. */
   readonly rebalance?: readonly RebalanceStatus[]
   /** Members that keep data which the ensemble does not serve. */
@@ -948,20 +1009,56 @@ export interface ZkObserversSpec {
    * restarts.
    */
   readonly maxUnavailable: string
-  /** The operator sets `replicas` according to connections and read latency. */
+  /** The operator sets `replicas` according to the load. */
   readonly autoscaling?: Autoscaling
 }
 
-/** The figures of the operator's autoscaler. */
+/** The load before the last scale-up, until the overload has ended. */
+export interface ScalingBaseline {
+  /** Number of members that served the clients. */
+  readonly members: number
+  /** Their utilization. */
+  readonly utilizationPercent: number
+  /** The reads that they served together. */
+  readonly readsPerSecond: number
+}
+
+/** The state of the operator's autoscaler. */
 export interface AutoscalingStatus {
+  /** The state in one word; docs/kubernetes/observers.md explains them. */
+  readonly reason?: string
+  /** The state in a sentence. */
+  readonly message?: string
+  /** The last change of the number of observers that the load caused. */
+  readonly lastStep?: ScalingStep
   /** Number of observers that the current load needs. */
   readonly wantedReplicas: number
+  /** Since when utilization or latency has been too high. */
+  readonly highSince?: string
   /** Since when fewer observers have been enough. */
   readonly lowSince?: string
   /** Client connections of the pool. */
   readonly connections: number
+  /**
+   * Mean utilization of the voters, or of a pool with the same clients if that is higher.
+   */
+  readonly utilizationPercent?: number
   /** Highest 99th percentile of read latency among the observers. */
   readonly readLatencyMs?: number
+  /** The load before the last scale-up, until the overload has ended. */
+  readonly baseline?: ScalingBaseline
+}
+
+/** Present while clients move away from observers that are about to stop. */
+export interface DrainStatus {
+  /** Number of observers that stay. */
+  readonly replicas: number
+  /** Remaining rounds in which clients are disconnected. */
+  readonly roundsLeft: number
+  /** When the drain began. */
+  readonly since: string
+  /** Time of the last round. */
+  readonly time: string
 }
 
 /** The state that the operator last observed. */
@@ -982,8 +1079,15 @@ export interface ZkObserversStatus {
   readonly externalEndpoint?: string
   /** Id of the first observer; the others follow. */
   readonly firstId?: number
-  /** The figures of the operator's autoscaler. */
+  /**
+   * The load for people, followed by the target of the autoscaler if there is one:
+   * `85%/60%`.
+   */
+  readonly load?: string
+  /** The state of the operator's autoscaler. */
   readonly autoscaling?: AutoscalingStatus
+  /** Present while clients move away from observers that are about to stop. */
+  readonly drain?: DrainStatus
 }
 
 /** The desired copy. */

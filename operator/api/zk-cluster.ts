@@ -4,6 +4,7 @@ import { DEFAULT_TIMES, VOTER_ID_OFFSET, VOTERS_MAX } from '../../lib/kubernetes
 import { MIGRATE_FROM, MIGRATE_RULES, MIGRATION_STATUS } from '../migration/fields.ts'
 import { ADOPT_FROM, ADOPT_RULES } from './adopt-fields.ts'
 import { AUTH, AUTH_RULE, CONFINED_RULE, TENANTS } from './auth-fields.ts'
+import { CLUSTER_AUTOSCALING, DEDICATED_RULE, LOAD } from './autoscaling-fields.ts'
 import { BACKUP, BACKUP_STATUS, RESTORE, RESTORE_RULES, RESTORE_STATUS } from './backup-fields.ts'
 import { DASHBOARD } from './dashboard-fields.ts'
 import {
@@ -16,7 +17,7 @@ import {
 import { KERBEROS } from './kerberos-fields.ts'
 import { ID_MAX, NAME_MAX, REFUSED_CONFIG_KEYS, SET_ASIDE_MAX } from './limits.ts'
 import { foreignList, NETWORK_POLICY, OPTIONAL_VOLUMES, POD, PROBES, UPDATE } from './pod-fields.ts'
-import { REBALANCE_CLIENTS, REBALANCE_STATUS } from './rebalance-fields.ts'
+import { REBALANCE_CLIENTS, REBALANCE_EXEMPT, REBALANCE_STATUS } from './rebalance-fields.ts'
 import { RECOVER, RECOVERY } from './recover-fields.ts'
 import { MEMBER_RESOURCES } from './resource-fields.ts'
 import {
@@ -152,6 +153,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
           rule: '!has(self.replicas) || !has(self.autoscaling)',
           message: 'replicas: not together with autoscaling',
         },
+        DEDICATED_RULE,
       ],
     },
     image: {
@@ -225,6 +227,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         'one by one. `kubectl wait --for=condition=Ready` waits until they have restarted.',
     },
     rebalanceClients: REBALANCE_CLIENTS,
+    rebalanceExempt: REBALANCE_EXEMPT,
     recover: RECOVER,
     paused: {
       kind: 'boolean',
@@ -288,6 +291,11 @@ const STATUS_MEMBER: ObjectSchema = {
       kind: 'boolean',
       required: true,
       description: 'Whether it serves clients in the quorum.',
+    },
+    connections: { ...integer(0), description: 'Client connections. Updated about once a minute.' },
+    utilizationPercent: {
+      ...integer(0, 100),
+      description: 'How much of the CPU that the member can use is in use. Updated as often.',
     },
     zxid: { kind: 'string', maxLength: 18, description: 'Last transaction.' },
     lag: {
@@ -377,6 +385,8 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
       description: 'All members.',
       items: STATUS_MEMBER,
     },
+    load: LOAD,
+    autoscaling: CLUSTER_AUTOSCALING,
     rebalance: REBALANCE_STATUS,
     setAside: {
       kind: 'list',
@@ -413,10 +423,20 @@ export const ZK_CLUSTER: Resource = {
     column('Observers', 'integer', '.status.observers', 'Number of observers that are ready.'),
     column('Leader', 'string', '.status.leader', 'Pod of the leader.'),
     column('Version', 'string', '.status.version', 'Version that all members run.'),
+    column('Load', 'string', '.status.load', 'The load, and the target of the autoscaler.'),
     column('Status', 'string', '.status.summary', 'The current state.'),
     column('Age', 'date', '.metadata.creationTimestamp', 'Time of creation.'),
     {
       ...column('Endpoint', 'string', '.status.clientEndpoint', 'Connect string for clients.'),
+      priority: 1,
+    },
+    {
+      ...column(
+        'Last step',
+        'string',
+        '.status.autoscaling[0].lastStep.message',
+        'Why observers were last scaled.',
+      ),
       priority: 1,
     },
   ],

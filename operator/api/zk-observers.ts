@@ -1,4 +1,5 @@
 /** The kind ZkObservers. */
+import { AUTOSCALING_STATUS, DEDICATED_RULE, DRAIN_STATUS, LOAD } from './autoscaling-fields.ts'
 import { CONDITIONS, EXTERNAL_ENDPOINT, OBSERVED_GENERATION, POOL_FIELDS } from './fields.ts'
 import { column, integer, type Resource } from './schema.ts'
 import { NAME_RULES } from './zk-cluster.ts'
@@ -34,6 +35,7 @@ export const ZK_OBSERVERS: Resource = {
       },
       ...POOL_FIELDS,
     },
+    rules: [DEDICATED_RULE],
   },
   status: {
     kind: 'object',
@@ -51,32 +53,9 @@ export const ZK_OBSERVERS: Resource = {
       },
       externalEndpoint: EXTERNAL_ENDPOINT,
       firstId: { ...integer(0, 255), description: 'Id of the first observer; the others follow.' },
-      autoscaling: {
-        kind: 'object',
-        name: 'AutoscalingStatus',
-        description: "The figures of the operator's autoscaler.",
-        fields: {
-          wantedReplicas: {
-            ...integer(0, 20),
-            required: true,
-            description: 'Number of observers that the current load needs.',
-          },
-          lowSince: {
-            kind: 'string',
-            format: 'date-time',
-            description: 'Since when fewer observers have been enough.',
-          },
-          connections: {
-            ...integer(0),
-            required: true,
-            description: 'Client connections of the pool.',
-          },
-          readLatencyMs: {
-            ...integer(0),
-            description: 'Highest 99th percentile of read latency among the observers.',
-          },
-        },
-      },
+      load: LOAD,
+      autoscaling: AUTOSCALING_STATUS,
+      drain: DRAIN_STATUS,
     },
   },
   columns: [
@@ -89,7 +68,15 @@ export const ZK_OBSERVERS: Resource = {
       '.spec.membership',
       'Whether the configuration names the observers.',
     ),
+    column('Load', 'string', '.status.load', 'The load, and the target of the autoscaler.'),
+    column('Scaling', 'string', '.status.autoscaling.reason', 'The state of the autoscaler.'),
     column('Age', 'date', '.metadata.creationTimestamp', 'Time of creation.'),
+    column(
+      'Last step',
+      'string',
+      '.status.autoscaling.lastStep.message',
+      'Why the pool was last scaled.',
+    ),
   ],
   scale: {
     specReplicasPath: '.spec.replicas',

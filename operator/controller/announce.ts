@@ -1,6 +1,7 @@
 /** Events for changed conditions, for users who watch events only. */
-import type { Condition, ZkClusterStatus } from '../api/types.ts'
+import type { Condition, ZkClusterStatus, ZkObserversStatus } from '../api/types.ts'
 import { hasEnded } from '../plan/rebalance.ts'
+import { OBSTACLES } from '../plan/scaling-obstacles.ts'
 import type { EventRecord } from '../ports/kube-api.ts'
 
 /** Conditions that are reported as events, and the status that means a problem. */
@@ -71,6 +72,19 @@ export function rebalanceAnnouncements(
     if (state === 'Balanced') return [{ type: 'Normal', reason: 'Rebalanced', message }]
     return hasEnded(status) ? [{ type: 'Warning', reason: 'RebalanceStopped', message }] : []
   })
+}
+
+/** Each step of a pool's autoscaler, and each new reason why it does not add observers. */
+export function scalingAnnouncements(
+  { autoscaling: now }: ZkObserversStatus,
+  { autoscaling: before }: ZkObserversStatus,
+): readonly Announcement[] {
+  const { reason = '', message = '', lastStep } = now ?? {}
+  if (lastStep !== undefined && lastStep.time !== before?.lastStep?.time) {
+    return [{ type: 'Normal', reason: 'ObserversScaled', message: lastStep.message }]
+  }
+  const isNewObstacle = Object.hasOwn(OBSTACLES, reason) && reason !== before?.reason
+  return isNewObstacle ? [{ type: 'Warning', reason: 'ScalingLimited', message }] : []
 }
 
 /** Events for a pool that the operator cannot manage. */

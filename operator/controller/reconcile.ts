@@ -11,7 +11,9 @@ import { type Desired, desire } from '../desired/desired.ts'
 import type { OperatorSettings } from '../desired/settings.ts'
 import { observe } from '../observe/observe.ts'
 import { observeSameNamed } from '../observe/same-named.ts'
+import { nextLookMs } from '../plan/autoscale.ts'
 import type { StepFailure } from '../plan/conditions.ts'
+import { drainOf } from '../plan/drain-observers.ts'
 import { desiredInput } from '../plan/facts.ts'
 import { allObjects, neededKeys } from '../plan/name-taken.ts'
 import { type Plan, plan } from '../plan/plan.ts'
@@ -92,13 +94,21 @@ export async function reconcile(
   const status = clusterStatus(observed, decided, failure)
   controller.onPlan?.(`${namespace}/${name}`, decided, status.conditions ?? [], failure)
   controller.onStatus?.(namespace, name, status)
-  const moves = rebalancings(observed, decided) ?? []
+  const pools = desired.pools.map(({ pool }) => pool.resource)
+  const moves = [
+    ...(rebalancings(observed, decided) ?? []),
+    ...pools.flatMap(pool => drainOf(observed, pool) ?? []),
+  ]
   let isRefused = false
   const isStatusWritten = await unlessConflict(async () => {
     const { meta } = observed.cluster
     // Only a round that the status counts may close connections. Otherwise rounds have no limit.
     if (!meta.isDeleting && (await writeAllStatuses(controller, observed, decided, status))) {
-      await shedClients(ports, moves, meta)
+      await shedClients(
+        ports,
+        moves.flatMap(each => each.sheds ?? []),
+        meta,
+      )
     }
     isRefused = await retryRefusedPods(ports.kube, observed)
   })
@@ -111,6 +121,7 @@ export async function reconcile(
     pauseMs,
     isRefused ? POD_RETRY_MS : pauseMs,
     isBusy ? AGAIN_MS.wait : pauseMs,
+    ...pools.map(pool => nextLookMs(observed, pool)),
   )
   return { againMs: afterMs, failed, isSettled: isDone && isAtRest(decided) && !isBusy }
 }

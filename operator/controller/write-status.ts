@@ -20,6 +20,7 @@ import {
   poolAnnouncements,
   rebalanceAnnouncements,
   restoreAnnouncements,
+  scalingAnnouncements,
 } from './announce.ts'
 
 export interface StatusWriter {
@@ -114,7 +115,10 @@ export async function writePoolStatus(
   if (!hasChanged(status, before)) return
   const { name, namespace } = meta
   await kube.applyStatus({ ...KINDS.pool, metadata: { name, namespace }, status })
-  const events = poolAnnouncements(status.conditions ?? [], before.conditions ?? [])
+  const events = [
+    ...poolAnnouncements(status.conditions ?? [], before.conditions ?? []),
+    ...scalingAnnouncements(status, before),
+  ]
   await announce(kube, KINDS.pool, meta, events)
 }
 
@@ -194,6 +198,9 @@ const FIGURES: ReadonlySet<string> = new Set([
   'lastWrite',
   'connections',
   'readLatencyMs',
+  'utilizationPercent',
+  'load',
+  'wantedReplicas',
   'restorableUntil',
   'lastZxid',
   'lastTransactionTime',

@@ -2,6 +2,7 @@
 
 import { defined } from '../../lib/base/defined.ts'
 import { askHttp, askJson, askPlainWord, askToShed } from '../../lib/base/io/ask.ts'
+import { type ShedRequest, shedBody } from '../../lib/base/rebalance.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import {
   type Answer,
@@ -23,6 +24,7 @@ import type {
   EnsembleApi,
   LeaderAnswer,
   MemberAnswer,
+  MemberLoad,
   MemberRole,
   ReconfigOutcome,
   Reconfiguration,
@@ -81,9 +83,9 @@ export class MemberClient implements EnsembleApi {
     return this.#command(host, as, `/commands/hand_over${to === undefined ? '' : `?to=${to}`}`)
   }
 
-  shed(host: string, as: Credentials, percentage: number): Promise<number | string> {
+  shed(host: string, as: Credentials, request: ShedRequest): Promise<number | string> {
     const admin = printHostPort({ host, port: this.#ports.admin })
-    return askToShed(admin, `digest ${as.digest}`, percentage)
+    return askToShed(admin, `digest ${as.digest}`, shedBody(request))
   }
 
   async describeDisk(host: string): Promise<DiskAnswer | undefined> {
@@ -159,6 +161,7 @@ export function answerOf(
     leader: role === 'leader' ? leaderOf(monitor) : undefined,
     connections: asNumber(monitor['num_alive_connections']) ?? 0,
     readLatencyMs: monitorP99(monitor, 'readlatency'),
+    ...defined({ load: loadOf(monitor) }),
     settings: typeof pod['settings'] === 'string' ? pod['settings'] : undefined,
     ...(pod['confinesUsers'] === true && { confinesUsers: true }),
     ...('memory_clients_max_bytes' in monitor && { hasClientBudget: true }),
@@ -170,6 +173,21 @@ export function answerOf(
     memoryProblem: zab.memoryProblem,
     setAside: zab.setAside,
     ...(pod['calledBy'] === undefined ? {} : { shadow: shadowOf(pod, monitor) }),
+  }
+}
+
+function loadOf(monitor: Answer): MemberLoad | undefined {
+  const utilizationPercent = asNumber(monitor['load_utilization_percent'])
+  if (utilizationPercent === undefined) return undefined
+  const figure = (name: string): number => asNumber(monitor[name]) ?? 0
+  return {
+    utilizationPercent,
+    writePercent: figure('load_write_utilization_percent'),
+    readsPerSecond: figure('load_reads_per_second'),
+    busiestClientPercent: figure('load_busiest_client_percent'),
+    ephemeralOwners: figure('load_ephemeral_owners'),
+    flushMs: monitorP99(monitor, 'sync_processor_queue_flush_time_ms') ?? 0,
+    treeBytes: figure('memory_used_bytes'),
   }
 }
 

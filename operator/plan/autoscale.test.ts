@@ -1,11 +1,11 @@
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Zxid } from '../../lib/wire/ids.ts'
-import { formatTime } from '../api/time.ts'
+import { formatTime, parseTime } from '../api/time.ts'
 import { testCluster, testPool } from '../desired/testing/input.ts'
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { judge, type Verdict } from './autoscale.ts'
+import { autoscalingStatus, dueStep } from './autoscale.ts'
 
 const NOW_MS = 1_795_000_000_000
 
@@ -18,14 +18,21 @@ interface Load {
   readonly limits?: Readonly<Record<string, number>>
 }
 
-function verdict({ replicas, connections, latencyMs, lowForSeconds, limits }: Load): Verdict {
+function verdict({ replicas, connections, latencyMs, lowForSeconds, limits }: Load) {
   const autoscaling = { maxReplicas: 6, connectionsPerObserver: 100, ...limits }
   const { resource } = testPool('p', { replicas, autoscaling }, 20)
   const lowSince =
     lowForSeconds === undefined ? {} : { lowSince: formatTime(NOW_MS - lowForSeconds * 1000) }
   const pool = {
     ...resource,
-    status: { autoscaling: { wantedReplicas: 1, connections: 0, ...lowSince } },
+    status: {
+      autoscaling: {
+        wantedReplicas: 1,
+        connections: 0,
+        ...lowSince,
+        highSince: formatTime(NOW_MS - 30_000),
+      },
+    },
   }
   const pods = connections.map((count, ordinal): ObservedPod => {
     const answer: MemberAnswer | undefined =
@@ -77,7 +84,7 @@ function verdict({ replicas, connections, latencyMs, lowForSeconds, limits }: Lo
   const observed: Observed = {
     nowMs: NOW_MS,
     cluster: testCluster(),
-    pools: [],
+    pools: [pool],
     backups: { requests: [] },
     objects: new Map(),
     sets: new Map(),
@@ -94,9 +101,9 @@ function verdict({ replicas, connections, latencyMs, lowForSeconds, limits }: Lo
     sameNamed: new Map(),
     committed: undefined,
   }
-  const found = judge(observed, pool)
-  if (found === undefined) throw new Error('the pool asks for autoscaling')
-  return found
+  const status = autoscalingStatus(observed, pool)
+  const step = dueStep(observed, pool) ?? status?.lastStep
+  return { replicas: step?.to ?? replicas, lowSinceMs: parseTime(status?.lowSince) }
 }
 
 test('connections add all the observers that they need at once', () => {
@@ -110,6 +117,11 @@ test('slow reads add one observer, and the next only after the first took effect
   equal(verdict({ replicas: 3, connections: [10, 10], latencyMs: 80, limits }).replicas, 3)
 })
 
+test('slow reads add no observer while the last one has no clients', () => {
+  const limits = { readLatencyMs: 15 }
+  equal(verdict({ replicas: 3, connections: [10, 10, 0], latencyMs: 80, limits }).replicas, 3)
+})
+
 test('one observer is removed after a smaller pool would have sufficed for a while', () => {
   const calm = { replicas: 3, connections: [10, 10, 10] }
   const first = verdict(calm)
@@ -119,7 +131,7 @@ test('one observer is removed after a smaller pool would have sufficed for a whi
   const later = verdict({ ...calm, lowForSeconds: 300 })
   equal(later.replicas, 2)
   // The next scale-down has to wait as long again.
-  equal(later.lowSinceMs, NOW_MS)
+  equal(later.lowSinceMs, undefined)
 })
 
 test('latency near its limit keeps all observers', () => {

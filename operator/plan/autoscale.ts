@@ -1,69 +1,204 @@
-/** Computes how many observers a pool needs, from connections and read latency. */
+/**
+ * Decides when a pool grows or shrinks. `status.autoscaling` is the only state. A step is first
+ * recorded there, and the next pass carries it out. That changes the generation of the pool, so the
+ * step happens exactly once, even if the operator restarts in between.
+ */
+import { defined } from '../../lib/base/defined.ts'
+import { SCALE_UP_AFTER_SECONDS } from '../api/autoscaling-fields.ts'
 import type { ZkObservers } from '../api/objects.ts'
-import { parseTime } from '../api/time.ts'
+import { formatTime } from '../api/time.ts'
+import type { Autoscaling, AutoscalingStatus, ScalingStep } from '../api/types.ts'
 import { names } from '../desired/names.ts'
 import type { Observed } from '../ports/observed.ts'
+import { elapsedMs } from './clocks.ts'
+import {
+  type ClientGroup,
+  connectionsOf,
+  demandOf,
+  groupOf,
+  isOnDemand,
+  podsOf,
+  readLatencyOf,
+  readsOf,
+} from './demand.ts'
+import { leavingPods } from './drain-observers.ts'
+import { OBSTACLES, obstacleToGrowth, otherTrouble } from './scaling-obstacles.ts'
+import { type Need, needsOf } from './scaling-targets.ts'
 
-export interface Verdict {
-  /** The new value of `replicas`. */
-  readonly replicas: number
-  /** How many observers would be enough now. */
-  readonly wanted: number
-  /** Since when fewer would be enough. */
-  readonly lowSinceMs: number | undefined
-  readonly connections: number
-  readonly readLatencyMs: number | undefined
-  readonly message: string
+const MESSAGES = {
+  Steady: 'The number of observers fits the load.',
+  HighLoad: 'The load is above the target. Observers are added if it stays there.',
+  LowLoad: 'Fewer observers would be enough. One is removed after scaleDownAfterSeconds.',
+  Settling: 'Waiting for members to start or stop, and for their clients to move.',
+  Inactive: 'Observers are not scaled while the cluster is paused, stopped or migrating.',
+  ...OBSTACLES,
+} as const
+
+/** Percentiles of latency cover the last minute, so they show the effect of a step only then. */
+const LATENCY_WINDOW_SECONDS = 60
+const LOOK_MS = { stepDue: 100, high: 5000, onDemand: 10_000 } as const
+
+interface Situation {
+  readonly observed: Observed
+  readonly pool: ZkObservers
+  readonly limits: Autoscaling
+  readonly group: ClientGroup
 }
 
-/** Below this fraction of the limit, latency no longer prevents a scale-down. */
-const LOW_LATENCY_SHARE = 0.5
+/** The timers restart unless a decision names them. The last step and its baseline are kept. */
+interface Decision extends Pick<AutoscalingStatus, 'highSince' | 'lowSince' | 'lastStep'> {
+  readonly reason: keyof typeof MESSAGES
+  readonly baseline?: AutoscalingStatus['baseline']
+}
 
-/** Undefined if the pool has no autoscaling. `status.autoscaling` is the only state. */
-export function judge(observed: Observed, pool: ZkObservers): Verdict | undefined {
-  const { autoscaling: limits, replicas: now } = pool.spec
+/** The change of `replicas` that has to be made now, if any. */
+export function dueStep(
+  observed: Observed,
+  { meta, spec, status }: ZkObservers,
+): Pick<ScalingStep, 'to' | 'message'> | undefined {
+  const { autoscaling: limits, replicas: now } = spec
   if (limits === undefined) return undefined
-  const pods = observed.pods.filter(pod => pod.set === names.pool(pool.meta.name))
-  const answers = pods.flatMap(pod => (pod.answer === undefined ? [] : [pod.answer]))
-  const connections = answers.reduce((sum, answer) => sum + answer.connections, 0)
-  const latencies = answers.flatMap(answer => answer.readLatencyMs ?? [])
-  const readLatencyMs = latencies.length === 0 ? undefined : Math.max(...latencies)
-  const clamp = (count: number): number =>
-    Math.min(Math.max(count, limits.minReplicas), limits.maxReplicas)
-  // Pods that wait for a node or for a quota have no clients.
-  const running = pods.filter(pod => pod.address !== undefined)
-  const isKnown =
-    answers.length > 0 && running.every(pod => pod.isReady && pod.answer !== undefined)
-  const isComplete = isKnown && answers.length === now
-  const byConnections = Math.ceil(connections / limits.connectionsPerObserver)
-  const latencyLimit = limits.readLatencyMs ?? Number.POSITIVE_INFINITY
-  const isSlow = readLatencyMs !== undefined && readLatencyMs > latencyLimit
-  const isLatencyLow =
-    readLatencyMs === undefined || readLatencyMs <= latencyLimit * LOW_LATENCY_SHARE
-  // Add no further observer for latency until the last one serves and its effect shows.
-  const byLatency = isSlow && isComplete ? now + 1 : isLatencyLow ? 0 : now
-  const wanted = clamp(Math.max(byConnections, byLatency))
-  const facts = { wanted, connections, readLatencyMs }
-  if (wanted > now) {
-    const message =
-      byLatency > byConnections
-        ? `reads take ${readLatencyMs} ms`
-        : `${connections} connections, ${limits.connectionsPerObserver} for each`
-    return { ...facts, replicas: wanted, lowSinceMs: undefined, message }
-  }
-  if (now > limits.maxReplicas) {
-    return { ...facts, replicas: limits.maxReplicas, lowSinceMs: undefined, message: 'maxReplicas' }
-  }
-  // A pool with silent members gives no load to judge by.
-  if (wanted === now || !isKnown) {
-    return { ...facts, replicas: now, lowSinceMs: undefined, message: 'enough' }
-  }
-  const since = parseTime(pool.status.autoscaling?.lowSince) ?? observed.nowMs
-  const isLongEnough = observed.nowMs - since >= limits.scaleDownAfterSeconds * 1000
+  const last = status.autoscaling?.lastStep
+  if (last?.generation === meta.generation && last.from === now) return last
+  // The API server gives a new pool one replica by default.
+  const isNew = now === 1 && !observed.sets.has(names.pool(meta.name))
+  const to = clamp(isNew ? 0 : now, limits)
+  const why = `${now > limits.maxReplicas ? 'maxReplicas' : 'minReplicas'} is ${to}`
+  return to === now ? undefined : { to, message: stepText(now, to, why) }
+}
+
+/** Undefined if the pool has no autoscaling. */
+export function autoscalingStatus(
+  observed: Observed,
+  pool: ZkObservers,
+): AutoscalingStatus | undefined {
+  const limits = pool.spec.autoscaling
+  if (limits === undefined) return undefined
+  const group = groupOf(observed, pool)
+  const needs = needsOf(group, pool)
+  const decision = decide({ observed, pool, limits, group }, needs)
+  const { lastStep, baseline } = pool.status.autoscaling ?? {}
+  const own = podsOf(group, pool)
+  const [latencyMs, demand] = [readLatencyOf(own), demandOf(group.pods)]
   return {
-    ...facts,
-    replicas: isLongEnough ? now - 1 : now,
-    lowSinceMs: isLongEnough ? observed.nowMs : since,
-    message: `${wanted} have sufficed for ${limits.scaleDownAfterSeconds} s`,
+    ...defined({
+      lastStep,
+      baseline,
+      ...decision,
+      readLatencyMs: latencyMs && Math.round(latencyMs),
+      utilizationPercent: demand && Math.round(demand.percent),
+    }),
+    message: MESSAGES[decision.reason],
+    wantedReplicas: clamp(needs[0]?.replicas ?? 0, limits),
+    connections: connectionsOf(own),
   }
+}
+
+/** The longest pause until the next pass that the pool's autoscaler can accept. */
+export function nextLookMs(observed: Observed, pool: ZkObservers): number {
+  const status = autoscalingStatus(observed, pool)
+  if (status === undefined || status.reason === 'Inactive') return Number.POSITIVE_INFINITY
+  if (status.lastStep !== pool.status.autoscaling?.lastStep) return LOOK_MS.stepDue
+  if (status.reason === 'HighLoad') return LOOK_MS.high
+  return isOnDemand(pool) ? LOOK_MS.onDemand : Number.POSITIVE_INFINITY
+}
+
+function decide(situation: Situation, needs: readonly Need[]): Decision {
+  const { observed, pool, limits, group } = situation
+  const { paused, stopped } = observed.cluster.spec
+  if (paused || stopped || observed.migration !== undefined) return { reason: 'Inactive' }
+  const [largest] = needs
+  if (largest === undefined || group.pools.some(each => dueStep(observed, each) !== undefined)) {
+    return { reason: 'Settling' }
+  }
+  const now = pool.spec.replicas
+  // A count of connections is exact, so it needs neither a delay nor a check of its effect.
+  const counted = needs.find(need => need.target === 'connections')
+  if (counted !== undefined && clamp(counted.replicas, limits) > now) {
+    return step(situation, clamp(counted.replicas, limits), counted)
+  }
+  if (areClientsMoving(situation)) return { reason: 'Settling' }
+  if (largest.replicas > now) return grow(situation, largest)
+  const isTooLarge = clamp(largest.replicas, limits) < now
+  // The last step cannot be judged before its observers serve, so its baseline has to stay.
+  if (!isTooLarge && group.pods.filter(pod => pod.isReady).length < group.size)
+    return { reason: 'Settling' }
+  const calm: Decision = isTooLarge ? shrink(situation, largest) : { reason: 'Steady' }
+  return {
+    ...calm,
+    reason: otherTrouble(observed, group, pool) ?? calm.reason,
+    baseline: undefined,
+  }
+}
+
+function areClientsMoving({ observed, group }: Situation): boolean {
+  const rebalancing = observed.cluster.status.rebalance?.find(
+    each => each.service === group.service,
+  )
+  return (
+    rebalancing?.state === 'Moving' ||
+    group.pools.some(pool => leavingPods(observed, pool).length > 0)
+  )
+}
+
+function grow(situation: Situation, need: Need): Decision {
+  const { observed, pool, limits, group } = situation
+  const { replicas: now } = pool.spec
+  // Observers of another pool that cannot start must not hold this pool back.
+  const isStarting = group.pods.some(
+    pod => !pod.isVoter && !pod.isReady && pod.problem === undefined,
+  )
+  if (isStarting || podsOf(group, pool).filter(pod => pod.isReady).length < now)
+    return { reason: 'Settling' }
+  const { highSince = formatTime(observed.nowMs), baseline } = pool.status.autoscaling ?? {}
+  const seconds = Math.max(
+    limits.scaleUpAfterSeconds ?? SCALE_UP_AFTER_SECONDS,
+    need.target === 'latency' && baseline !== undefined ? LATENCY_WINDOW_SECONDS : 0,
+  )
+  if (elapsedMs(observed, highSince) < seconds * 1000) return { reason: 'HighLoad', highSince }
+  const obstacle = obstacleToGrowth(observed, group, pool, need.demand)
+  if (obstacle !== undefined || now >= limits.maxReplicas)
+    return { reason: obstacle ?? 'AtMaximum', highSince }
+  const utilizationPercent = Math.round(demandOf(group.pods)?.percent ?? 0)
+  return {
+    ...step(situation, clamp(need.replicas, limits), need),
+    baseline: { members: group.size, utilizationPercent, readsPerSecond: readsOf(group.pods) },
+  }
+}
+
+function shrink(situation: Situation, need: Need): Decision {
+  const { observed, pool, limits, group } = situation
+  // A silent member may be the busiest. Observers that wait for a node have no clients.
+  const running = (isOnDemand(pool) ? group.pods : podsOf(group, pool)).filter(
+    pod => pod.isVoter || pod.address !== undefined,
+  )
+  const isKnown =
+    running.length > 0 && running.every(pod => pod.isReady && pod.answer !== undefined)
+  if (!isKnown) return { reason: 'Settling' }
+  const lowSince = pool.status.autoscaling?.lowSince ?? formatTime(observed.nowMs)
+  return elapsedMs(observed, lowSince) < limits.scaleDownAfterSeconds * 1000
+    ? { reason: 'LowLoad', lowSince }
+    : step(situation, pool.spec.replicas - 1, need)
+}
+
+function step({ observed, pool, group }: Situation, to: number, { why }: Need): Decision {
+  // Pools that follow the same load would all react to it. The first by name goes ahead.
+  const earlier = group.pools.slice(0, Math.max(0, group.pools.indexOf(pool))).filter(isOnDemand)
+  const isStepping = (other: ZkObservers): boolean =>
+    autoscalingStatus(observed, other)?.lastStep !== other.status.autoscaling?.lastStep
+  if (earlier.some(isStepping)) return { reason: 'Settling' }
+  const [from, { generation }] = [pool.spec.replicas, pool.meta]
+  const message = stepText(from, to, why)
+  return {
+    reason: 'Settling',
+    lastStep: { time: formatTime(observed.nowMs), from, to, generation, message },
+  }
+}
+
+function stepText(from: number, to: number, why: string): string {
+  return `Scaling ${to > from ? 'up' : 'down'} to ${to} observer${to === 1 ? '' : 's'}: ${why}.`
+}
+
+function clamp(count: number, { minReplicas, maxReplicas }: Autoscaling): number {
+  return Math.min(Math.max(count, minReplicas), maxReplicas)
 }

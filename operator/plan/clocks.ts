@@ -38,6 +38,11 @@ export function ageMs({ nowMs }: Observed, condition: Condition | undefined): nu
   return nowMs - (parseTime(condition?.lastTransitionTime) ?? nowMs)
 }
 
+/** The age of a time in a status. One far in the future is from an operator with another clock. */
+export function elapsedMs({ nowMs }: Observed, time: string): number {
+  return Math.abs(nowMs - (parseTime(time) ?? 0))
+}
+
 /** The latest time that any clock is known to show, so that no node's clock is far ahead of it. */
 export function latestMs({ nowMs, pods }: Observed): number {
   return Math.max(nowMs, ...pods.map(pod => pod.changedMs))

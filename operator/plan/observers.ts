@@ -6,8 +6,9 @@ import type { DesiredPool } from '../desired/desired.ts'
 import { isPoolId, memberDomain, names, podName, voterId } from '../desired/names.ts'
 import { serverLine } from '../desired/zoo-cfg.ts'
 import type { Observed } from '../ports/observed.ts'
-import { judge } from './autoscale.ts'
-import { problemSuffix } from './gate.ts'
+import { dueStep } from './autoscale.ts'
+import { keptReplicas, leavingPods } from './drain-observers.ts'
+import { problemSuffix, servingLeader } from './gate.ts'
 import { isLate } from './repair.ts'
 import {
   applicable,
@@ -25,15 +26,15 @@ import {
 /** The operator's own autoscaler writes the same field that kubectl scale does. */
 export const autoscale: Rule = ({ observed }) => {
   for (const resource of observed.pools) {
-    const verdict = judge(observed, resource)
-    if (verdict === undefined || verdict.replicas === resource.spec.replicas) continue
+    const due = dueStep(observed, resource)
+    if (due === undefined) continue
     return {
       step: 'scalePool',
       pool: resource.meta.name,
       uid: resource.meta.uid,
       resourceVersion: resource.meta.resourceVersion,
-      replicas: verdict.replicas,
-      message: `scaling observers ${resource.meta.name} to ${verdict.replicas}: ${verdict.message}`,
+      replicas: due.to,
+      message: `ZkObservers ${resource.meta.name}: ${due.message}`,
     }
   }
   return undefined
@@ -68,14 +69,35 @@ export const pools: Rule = ({ observed, desired }) => {
   return all.length === 0 ? undefined : { step: 'apply', objects: all, message: listed(whys) }
 }
 
-/** Observers that the configuration lists leave it before their pods are removed. */
+/** From this utilization on, the leader sends new observers only about so much data at a time. */
+const BUSY_LEADER_PERCENT = 50
+const TRANSFER_BYTES: number = 64 * 2 ** 20
+
+/** Each new observer fetches the whole tree from the leader. */
+function allowedStarts(observed: Observed, set: string, now: number): number {
+  const load = servingLeader(observed)?.answer.load
+  // A leader that does not answer may be the busiest of all, and a follower knows the size too.
+  const isBusy = (load?.utilizationPercent ?? 100) >= BUSY_LEADER_PERCENT
+  const treeBytes = Math.max(1, ...observed.pods.map(pod => pod.answer?.load?.treeBytes ?? 0))
+  if (!isBusy) return Number.POSITIVE_INFINITY
+  const starting = observed.pods.filter(
+    pod => !pod.isVoter && !pod.isReady && pod.problem === undefined && !isLate(observed, pod),
+  )
+  const missing = Math.max(0, now - observed.pods.filter(pod => pod.set === set).length)
+  const atOnce = Math.max(1, Math.floor(TRANSFER_BYTES / treeBytes))
+  return Math.max(0, atOnce - starting.length - missing)
+}
+
+/** Observers lose their clients and leave the configuration before their pods are removed. */
 function poolReplicas(observed: Observed, { pool }: DesiredPool, now: number): number {
-  const { spec } = pool.resource
-  if (spec.replicas >= now) return spec.replicas
+  const { meta, spec } = pool.resource
+  if (spec.replicas >= now) {
+    return Math.min(spec.replicas, now + allowedStarts(observed, names.pool(meta.name), now))
+  }
   // Without a leader, the configuration is unknown.
   if (observed.committed === undefined) return now
-  let last = spec.replicas
-  for (let ordinal = spec.replicas; ordinal < now; ordinal++) {
+  let last = Math.min(now, keptReplicas(observed, pool.resource))
+  for (let ordinal = last; ordinal < now; ordinal++) {
     if (committedMember(observed, pool.firstId + ordinal) !== undefined) last = ordinal + 1
   }
   return last
@@ -93,7 +115,8 @@ export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
   for (const { pool } of desired.pools) {
     const { meta, spec } = pool.resource
     if (spec.membership === 'Pinned') continue
-    for (let ordinal = 0; ordinal < spec.replicas; ordinal++) {
+    const kept = keptReplicas(observed, pool.resource)
+    for (let ordinal = 0; ordinal < kept; ordinal++) {
       const id = pool.firstId + ordinal
       wanted.add(id)
       const name = podName(names.pool(meta.name), ordinal)
@@ -136,6 +159,10 @@ export const observersReady: Rule = ({ observed, desired }) => {
     const pods = observed.pods.filter(pod => pod.set === names.pool(meta.name))
     const ready = pods.filter(pod => pod.isReady && !pod.isTerminating)
     if (ready.length === spec.replicas && pods.length === spec.replicas) continue
+    const leaving = leavingPods(observed, pool.resource).map(pod => pod.name)
+    if (keptReplicas(observed, pool.resource) > spec.replicas) {
+      return wait('ObserversDraining', `moving clients away from ${listed(leaving)}`)
+    }
     const count = `${ready.length} of ${spec.replicas} observers of ${meta.name} are ready`
     const set = observed.sets.get(names.pool(meta.name))
     const refusal = set === undefined ? undefined : refusedPod(observed, set)

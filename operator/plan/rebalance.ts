@@ -4,13 +4,16 @@
  */
 
 import { defined } from '../../lib/base/defined.ts'
-import { OUTCOME_TEXTS, planRound, ROUND_PAUSE_MS } from '../../lib/base/rebalance.ts'
+import { EXEMPT_TEXT, OUTCOME_TEXTS, planRound, ROUND_PAUSE_MS } from '../../lib/base/rebalance.ts'
 import { textHash } from '../../lib/base/text-hash.ts'
-import { formatTime, parseTime } from '../api/time.ts'
+import { formatTime } from '../api/time.ts'
 import type { RebalanceStatus } from '../api/types.ts'
-import { names } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
+import { elapsedMs } from './clocks.ts'
+import { type ClientGroup, clientGroups, isOverloaded, movableConnections } from './demand.ts'
+import { leavingPods } from './drain-observers.ts'
 import type { Plan } from './plan.ts'
+import type { PodShed } from './steps.ts'
 
 export interface Rebalancing {
   readonly status: RebalanceStatus
@@ -20,33 +23,29 @@ export interface Rebalancing {
   readonly isActive?: boolean
 }
 
-interface PodShed {
-  readonly pod: string
-  readonly address: string
-  readonly percentage: number
-}
-
 /** Times in a status are cut to whole seconds. */
 const PAUSE_MS = ROUND_PAUSE_MS + 1000
+/** While members are overloaded, a rebalancing that has ended begins again after this time. */
+const RETRY_MS = 600_000
 const WAITING = 'Clients move when all members serve and the ensemble matches its spec.'
+const TOO_OLD = 'No client moves, because rebalanceExempt needs members of version 0.3.0 or later.'
+const OWN_SERVICE = "If they use a pool's own Service, set dedicated: true on that pool."
 
 /** One for each group of members that share their clients. Undefined: the spec asks for none. */
 export function rebalancings(observed: Observed, plan: Plan): readonly Rebalancing[] | undefined {
-  const { cluster, pods, migration } = observed
+  const { cluster, migration } = observed
   if (!cluster.spec.rebalanceClients) return undefined
-  const dedicated = plan.desired.pools
-    .map(({ pool }) => pool.resource)
-    .filter(({ spec }) => spec.dedicated)
-    .map(({ meta }) => names.pool(meta.name))
-  const shared = names.client(cluster.meta.name)
-  const isSettled = plan.step.step === 'settled' && plan.gate.isSettled && migration === undefined
-  return [shared, ...dedicated].map(service => {
-    const group = pods.filter(({ set }) => service === (dedicated.includes(set) ? set : shared))
-    return advance(observed, service, group, isSettled && group.every(takesClients))
+  // Observers that cannot start must not keep clients from those that have started.
+  const isQuiet = plan.step.step === 'settled' || plan.rule === 'observersReady'
+  const isSettled = isQuiet && plan.gate.isSettled && migration === undefined
+  return clientGroups(observed).map(group => {
+    const pods = group.pods.filter(pod => pod.isVoter || pod.isReady || pod.problem === undefined)
+    const isShrinking = group.pools.some(pool => leavingPods(observed, pool).length > 0)
+    return advance(observed, group, pods, isSettled && !isShrinking && pods.every(takesClients))
   })
 }
 
-/** Whether only another change of the pods moves clients again. */
+/** Whether the rebalancing has an outcome. */
 export function hasEnded({ state }: RebalanceStatus): boolean {
   return Object.hasOwn(OUTCOME_TEXTS, state)
 }
@@ -56,33 +55,45 @@ function takesClients({ isReady, isTerminating, answer }: ObservedPod): boolean 
 }
 
 function advance(
-  { cluster, nowMs }: Observed,
-  service: string,
+  observed: Observed,
+  group: ClientGroup,
   pods: readonly ObservedPod[],
   isSettled: boolean,
 ): Rebalancing {
+  const { cluster, nowMs } = observed
+  const { service } = group
   // A container that restarts keeps its pod, but the pod becomes ready anew.
   const starts = pods.map(({ uid, changedMs }) => `${uid} ${changedMs}`)
   const base = { service, podsHash: textHash(starts.sort().join()), time: formatTime(nowMs) }
   const waiting = { ...base, state: 'Waiting', message: WAITING }
   const before = cluster.status.rebalance?.find(each => each.service === service)
   if (before?.podsHash !== base.podsHash) return { status: waiting, isActive: isSettled }
-  if (hasEnded(before)) return { status: before }
+  const sinceMs = elapsedMs(observed, before.time)
+  const isRetry = isSettled && sinceMs >= RETRY_MS && isOverloaded(group)
+  if (hasEnded(before) && !isRetry) return { status: before }
   if (!isSettled) {
     return { status: { ...waiting, time: before.time, ...defined({ progress: before.progress }) } }
   }
-  // A time far in the future comes from an operator with another clock.
-  const sinceMs = Math.abs(nowMs - (parseTime(before.time) ?? 0))
   if (sinceMs < PAUSE_MS) return { status: before, isActive: true }
-  const members = pods.map(({ id, answer }) => ({ id, connections: answer?.connections ?? 0 }))
+  const exemptsOwners = cluster.spec.rebalanceExempt === 'EphemeralOwners'
+  if (exemptsOwners && pods.some(pod => pod.answer?.load === undefined)) {
+    return { status: { ...waiting, time: before.time, message: TOO_OLD } }
+  }
+  const members = pods.map(pod => ({ id: pod.id, connections: movableConnections(observed, pod) }))
   const decision = planRound(members, before.progress)
   if ('outcome' in decision) {
     const { outcome } = decision
-    return { status: { ...base, state: outcome, message: OUTCOME_TEXTS[outcome] } }
+    const isMixed = outcome === 'NoEffect' && group.pools.some(({ spec }) => !spec.dedicated)
+    const message = [OUTCOME_TEXTS[outcome], isMixed && OWN_SERVICE, exemptsOwners && EXEMPT_TEXT]
+      .filter(Boolean)
+      .join(' ')
+    return { status: { ...base, state: outcome, message } }
   }
   const sheds = pods.flatMap(({ id, name, address }) => {
     const shed = decision.sheds.find(each => each.id === id)
-    return shed && address ? [{ pod: name, address, percentage: shed.percentage }] : []
+    return shed && address
+      ? [{ pod: name, address, percentage: shed.percentage, exemptsOwners }]
+      : []
   })
   const message = 'The fullest members disconnect some of their clients.'
   const status = { ...base, state: 'Moving', message, progress: decision.progress }

@@ -5,13 +5,7 @@ import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
 import type { ZkObservers } from '../api/objects.ts'
-import { formatTime } from '../api/time.ts'
-import type {
-  AutoscalingStatus,
-  MemberStatus,
-  ZkClusterStatus,
-  ZkObserversStatus,
-} from '../api/types.ts'
+import type { MemberStatus, ZkClusterStatus, ZkObserversStatus } from '../api/types.ts'
 import { unreadKeys } from '../desired/config-keys.ts'
 import { poolSelector, selectorText, voterSelector } from '../desired/labels.ts'
 import { clientHost, names } from '../desired/names.ts'
@@ -19,9 +13,11 @@ import type { Pool } from '../desired/settings.ts'
 import { connectPort } from '../desired/tls.ts'
 import { migrationStatus } from '../migration/status.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { judge, type Verdict } from './autoscale.ts'
+import { autoscalingStatus } from './autoscale.ts'
 import { backupHealth, backupStatus } from './backups.ts'
 import { conditions, findings, type StepFailure, settledText } from './conditions.ts'
+import { clientGroups, groupOf, isOnDemand, loadText } from './demand.ts'
+import { drainOf } from './drain-observers.ts'
 import type { Finding } from './finding.ts'
 import type { Leader } from './gate.ts'
 import { servingLeader } from './gate.ts'
@@ -86,6 +82,7 @@ export function clusterStatus(
       : {}),
     ...defined({ externalEndpoint: externalEndpoint(observed, voterPods(observed)) }),
     members: observed.pods.map(pod => memberStatus(observed, pod, leader)),
+    ...scalingStatus(observed, plan),
     ...defined({
       rebalance: rebalancings(observed, plan)?.map(each => each.status),
       setAside: setAside.length === 0 ? undefined : setAside,
@@ -137,6 +134,8 @@ function memberStatus(
   return {
     ...base,
     role: answer.role,
+    connections: answer.connections,
+    ...defined({ utilizationPercent: answer.load?.utilizationPercent }),
     synced: answer.isServing && lead !== undefined,
     ...(answer.zxid < 0n ? {} : { zxid: hex(answer.zxid) }),
     // Followers show a new epoch only with its first write. Members are asked one after the other,
@@ -167,7 +166,6 @@ export function poolStatus(observed: Observed, plan: Plan, pool: Pool): ZkObserv
   const { meta, spec, status } = pool.resource
   const pods = observed.pods.filter(pod => pod.set === names.pool(meta.name))
   const ready = pods.filter(pod => pod.isReady).length
-  const verdict = judge(observed, pool.resource)
   const finding = poolReadiness(observed, plan, pool, pods)
   return {
     observedGeneration: meta.generation,
@@ -182,7 +180,11 @@ export function poolStatus(observed: Observed, plan: Plan, pool: Pool): ZkObserv
     selector: selectorText(poolSelector(spec.cluster, meta.name)),
     ...defined({ externalEndpoint: externalEndpoint(observed, pods) }),
     firstId: pool.firstId,
-    ...(verdict && { autoscaling: autoscalingStatus(verdict) }),
+    ...defined({
+      load: loadText(groupOf(observed, pool.resource), pool.resource),
+      autoscaling: autoscalingStatus(observed, pool.resource),
+      drain: drainOf(observed, pool.resource)?.status,
+    }),
   }
 }
 
@@ -211,12 +213,20 @@ function poolReadiness(
     : { status: 'True', reason: 'Ready', message: `${ready} observers are ready` }
 }
 
-function autoscalingStatus(verdict: Verdict): AutoscalingStatus {
-  const { wanted, connections, lowSinceMs, readLatencyMs } = verdict
-  return {
-    wantedReplicas: wanted,
-    connections,
-    ...(lowSinceMs === undefined ? {} : { lowSince: formatTime(lowSinceMs) }),
-    ...(readLatencyMs === undefined ? {} : { readLatencyMs: Math.round(readLatencyMs) }),
-  }
+/** The load behind the cluster's Service, and a summary of each pool's autoscaler. */
+function scalingStatus(
+  observed: Observed,
+  { desired }: Plan,
+): Pick<ZkClusterStatus, 'load' | 'autoscaling'> {
+  const [shared] = clientGroups(observed)
+  const autoscaling = desired.pools.flatMap(({ pool: { resource } }) => {
+    const status = autoscalingStatus(observed, resource)
+    if (status === undefined) return []
+    const { reason, message, lastStep } = status
+    return [{ pool: resource.meta.name, ...defined({ reason, message, lastStep }) }]
+  })
+  return defined({
+    load: loadText(shared, shared.pools.find(isOnDemand)),
+    autoscaling: autoscaling.length === 0 ? undefined : autoscaling,
+  })
 }

@@ -2,6 +2,7 @@
  * The possible next steps. Every step holds the uid or version that it was decided on, so it fails
  * without harm if the object has changed.
  */
+import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Manifest, ObjectRef } from '../api/manifest.ts'
 import type { OldRef } from '../migration/old-ensemble.ts'
@@ -17,6 +18,12 @@ export interface PodRef {
   readonly uid: string
   readonly address: string
   readonly isReady: boolean
+}
+
+/** A call of `shed_connections`. It runs beside the step of a pass. */
+export interface PodShed extends ShedRequest {
+  readonly pod: string
+  readonly address: string
 }
 
 /** An object in the cluster's namespace. */

@@ -2,6 +2,7 @@
  * The operator's port to the members: the answers of their admin commands, one conditional
  * reconfiguration, the hand-over of leadership, the shedding of clients, and the recovery.
  */
+import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 
@@ -22,6 +23,21 @@ export interface DiskSpace {
   readonly snapshotBytes: number
   /** Set if transaction logs have their own volume. */
   readonly logFreeBytes?: number
+}
+
+/** The last ten seconds of a member (node/admin/load-meter.ts). */
+export interface MemberLoad {
+  readonly utilizationPercent: number
+  /** The part of `utilizationPercent` that writes cause. */
+  readonly writePercent: number
+  readonly readsPerSecond: number
+  /** The share of the requests that came from one connection. */
+  readonly busiestClientPercent: number
+  /** Connections whose sessions own ephemeral znodes. */
+  readonly ephemeralOwners: number
+  /** 99th percentile of the time to flush the transaction log. */
+  readonly flushMs: number
+  readonly treeBytes: number
 }
 
 /** A member's report about itself. */
@@ -47,6 +63,8 @@ export interface MemberAnswer {
   readonly connections: number
   /** 99th percentile; undefined: there were no reads. */
   readonly readLatencyMs: number | undefined
+  /** Members report it from 0.3.0 on. */
+  readonly load?: MemberLoad | undefined
   /** Hash of the settings that it runs and that need no restart. */
   readonly settings: string | undefined
   /** The revision of its JAAS file; absent: the file has none. */
@@ -141,5 +159,5 @@ export interface EnsembleApi {
    */
   handOver(host: string, as: Credentials, to: PeerId | undefined): Promise<string | undefined>
   /** Closes this share of the client connections. Returns their number, or the refusal. */
-  shed(host: string, as: Credentials, percentage: number): Promise<number | string>
+  shed(host: string, as: Credentials, request: ShedRequest): Promise<number | string>
 }

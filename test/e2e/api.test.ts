@@ -80,6 +80,21 @@ const REFUSED: readonly (readonly [name: string, spec: JsonObject, reason: RegEx
     { observers: { autoscaling: { minReplicas: 5, maxReplicas: 3 } } },
     /minReplicas: at most maxReplicas/,
   ],
+  [
+    'a pool that could never leave zero',
+    { observers: { autoscaling: { minReplicas: 0, maxReplicas: 3 } } },
+    /minReplicas: 0 needs/,
+  ],
+  [
+    'a dedicated pool without observers',
+    {
+      observers: {
+        dedicated: true,
+        autoscaling: { minReplicas: 0, maxReplicas: 3, connectionsPerMember: 9 },
+      },
+    },
+    /a dedicated pool needs at least 1/,
+  ],
   ['secret', { tls: { members: { secretName: 'A b' } } }, /spec.tls.members.secretName/],
   ['nobody', { tls: { clients: { clientAuth: 'need' } } }, /secretName: Required value/],
   [

@@ -105,7 +105,8 @@ void describe('the manual', () => {
 
   void test('adds observers', async t => {
     t.after(() => kubectl('delete', '-f', 'manifests/examples/observers-hpa.yaml'))
-    await terminal.follow('kubernetes/observers.md', 'Observers')
+    await terminal.follow('kubernetes/observers.md', 'Use a HorizontalPodAutoscaler')
+    await kubectl('scale', 'zkobservers', 'readers', '--replicas=3')
     const three = '--for=jsonpath={.status.readyReplicas}=3'
     await kubectl('wait', 'zkobservers/readers', three, '--timeout=3m')
   })

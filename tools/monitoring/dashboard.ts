@@ -50,6 +50,7 @@ export const ROWS: readonly Row[] = [
         `synced_followers{${CLUSTER}} - floor(quorum_size{${CLUSTER}} / 2)`,
         CLUSTER_NAME,
       ),
+      gauge('Utilization', 'zkcluster_utilization', 'percentunit'),
       gauge('Znodes', 'znode_count'),
       gauge('Ephemerals', 'ephemerals_count'),
       gauge('Data', 'approximate_data_size', 'bytes'),

@@ -28,6 +28,9 @@ spec:
   {{- if .Values.rebalanceClients }}
   rebalanceClients: true
   {{- end }}
+  {{- if eq (toString .Values.rebalanceExempt) "EphemeralOwners" }}
+  rebalanceExempt: EphemeralOwners
+  {{- end }}
   {{- with .Values.adoptFrom }}
   adoptFrom: {{ . }}
   {{- end }}
@@ -124,7 +127,18 @@ spec:
     autoscaling:
       minReplicas: {{ .autoscaling.minReplicas }}
       maxReplicas: {{ .autoscaling.maxReplicas }}
-      connectionsPerObserver: {{ .autoscaling.connectionsPerObserver }}
+      {{- with .autoscaling.targetUtilizationPercent }}
+      targetUtilizationPercent: {{ . }}
+      {{- end }}
+      {{- with .autoscaling.connectionsPerMember }}
+      connectionsPerMember: {{ . }}
+      {{- end }}
+      {{- with .autoscaling.connectionsPerObserver }}
+      connectionsPerObserver: {{ . }}
+      {{- end }}
+      {{- with .autoscaling.scaleUpAfterSeconds }}
+      scaleUpAfterSeconds: {{ . }}
+      {{- end }}
       {{- with .autoscaling.readLatencyMs }}
       readLatencyMs: {{ . }}
       {{- end }}

@@ -1,4 +1,5 @@
 /** Asks a member, by a four-letter word or over HTTP. Every answer has a limit of time and size. */
+
 import type { IncomingMessage } from 'node:http'
 import { connect, type Socket } from 'node:net'
 
@@ -110,11 +111,11 @@ export async function askJson(
 export async function askToShed(
   admin: string,
   auth: string,
-  percentage: number,
+  body: Readonly<Record<string, unknown>>,
 ): Promise<number | string> {
   try {
     const url = `http://${admin}/commands/shed_connections`
-    const { status, text } = await askHttp(url, SHED_MS, auth, { percentage })
+    const { status, text } = await askHttp(url, SHED_MS, auth, body)
     const answer = (text.startsWith('{') ? JSON.parse(text) : {}) as Record<string, unknown>
     const { connections_shed: count, error } = answer
     if (typeof count === 'number') return count

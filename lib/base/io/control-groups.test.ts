@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ControlGroup } from './control-groups.ts'
+import { ControlGroup, CpuLimit } from './control-groups.ts'
 
 const VERSION_2 = '30 24 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw\n'
 
-function groupOf(membership: string, mounts: string, files: Record<string, string>): ControlGroup {
+function groupOf(...system: Parameters<typeof readerOf>): ControlGroup {
+  return new ControlGroup(readerOf(...system))
+}
+
+function readerOf(membership: string, mounts: string, files: Record<string, string>) {
   const proc = new Map([
     ['/proc/self/cgroup', membership],
     ['/proc/self/mountinfo', mounts],
   ])
-  return new ControlGroup(
-    path => proc.get(path) ?? files[path.replace('/sys/fs/cgroup/', '')] ?? '',
-  )
+  return (path: string) => proc.get(path) ?? files[path.replace('/sys/fs/cgroup/', '')] ?? ''
 }
 
 test('version 2: the smallest memory.max or memory.high of all ancestors, as it is now', () => {
@@ -40,6 +42,22 @@ test('a container sees its own group at the top of the mount', () => {
     'memory/memory.stat': 'rss 1\nhierarchical_memory_limit 200\n',
   })
   assert.equal(group.limitBytes(), 200)
+})
+
+test('the CPU limit is the smallest quota, in both versions', () => {
+  const cores = (...system: Parameters<typeof readerOf>) =>
+    new CpuLimit(readerOf(...system)).cores()
+  const nested = { 'a/cpu.max': '50000 100000\n', 'a/b/cpu.max': 'max 100000\n' }
+  assert.equal(cores('0::/a/b\n', VERSION_2, nested), 0.5)
+  const mounts =
+    '9 8 0:3 /p /sys/fs/cgroup/cpu ro - cgroup cgroup rw,cpu,cpuacct\n' +
+    '9 8 0:4 /p /sys/fs/cgroup/cpuset ro - cgroup cgroup rw,cpuset\n'
+  const withQuota = (quota: string) =>
+    cores('3:cpuset:/x\n2:cpu,cpuacct:/p\n', mounts, {
+      'cpu/cpu.cfs_quota_us': quota,
+      'cpu/cpu.cfs_period_us': '100000\n',
+    })
+  assert.deepEqual(['10000\n', '-1\n'].map(withQuota), [0.1, Number.POSITIVE_INFINITY])
 })
 
 test('without control groups there is no limit', () => {

@@ -1,6 +1,6 @@
 /**
- * The memory limits of Linux's control groups, version 1 and 2. Node.js reads only the group of the
- * process itself, but systemd and Kubernetes also set limits on its ancestors.
+ * The memory and CPU limits of Linux's control groups, version 1 and 2. Node.js reads only the
+ * group of the process itself, but systemd and Kubernetes also set limits on its ancestors.
  */
 import { readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path/posix'
@@ -57,7 +57,7 @@ export class ControlGroup {
     // An administrator may move a running process.
     const membership = this.#read('/proc/self/cgroup')
     if (membership !== this.#membership && membership !== '') {
-      this.#group = findGroup(membership, this.#read('/proc/self/mountinfo'))
+      this.#group = findGroup('memory', membership, this.#read('/proc/self/mountinfo'))
       this.#membership = membership
     }
     const { version = 2, folders = [] } = this.#group ?? {}
@@ -88,12 +88,43 @@ export class ControlGroup {
   }
 }
 
+export class CpuLimit {
+  readonly #read: ReadFile
+  #membership = ''
+  #group: Group | undefined = undefined
+
+  constructor(read: ReadFile = readSystemFile) {
+    this.#read = read
+  }
+
+  /** The smallest quota of the group and its ancestors. Infinite if there is none. */
+  cores(): number {
+    const membership = this.#read('/proc/self/cgroup')
+    if (membership !== this.#membership && membership !== '') {
+      this.#group = findGroup('cpu', membership, this.#read('/proc/self/mountinfo'))
+      this.#membership = membership
+    }
+    const { version, folders = [] } = this.#group ?? {}
+    const files = version === 1 ? ['cpu.cfs_quota_us', 'cpu.cfs_period_us'] : ['cpu.max']
+    const quotas = folders.map(folder => {
+      const [quota, period] = files.flatMap(file => this.#read(join(folder, file)).split(' '))
+      return Number(quota) / Number(period)
+    })
+    return Math.min(...quotas.filter(cores => cores > 0))
+  }
+}
+
 /** See cgroups(7) and proc_pid_mountinfo(5). */
-function findGroup(membership: string, mounts: string): Group | undefined {
-  const ofVersion1 = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(membership)?.[1]
+function findGroup(
+  controller: 'memory' | 'cpu',
+  membership: string,
+  mounts: string,
+): Group | undefined {
+  const entry = new RegExp(`^\\d+:(?:[^:\\n]*,)?${controller}(?:,[^:\\n]*)?:(.*)$`, 'm')
+  const ofVersion1 = entry.exec(membership)?.[1]
   const path = ofVersion1 ?? /^0::(.*)$/m.exec(membership)?.[1]
   const version = ofVersion1 === undefined ? 2 : 1
-  const type = version === 1 ? / - cgroup \S+ \S*\bmemory\b/ : / - cgroup2 /
+  const type = version === 1 ? new RegExp(` - cgroup \\S+ \\S*\\b${controller}\\b`) : / - cgroup2 /
   const lines = mounts.split('\n').filter(line => type.test(line))
   const mount = lines.findLast(line => line.includes(' /sys/fs/cgroup')) ?? lines[0]
   const [, , , root, top] = mount?.split(' ') ?? []

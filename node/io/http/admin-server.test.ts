@@ -339,9 +339,31 @@ test('commands that Apache lacks need POST and credentials', async t => {
   assert.equal((await ask('POST', '/commands/hand_over?to=x', { headers })).status, 400)
 })
 
+test('shed_connections can fail the readiness probe, and checks its further fields', async t => {
+  let withdrawnMs = 0
+  const view = fakeView({
+    withdraw: ms => void (withdrawnMs = ms),
+    isWithdrawn: () => withdrawnMs > 0,
+  })
+  const { ask } = await start(t, view)
+  const statuses = async (fields: object) => {
+    const body = JSON.stringify({ percentage: 0, ...fields })
+    const shed = await ask('POST', '/commands/shed', {
+      headers: { Authorization: 'digest u:p' },
+      body,
+    })
+    return [shed.status, (await ask('GET', '/ready')).status]
+  }
+  assert.deepEqual(await statuses({ exempt_ephemeral_owners: true }), [200, 200])
+  assert.deepEqual(await statuses({ exempt_ephemeral_owners: 'yes' }), [400, 200])
+  assert.deepEqual(await statuses({ unready_seconds: 601 }), [400, 200])
+  assert.deepEqual(await statuses({ unready_seconds: 30 }), [200, 503])
+  assert.equal(withdrawnMs, 30_000)
+})
+
 test('shed_connections takes a percentage by POST, with credentials', async t => {
   const asked: number[] = []
-  const shedConnections = async (percentage: number) =>
+  const shedConnections = async ({ percentage }: { percentage: number }) =>
     percentage === 99 ? undefined : asked.push(percentage)
   const { ask } = await start(t, fakeView({ shedConnections }))
   const headers = { Authorization: 'digest u:p' }

@@ -27,7 +27,7 @@ export interface PodFacts {
 /** Undefined if there is no such page. */
 export function healthPage(
   path: string,
-  view: Pick<AdminView, 'isServing' | 'mode' | 'lastProcessedZxid' | 'quorum'>,
+  view: Pick<AdminView, 'isServing' | 'isWithdrawn' | 'mode' | 'lastProcessedZxid' | 'quorum'>,
   pod: PodFacts | undefined,
 ): HealthPage | undefined {
   switch (path) {
@@ -36,7 +36,7 @@ export function healthPage(
       return { status: 200, body: '{"live": true}\n' }
     // It serves clients in a quorum. A read-only member does not count.
     case '/ready': {
-      const isReady = view.isServing() && view.mode() !== 'read-only'
+      const isReady = view.isServing() && view.mode() !== 'read-only' && !view.isWithdrawn()
       return { status: isReady ? 200 : 503, body: `{"ready": ${isReady}}\n` }
     }
     // Also without a quorum: an administrator then needs to know which disk has the newest data.

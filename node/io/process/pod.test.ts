@@ -193,6 +193,7 @@ test('probes get a status: ready means serving in a quorum', () => {
   const view = (isServing: boolean, mode: 'follower' | 'read-only') => ({
     isServing: () => isServing,
     mode: () => mode,
+    isWithdrawn: () => false,
     lastProcessedZxid: () => 0x500000003n as Zxid,
     quorum: () => ({ ...FAKE_QUORUM, lastSeenVersion: 0x500000002n }),
   })

@@ -5,6 +5,7 @@
  */
 
 import type { Random } from '../../../lib/base/ports.ts'
+import type { ShedRequest } from '../../../lib/base/rebalance.ts'
 import { textHash } from '../../../lib/base/text-hash.ts'
 import type { ArchiverStatus } from '../../../lib/wire/archiver-status.ts'
 import {
@@ -67,7 +68,7 @@ interface Mounted {
   readonly migrating?: string | undefined
 }
 
-interface Process {
+export interface Process {
   readonly pod: string
   readonly podUid: string
   readonly address: string
@@ -86,8 +87,10 @@ interface Process {
   /** A member reads this only when it starts. */
   isMigrating?: boolean
   state: 'waiting' | 'looking' | 'serving'
-  /** The image and configuration it runs; a broken one never starts. */
   connections: number
+  /** How many of the connections own ephemeral znodes. */
+  owners?: number
+  unreadyUntilMs?: number
 }
 
 const quorum = (voters: number): number => Math.floor(voters / 2) + 1
@@ -128,6 +131,11 @@ export class TestEnsemble implements EnsembleApi {
   shadow: MemberAnswer['shadow'] = undefined
   /** Connections that members have shed. */
   shedCount: number = 0
+  shedOwners: number = 0
+  /** Connections that members still had when they stopped. */
+  cutCount: number = 0
+  /** The load that a member reports. */
+  figures: (process: Process) => Partial<MemberAnswer> = () => ({})
   /** Whether a client of the first pod can reconnect to the second. */
   reaches: (from: string, to: string) => boolean = () => true
   /** Members that serve beside the ensemble, with the configuration on their disks. One leads. */
@@ -147,6 +155,7 @@ export class TestEnsemble implements EnsembleApi {
     const process = this.processes.get(podUid)
     if (process === this.leader) this.leader = undefined
     this.processes.delete(podUid)
+    this.cutCount += process?.connections ?? 0
   }
 
   #begin(process: Process): void {
@@ -423,6 +432,7 @@ export class TestEnsemble implements EnsembleApi {
       setAside: disk.setAside ?? [],
       split: this.heardSplit,
       shadow: process.isMigrating === true ? this.shadow : undefined,
+      ...this.figures(process),
     }
   }
 
@@ -545,15 +555,31 @@ export class TestEnsemble implements EnsembleApi {
     return Promise.resolve(undefined)
   }
 
+  isReady(process: Process | undefined): boolean {
+    return process?.state === 'serving' && (process.unreadyUntilMs ?? 0) <= this.nowMs
+  }
+
   /** Each client reconnects at once, to a random member, as behind a Service. */
-  shed(host: string, as: Credentials, percentage: number): Promise<number | string> {
+  shed(host: string, as: Credentials, request: ShedRequest): Promise<number | string> {
     const serving = this.#alive().filter(each => each.state === 'serving')
     const process = serving.find(each => each.address === host)
     if (process?.operator?.digest !== as.digest) return Promise.resolve('who is that?')
-    const targets = serving.filter(each => this.reaches(process.pod, each.pod))
-    const count = Math.round((process.connections * percentage) / 100)
+    const { percentage, exemptsOwners, unreadySeconds } = request
+    if (unreadySeconds !== undefined) process.unreadyUntilMs = this.nowMs + unreadySeconds * 1000
+    const targets = serving.filter(
+      each => this.isReady(each) && this.reaches(process.pod, each.pod),
+    )
+    const { connections, owners = 0 } = process
+    const count = Math.round(((connections - (exemptsOwners ? owners : 0)) * percentage) / 100)
+    const movedOwners = Math.max(0, count - (connections - owners))
     process.connections -= count
-    for (let i = 0; i < count; i++) targets[this.#random.int(targets.length)]!.connections++
+    process.owners = owners - movedOwners
+    for (let i = 0; i < count; i++) {
+      const target = targets[this.#random.int(targets.length)]!
+      target.connections++
+      if (i < movedOwners) target.owners = (target.owners ?? 0) + 1
+    }
+    this.shedOwners += movedOwners
     this.shedCount += count
     return Promise.resolve(count)
   }

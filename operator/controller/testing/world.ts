@@ -395,7 +395,7 @@ export class TestWorld {
     for (const pod of this.kube.all('Pod')) {
       if (textAt(pod, 'status', 'phase') !== 'Running') continue
       const process = this.ensemble.processes.get(pod.metadata.uid)
-      const isReady = process?.state === 'serving' && pod.metadata.deletionTimestamp === undefined
+      const isReady = this.ensemble.isReady(process) && pod.metadata.deletionTimestamp === undefined
       this.kube.setStatus(pod, { ...pod.status, ...this.#ready(pod, isReady) })
     }
   }

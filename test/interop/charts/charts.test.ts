@@ -72,7 +72,6 @@ test('values of the other chart become fields of the spec', async () => {
   deepEqual(observers['autoscaling'], {
     minReplicas: 1,
     maxReplicas: 5,
-    connectionsPerObserver: 500,
     readLatencyMs: 50,
     scaleDownAfterSeconds: 300,
   })

@@ -40,8 +40,8 @@ const SAME_VALUE = new RegExp(
 )
 
 /** Keys that only zkcluster has in `monitor` and `mntr` (docs/reference/limits.md). */
-const OWN = /^memory_\w+_bytes$/
-const OWN_LINES = /^zk_memory_\w+_bytes\t.*\n/gm
+const OWN = /^(memory_\w+_bytes|load_\w+)$/
+const OWN_LINES = /^zk_(memory_\w+_bytes|load_\w+)\t.*\n/gm
 
 interface Seen {
   readonly words: ReadonlyMap<string, string>

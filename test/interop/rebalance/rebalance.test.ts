@@ -32,6 +32,8 @@ test('clients spread to an observer that has no server line, and keep their sess
         const dryRun = await scene.zk('rebalance --dry-run', ensemble.members.toReversed())
         match(dryRun.out, /^4 +0 +0$.*dry run/ms)
         match((await scene.zk('rebalance --members 1,2')).out, /spread evenly/)
+        // Each of these clients owns an ephemeral znode.
+        match((await scene.zk('rebalance --exempt-ephemeral-owners')).out, /are exempt.*mean is 0/s)
         match((await scene.zk('rebalance --members 1,9')).err, /there is no member 9/)
       })
       equal(unchanged.disconnects, 0)
@@ -39,12 +41,15 @@ test('clients spread to an observer that has no server line, and keep their sess
       order = [4, 3, 4]
       const figures = await scene.measure(async () => {
         const [first, as] = [operatorOf(ensemble.member(1)), { digest: 'any:body' }]
-        equal(await first.shed(HOST, as, 101), 'Percentage must be between 0 and 100')
-        ok(Number(await first.shed(HOST, as, 25)) > 0)
-        const [shed] = commandBlocks(PAGE, 'shed_connections')
+        equal(
+          await first.shed(HOST, as, { percentage: 101 }),
+          'Percentage must be between 0 and 100',
+        )
+        ok(Number(await first.shed(HOST, as, { percentage: 25 })) > 0)
+        const [shed] = commandBlocks('reference/admin-server.md', 'shed_connections')
         match(await shell.run(shed), /"connections_shed" *: *[1-9]/)
         await scene.connections()
-        const [rebalance] = commandBlocks(PAGE, 'Rebalancing clients')
+        const [rebalance] = commandBlocks(PAGE, 'On servers')
         match(await shell.run(rebalance), /dry run.*Round 1: .* spread evenly/s)
       })
       t.diagnostic(JSON.stringify(figures))

@@ -40,6 +40,10 @@ spec:
           type: string
           jsonPath: .status.version
           description: Version that all members run.
+        - name: Load
+          type: string
+          jsonPath: .status.load
+          description: The load, and the target of the autoscaler.
         - name: Status
           type: string
           jsonPath: .status.summary
@@ -52,6 +56,11 @@ spec:
           type: string
           jsonPath: .status.clientEndpoint
           description: Connect string for clients.
+          priority: 1
+        - name: Last step
+          type: string
+          jsonPath: .status.autoscaling[0].lastStep.message
+          description: Why observers were last scaled.
           priority: 1
       subresources:
         status: {}
@@ -381,9 +390,10 @@ spec:
                         minReplicas:
                           type: integer
                           format: int64
-                          minimum: 1
+                          minimum: 0
                           maximum: 20
-                          description: Minimum number of observers.
+                          description: Minimum number of observers. 0 needs `targetUtilizationPercent` or
+                            `connectionsPerMember`.
                           default: 1
                         maxReplicas:
                           type: integer
@@ -391,19 +401,42 @@ spec:
                           minimum: 1
                           maximum: 20
                           description: Maximum number of observers.
+                        targetUtilizationPercent:
+                          type: integer
+                          format: int64
+                          minimum: 10
+                          maximum: 80
+                          description: Add observers when the members that serve the same clients use more than this share of
+                            the CPU that they can use. That includes the voters, unless the pool is
+                            dedicated. Set `rebalanceClients` too, so that connected clients move to
+                            the new observers.
+                        connectionsPerMember:
+                          type: integer
+                          format: int64
+                          minimum: 1
+                          maximum: 100000
+                          description: Add observers when the same members have more client connections than this on average.
                         connectionsPerObserver:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 100000
-                          description: Client connections for which one observer is enough.
-                          default: 500
+                          description: Client connections for which one observer is enough. Only the pool's own connections
+                            count. The default is 500, unless one of the two targets above is set.
                         readLatencyMs:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 60000
-                          description: Above this 99th percentile of read latency, the operator adds one observer.
+                          description: Above this 99th percentile of read latency on a busy observer, the operator adds one
+                            observer.
+                        scaleUpAfterSeconds:
+                          type: integer
+                          format: int64
+                          minimum: 15
+                          maximum: 3600
+                          description: How long utilization or latency must stay too high before observers are added. The
+                            default is 30.
                         scaleDownAfterSeconds:
                           type: integer
                           format: int64
@@ -412,15 +445,22 @@ spec:
                           description: An observer is removed after it has not been needed for this time. Use at least the
                             session timeout, because its clients must reconnect.
                           default: 300
-                      description: The operator sets `replicas` according to connections and read latency. Do not combine
-                        it with a HorizontalPodAutoscaler.
+                      description: The operator sets `replicas` according to the load. With several targets, the one that
+                        needs the most observers applies. Do not combine it with a
+                        HorizontalPodAutoscaler.
                       x-kubernetes-validations:
                         - rule: self.minReplicas <= self.maxReplicas
                           message: "minReplicas: at most maxReplicas"
+                        - rule: self.minReplicas > 0 || has(self.targetUtilizationPercent) || has(self.connectionsPerMember)
+                          message: "minReplicas: 0 needs targetUtilizationPercent or connectionsPerMember, because the other
+                            targets measure only running observers"
                   description: A pool of observers. The operator creates a ZkObservers of the same name for it.
                   x-kubernetes-validations:
                     - rule: "!has(self.replicas) || !has(self.autoscaling)"
                       message: "replicas: not together with autoscaling"
+                    - rule: "!self.dedicated || !has(self.autoscaling) || self.autoscaling.minReplicas > 0"
+                      message: "autoscaling.minReplicas: a dedicated pool needs at least 1, because no other member serves
+                        its clients"
                 image:
                   type: string
                   pattern: ^[a-zA-Z0-9][-a-zA-Z0-9._:/@]*$
@@ -2043,6 +2083,15 @@ spec:
                     moves is disconnected for a moment: Curator's recipes give up their leadership,
                     and ClickHouse starts a new session."
                   default: false
+                rebalanceExempt:
+                  type: string
+                  enum:
+                    - None
+                    - EphemeralOwners
+                  description: With `EphemeralOwners`, rebalancing never disconnects a session that owns ephemeral
+                    znodes, such as a lock holder. By default these sessions move last. They always
+                    have to leave a member that stops. Members before 0.3.0 cannot exempt sessions,
+                    and are not rebalanced then.
                 recover:
                   type: object
                   required:
@@ -2265,6 +2314,18 @@ spec:
                       synced:
                         type: boolean
                         description: Whether it serves clients in the quorum.
+                      connections:
+                        type: integer
+                        format: int64
+                        minimum: 0
+                        maximum: 9007199254740991
+                        description: Client connections. Updated about once a minute.
+                      utilizationPercent:
+                        type: integer
+                        format: int64
+                        minimum: 0
+                        maximum: 100
+                        description: How much of the CPU that the member can use is in use. Updated as often.
                       zxid:
                         type: string
                         maxLength: 18
@@ -2285,6 +2346,72 @@ spec:
                         description: Address for clients outside Kubernetes, with `memberServices`.
                     description: The state of a member, as it reports it.
                   description: All members.
+                load:
+                  type: string
+                  maxLength: 1024
+                  description: "The load for people, followed by the target of the autoscaler if there is one:
+                    `85%/60%`."
+                autoscaling:
+                  type: array
+                  maxItems: 11
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - pool
+                  items:
+                    type: object
+                    required:
+                      - pool
+                    properties:
+                      pool:
+                        type: string
+                        maxLength: 1024
+                        description: Name of the ZkObservers.
+                      reason:
+                        type: string
+                        maxLength: 1024
+                        description: The state in one word; docs/kubernetes/observers.md explains them.
+                      message:
+                        type: string
+                        maxLength: 1024
+                        description: The state in a sentence.
+                      lastStep:
+                        type: object
+                        required:
+                          - time
+                          - from
+                          - to
+                          - generation
+                          - message
+                        properties:
+                          time:
+                            type: string
+                            format: date-time
+                            description: Time of the decision.
+                          from:
+                            type: integer
+                            format: int64
+                            minimum: 0
+                            maximum: 9007199254740991
+                            description: Number of observers before the step.
+                          to:
+                            type: integer
+                            format: int64
+                            minimum: 0
+                            maximum: 9007199254740991
+                            description: Number of observers after the step.
+                          generation:
+                            type: integer
+                            format: int64
+                            minimum: 0
+                            maximum: 9007199254740991
+                            description: Generation of the ZkObservers before the step.
+                          message:
+                            type: string
+                            maxLength: 1024
+                            description: The reason for the step.
+                        description: The last change of the number of observers that the load caused.
+                    description: The state of the autoscaler of one pool.
+                  description: The pools that the operator scales. Their ZkObservers have the details.
                 rebalance:
                   type: array
                   maxItems: 12
@@ -2356,12 +2483,23 @@ spec:
                             minimum: 0
                             maximum: 9007199254740991
                             description: How often the operator has waited for those clients.
+                          receivers:
+                            type: array
+                            maxItems: 256
+                            x-kubernetes-list-type: atomic
+                            items:
+                              type: integer
+                              format: int64
+                              minimum: 0
+                              maximum: 255
+                              description: Id of a member.
+                            description: The members that should gain clients.
                           checkedSurplus:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Connections above the mean when the effect was last checked.
+                            description: Connections that they lacked when the effect was last checked.
                           shedSinceCheck:
                             type: integer
                             format: int64

@@ -36,10 +36,22 @@ spec:
           type: string
           jsonPath: .spec.membership
           description: Whether the configuration names the observers.
+        - name: Load
+          type: string
+          jsonPath: .status.load
+          description: The load, and the target of the autoscaler.
+        - name: Scaling
+          type: string
+          jsonPath: .status.autoscaling.reason
+          description: The state of the autoscaler.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
           description: Time of creation.
+        - name: Last step
+          type: string
+          jsonPath: .status.autoscaling.lastStep.message
+          description: Why the pool was last scaled.
       subresources:
         status: {}
         scale:
@@ -358,9 +370,10 @@ spec:
                     minReplicas:
                       type: integer
                       format: int64
-                      minimum: 1
+                      minimum: 0
                       maximum: 20
-                      description: Minimum number of observers.
+                      description: Minimum number of observers. 0 needs `targetUtilizationPercent` or
+                        `connectionsPerMember`.
                       default: 1
                     maxReplicas:
                       type: integer
@@ -368,19 +381,42 @@ spec:
                       minimum: 1
                       maximum: 20
                       description: Maximum number of observers.
+                    targetUtilizationPercent:
+                      type: integer
+                      format: int64
+                      minimum: 10
+                      maximum: 80
+                      description: Add observers when the members that serve the same clients use more than this share of
+                        the CPU that they can use. That includes the voters, unless the pool is
+                        dedicated. Set `rebalanceClients` too, so that connected clients move to the
+                        new observers.
+                    connectionsPerMember:
+                      type: integer
+                      format: int64
+                      minimum: 1
+                      maximum: 100000
+                      description: Add observers when the same members have more client connections than this on average.
                     connectionsPerObserver:
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 100000
-                      description: Client connections for which one observer is enough.
-                      default: 500
+                      description: Client connections for which one observer is enough. Only the pool's own connections
+                        count. The default is 500, unless one of the two targets above is set.
                     readLatencyMs:
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 60000
-                      description: Above this 99th percentile of read latency, the operator adds one observer.
+                      description: Above this 99th percentile of read latency on a busy observer, the operator adds one
+                        observer.
+                    scaleUpAfterSeconds:
+                      type: integer
+                      format: int64
+                      minimum: 15
+                      maximum: 3600
+                      description: How long utilization or latency must stay too high before observers are added. The
+                        default is 30.
                     scaleDownAfterSeconds:
                       type: integer
                       format: int64
@@ -389,13 +425,21 @@ spec:
                       description: An observer is removed after it has not been needed for this time. Use at least the
                         session timeout, because its clients must reconnect.
                       default: 300
-                  description: The operator sets `replicas` according to connections and read latency. Do not combine
-                    it with a HorizontalPodAutoscaler.
+                  description: The operator sets `replicas` according to the load. With several targets, the one that
+                    needs the most observers applies. Do not combine it with a
+                    HorizontalPodAutoscaler.
                   x-kubernetes-validations:
                     - rule: self.minReplicas <= self.maxReplicas
                       message: "minReplicas: at most maxReplicas"
+                    - rule: self.minReplicas > 0 || has(self.targetUtilizationPercent) || has(self.connectionsPerMember)
+                      message: "minReplicas: 0 needs targetUtilizationPercent or connectionsPerMember, because the other
+                        targets measure only running observers"
               description: The desired pool. The ZkCluster has the image, the configuration and the settings of
                 pods.
+              x-kubernetes-validations:
+                - rule: "!self.dedicated || !has(self.autoscaling) || self.autoscaling.minReplicas > 0"
+                  message: "autoscaling.minReplicas: a dedicated pool needs at least 1, because no other member serves
+                    its clients"
             status:
               type: object
               properties:
@@ -478,18 +522,71 @@ spec:
                   minimum: 0
                   maximum: 255
                   description: Id of the first observer; the others follow.
+                load:
+                  type: string
+                  maxLength: 1024
+                  description: "The load for people, followed by the target of the autoscaler if there is one:
+                    `85%/60%`."
                 autoscaling:
                   type: object
                   required:
                     - wantedReplicas
                     - connections
                   properties:
+                    reason:
+                      type: string
+                      maxLength: 1024
+                      description: The state in one word; docs/kubernetes/observers.md explains them.
+                    message:
+                      type: string
+                      maxLength: 1024
+                      description: The state in a sentence.
+                    lastStep:
+                      type: object
+                      required:
+                        - time
+                        - from
+                        - to
+                        - generation
+                        - message
+                      properties:
+                        time:
+                          type: string
+                          format: date-time
+                          description: Time of the decision.
+                        from:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                          maximum: 9007199254740991
+                          description: Number of observers before the step.
+                        to:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                          maximum: 9007199254740991
+                          description: Number of observers after the step.
+                        generation:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                          maximum: 9007199254740991
+                          description: Generation of the ZkObservers before the step.
+                        message:
+                          type: string
+                          maxLength: 1024
+                          description: The reason for the step.
+                      description: The last change of the number of observers that the load caused.
                     wantedReplicas:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 20
                       description: Number of observers that the current load needs.
+                    highSince:
+                      type: string
+                      format: date-time
+                      description: Since when utilization or latency has been too high.
                     lowSince:
                       type: string
                       format: date-time
@@ -500,13 +597,74 @@ spec:
                       minimum: 0
                       maximum: 9007199254740991
                       description: Client connections of the pool.
+                    utilizationPercent:
+                      type: integer
+                      format: int64
+                      minimum: 0
+                      maximum: 100
+                      description: Mean utilization of the voters, or of a pool with the same clients if that is higher.
                     readLatencyMs:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 9007199254740991
                       description: Highest 99th percentile of read latency among the observers.
-                  description: The figures of the operator's autoscaler.
+                    baseline:
+                      type: object
+                      required:
+                        - members
+                        - utilizationPercent
+                        - readsPerSecond
+                      properties:
+                        members:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                          maximum: 9007199254740991
+                          description: Number of members that served the clients.
+                        utilizationPercent:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                          maximum: 9007199254740991
+                          description: Their utilization.
+                        readsPerSecond:
+                          type: integer
+                          format: int64
+                          minimum: 0
+                          maximum: 9007199254740991
+                          description: The reads that they served together.
+                      description: The load before the last scale-up, until the overload has ended.
+                  description: The state of the operator's autoscaler.
+                drain:
+                  type: object
+                  required:
+                    - replicas
+                    - roundsLeft
+                    - since
+                    - time
+                  properties:
+                    replicas:
+                      type: integer
+                      format: int64
+                      minimum: 0
+                      maximum: 9007199254740991
+                      description: Number of observers that stay.
+                    roundsLeft:
+                      type: integer
+                      format: int64
+                      minimum: 0
+                      maximum: 9007199254740991
+                      description: Remaining rounds in which clients are disconnected.
+                    since:
+                      type: string
+                      format: date-time
+                      description: When the drain began.
+                    time:
+                      type: string
+                      format: date-time
+                      description: Time of the last round.
+                  description: Present while clients move away from observers that are about to stop.
               description: The state that the operator last observed.
               default:
                 observedGeneration: 0

@@ -1,0 +1,99 @@
+/** Measures how busy a member is, and with what. The operator scales observers by these figures. */
+import { counterOf, epochOf, type Zxid } from '../../lib/wire/ids.ts'
+import type { Connection } from '../pipeline/connection.ts'
+import type { Pipeline } from '../pipeline/pipeline.ts'
+import { ownsEphemerals } from '../pipeline/shed.ts'
+import type { LoadView } from './view.ts'
+
+/** The figures cover the last two intervals. */
+export const LOAD_SAMPLE_MS = 5000
+
+/** Times are totals since the start of the process. */
+export interface CpuTimes {
+  readonly processMs: number
+  /** CPU time of the one thread that serves requests. */
+  readonly threadMs: number
+  /** How long that thread was ready to run, but had to wait for a core. */
+  readonly threadWaitMs: number
+  /** Infinite if the process has no CPU limit. */
+  readonly limitCores: number
+}
+
+/**
+ * Timing each request would slow it down, so the CPU time of writes is estimated from their number.
+ * The upper bound keeps a few writes from being blamed for the cost of very large reads.
+ */
+const READS_PER_WRITE = 5
+const WRITE_CPU_MAX_MS = 1
+
+interface Sample extends CpuTimes {
+  readonly atMs: number
+  readonly zxid: Zxid
+  readonly reads: number
+}
+
+export class LoadMeter {
+  readonly #pipeline: Pipeline
+  readonly #requestsBefore = new WeakMap<Connection, number>()
+  #samples: readonly Sample[] = []
+  #figures = { utilization: 0, writeUtilization: 0, readsPerSecond: 0, busiestClientShare: 0 }
+
+  constructor(pipeline: Pipeline) {
+    this.#pipeline = pipeline
+  }
+
+  view(): LoadView {
+    let ephemeralOwners = 0
+    for (const connection of this.#pipeline.connections) {
+      if (ownsEphemerals(this.#pipeline, connection)) ephemeralOwners++
+    }
+    return { ...this.#figures, ephemeralOwners }
+  }
+
+  /** Call it every LOAD_SAMPLE_MS. */
+  sample(cpu: CpuTimes, atMs: number): void {
+    const { database, metrics, stats } = this.#pipeline
+    const reads = stats.packetsSent - metrics.updatelatency.count
+    const now = { ...cpu, atMs, zxid: database.lastZxid, reads }
+    const busiestClientShare = this.#busiestClientShare()
+    const [first] = this.#samples
+    this.#samples = [...this.#samples.slice(-1), now]
+    if (first === undefined || atMs <= first.atMs) return
+    this.#figures = { ...figuresBetween(first, now), busiestClientShare }
+  }
+
+  #busiestClientShare(): number {
+    let [most, total] = [0, 0]
+    for (const connection of this.#pipeline.connections) {
+      const { received } = connection.stats
+      // `crst` resets the counter.
+      const requests = Math.max(0, received - (this.#requestsBefore.get(connection) ?? 0))
+      this.#requestsBefore.set(connection, received)
+      most = Math.max(most, requests)
+      total += requests
+    }
+    return most / Math.max(1, total)
+  }
+}
+
+function figuresBetween(
+  first: Sample,
+  last: Sample,
+): Pick<LoadView, 'utilization' | 'writeUtilization' | 'readsPerSecond'> {
+  const grown = (key: Exclude<keyof Sample, 'zxid'>): number => Math.max(0, last[key] - first[key])
+  const [elapsedMs, cpuMs, reads] = [grown('atMs'), grown('processMs'), grown('reads')]
+  // On a crowded machine, a thread that never sleeps is saturated with a fraction of a core.
+  const ofThread = grown('threadMs') / Math.max(1, elapsedMs - grown('threadWaitMs'))
+  const utilization = Math.min(1, Math.max(ofThread, cpuMs / elapsedMs / last.limitCores))
+  const isSameEpoch = epochOf(first.zxid) === epochOf(last.zxid)
+  const writes = Math.max(0, counterOf(last.zxid) - (isSameEpoch ? counterOf(first.zxid) : 0))
+  const writeShare = Math.min(
+    (writes * READS_PER_WRITE) / Math.max(1, writes * READS_PER_WRITE + reads),
+    (writes * WRITE_CPU_MAX_MS) / Math.max(1, cpuMs),
+  )
+  return {
+    utilization,
+    writeUtilization: utilization * writeShare,
+    readsPerSecond: (reads * 1000) / elapsedMs,
+  }
+}

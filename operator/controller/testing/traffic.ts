@@ -1,0 +1,91 @@
+/** Clients that load the members of a test world, for stories about autoscaling. */
+import type { JsonObject } from '../../api/manifest.ts'
+import type { ZkObservers } from '../../api/objects.ts'
+import { readPool } from '../../observe/resources.ts'
+import type { MemberAnswer, MemberLoad } from '../../ports/ensemble-api.ts'
+import type { Process } from './ensemble.ts'
+import { SEED } from './story.ts'
+import { TestWorld } from './world.ts'
+
+export class Traffic {
+  readonly world: TestWorld
+  /** The reads of all clients together, in percent of what one member can serve. */
+  reads = 0
+  /** What writes cost every member, in the same unit. */
+  writes = 2
+  readLatencyMs: number | undefined = undefined
+  /** Replaces figures of a member. */
+  unusual: (member: Process) => Partial<MemberLoad> = () => ({})
+  /** Each size that the pool `zk` has had. */
+  readonly sizes: number[] = []
+  readonly #clients: number
+
+  /** A settled cluster, with the clients spread evenly. */
+  static async begin(
+    spec: JsonObject,
+    clients: number = 300,
+    seed: number = SEED,
+  ): Promise<Traffic> {
+    const world = new TestWorld(seed, spec)
+    const traffic = new Traffic(world, clients)
+    if (!(await world.settle())) throw new Error(`not settled: ${world.log.join('\n')}`)
+    traffic.sizes.push(traffic.pool().spec.replicas)
+    const { members } = traffic
+    for (let i = 0; i < clients; i++) members[i % members.length]!.connections++
+    return traffic
+  }
+
+  private constructor(world: TestWorld, clients: number) {
+    this.world = world
+    this.#clients = clients
+    world.ensemble.figures = member => this.#figures(member)
+  }
+
+  /** Voters first. */
+  get members(): readonly Process[] {
+    return [...this.world.ensemble.processes.values()].sort((a, b) => a.id - b.id)
+  }
+
+  get reason(): string | undefined {
+    return this.pool().status.autoscaling?.reason
+  }
+
+  pool(name: string = 'zk'): ZkObservers {
+    return readPool(this.world.kube.find('ZkObservers', name)!)
+  }
+
+  /** Above 100, the member is saturated. */
+  demandOn({ connections }: Process): number {
+    return this.writes + (this.reads * connections) / this.#clients
+  }
+
+  /** Reconciles as often as the operator asks for, and calls `beforePass` each time. */
+  async run(seconds: number, beforePass: () => void = () => {}): Promise<void> {
+    const { world, sizes } = this
+    for (const endMs = world.kube.nowMs + seconds * 1000; world.kube.nowMs < endMs; ) {
+      beforePass()
+      world.tick((await world.reconcile())?.againMs)
+      // The plans of a whole day would fill the memory.
+      world.plans.splice(0, world.plans.length - 1)
+      const { replicas } = this.pool().spec
+      if (replicas !== sizes.at(-1)) sizes.push(replicas)
+    }
+  }
+
+  /** Each measurement is off by up to a tenth. */
+  #figures(member: Process): Partial<MemberAnswer> {
+    const noise = 0.9 + this.world.random.int(201) / 1000
+    const utilizationPercent = Math.min(100, Math.round(this.demandOn(member) * noise))
+    const load = {
+      utilizationPercent,
+      writePercent: Math.min(this.writes, utilizationPercent),
+      readsPerSecond: 500 * Math.max(0, utilizationPercent - this.writes),
+      busiestClientPercent: Math.round(100 / Math.max(1, member.connections)),
+      ephemeralOwners: member.owners ?? 0,
+      flushMs: 2,
+      treeBytes: 2 ** 20,
+      ...this.unusual(member),
+    }
+    return { load, readLatencyMs: this.readLatencyMs }
+  }
+}

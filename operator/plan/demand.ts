@@ -1,0 +1,164 @@
+/** Measures the load on the members that serve the same clients. */
+import { CONNECTIONS_PER_OBSERVER } from '../api/autoscaling-fields.ts'
+import type { ZkObservers } from '../api/objects.ts'
+import { names } from '../desired/names.ts'
+import type { MemberLoad } from '../ports/ensemble-api.ts'
+import type { Observed, ObservedPod } from '../ports/observed.ts'
+
+/** The members behind one Service: the voters with all shared pools, or one dedicated pool. */
+export interface ClientGroup {
+  readonly service: string
+  readonly pools: readonly ZkObservers[]
+  readonly pods: readonly ObservedPod[]
+  /** The number of members that the specs ask for. */
+  readonly size: number
+}
+
+/** The group of the cluster's Service comes first. */
+export function clientGroups(observed: Observed): readonly [ClientGroup, ...ClientGroup[]] {
+  const { meta, spec } = observed.cluster
+  const all = observed.pools.filter(pool => !pool.meta.isDeleting)
+  const pools = all.filter(pool => !pool.spec.dedicated)
+  const voters = observed.pods.filter(pod => pod.isVoter)
+  const shared = {
+    service: names.client(meta.name),
+    pools,
+    pods: [...voters, ...pools.flatMap(pool => podsOf(observed, pool))],
+    size: spec.voters + sum(pools, pool => pool.spec.replicas),
+  }
+  return [shared, ...all.filter(pool => pool.spec.dedicated).map(pool => groupOf(observed, pool))]
+}
+
+export function groupOf(observed: Observed, pool: ZkObservers): ClientGroup {
+  if (!pool.spec.dedicated) return clientGroups(observed)[0]
+  const service = names.pool(pool.meta.name)
+  return { service, pools: [pool], pods: podsOf(observed, pool), size: pool.spec.replicas }
+}
+
+export function podsOf(
+  { pods }: Pick<Observed, 'pods'>,
+  { meta }: ZkObservers,
+): readonly ObservedPod[] {
+  return pods.filter(pod => pod.set === names.pool(meta.name))
+}
+
+/** Whether the pool follows the load of its whole group, and not only its own. */
+export function isOnDemand({ spec: { autoscaling } }: ZkObservers): boolean {
+  return (autoscaling?.targetUtilizationPercent ?? autoscaling?.connectionsPerMember) !== undefined
+}
+
+/** Undefined if the pool's own connections do not count. */
+export function connectionsPerObserver(pool: ZkObservers): number | undefined {
+  const { autoscaling } = pool.spec
+  if (autoscaling === undefined) return undefined
+  return (
+    autoscaling.connectionsPerObserver ?? (isOnDemand(pool) ? undefined : CONNECTIONS_PER_OBSERVER)
+  )
+}
+
+export function connectionsOf(pods: readonly ObservedPod[]): number {
+  return sum(pods, pod => pod.answer?.connections ?? 0)
+}
+
+export function movableConnections({ cluster }: Observed, { answer }: ObservedPod): number {
+  const exempt =
+    cluster.spec.rebalanceExempt === 'EphemeralOwners' ? answer?.load?.ephemeralOwners : 0
+  return Math.max(0, (answer?.connections ?? 0) - (exempt ?? 0))
+}
+
+export function loadsOf(pods: readonly ObservedPod[]): readonly MemberLoad[] {
+  return pods.flatMap(({ answer }) => (answer?.isServing === true && answer.load) || [])
+}
+
+export function readsOf(pods: readonly ObservedPod[]): number {
+  return sum(loadsOf(pods), load => load.readsPerSecond)
+}
+
+/** The highest 99th percentile. Undefined if there were no reads. */
+export function readLatencyOf(pods: readonly ObservedPod[]): number | undefined {
+  const latencies = pods.flatMap(pod => pod.answer?.readLatencyMs ?? [])
+  return latencies.length === 0 ? undefined : Math.max(...latencies)
+}
+
+/** A client that sends this share of a member's requests would keep any other member as busy. */
+const HOT_CLIENT_PERCENT = 70
+
+export function hasHotClient(load: MemberLoad): boolean {
+  return load.busiestClientPercent >= HOT_CLIENT_PERCENT
+}
+
+/** The mean load of some members. */
+export interface Demand {
+  readonly pods: readonly ObservedPod[]
+  readonly percent: number
+  /** The part of `percent` that further observers would not reduce. */
+  readonly writePercent: number
+}
+
+/**
+ * The load of the busiest StatefulSet. Clients are spread by their number, but voters and pools may
+ * have different CPU limits, so a mean over all members could hide that the voters are saturated.
+ * A member with a hot client counts with at most `hotPercent`. Undefined if no member reports.
+ */
+export function demandOf(
+  all: readonly ObservedPod[],
+  hotPercent: number = 100,
+): Demand | undefined {
+  const demands = [...new Set(all.map(pod => pod.set))].flatMap(set => {
+    const pods = all.filter(pod => pod.set === set)
+    const loads = loadsOf(pods)
+    if (loads.length === 0) return []
+    const percent = mean(loads, load =>
+      Math.min(load.utilizationPercent, hasHotClient(load) ? hotPercent : 100),
+    )
+    return [
+      {
+        pods,
+        percent,
+        writePercent: Math.min(
+          percent,
+          mean(loads, load => load.writePercent),
+        ),
+      },
+    ]
+  })
+  return demands.sort((a, b) => b.percent - a.percent)[0]
+}
+
+/** Utilization may exceed its target by a tenth, as with a HorizontalPodAutoscaler. */
+export function exceeds(percent: number, target: number | undefined): boolean {
+  return target !== undefined && percent > target * 1.1
+}
+
+/** Whether any member is above the target utilization of a pool in its group. */
+export function isOverloaded({ pods, pools }: ClientGroup): boolean {
+  const highest = Math.max(0, ...loadsOf(pods).map(load => load.utilizationPercent))
+  return pools.some(({ spec }) => exceeds(highest, spec.autoscaling?.targetUtilizationPercent))
+}
+
+/** For `kubectl get`: the utilization, and each target of `pool` after its current value. */
+export function loadText(group: ClientGroup, pool: ZkObservers | undefined): string | undefined {
+  const limits = pool?.spec.autoscaling
+  const own = pool === undefined ? [] : podsOf(group, pool)
+  const percent = demandOf(group.pods)?.percent
+  const target = limits?.targetUtilizationPercent
+  const perPod = (pods: readonly ObservedPod[]): number => mean(pods, pod => connectionsOf([pod]))
+  const pair = (value: number, limit: number | undefined, unit: string): readonly string[] =>
+    limit === undefined ? [] : [`${Math.round(value)}/${limit} ${unit}`]
+  const parts = [
+    ...(percent === undefined ? [] : [`${Math.round(percent)}%${target ? `/${target}%` : ''}`]),
+    ...pair(perPod(group.pods), limits?.connectionsPerMember, 'per member'),
+    ...pair(perPod(own), pool && connectionsPerObserver(pool), 'per observer'),
+    ...pair(readLatencyOf(own) ?? 0, limits?.readLatencyMs, 'ms'),
+  ]
+  return parts.length === 0 ? undefined : parts.join(', ')
+}
+
+/** 0 without items. */
+export function mean<T>(items: readonly T[], valueOf: (item: T) => number): number {
+  return sum(items, valueOf) / Math.max(1, items.length)
+}
+
+function sum<T>(items: readonly T[], valueOf: (item: T) => number): number {
+  return items.reduce((total, item) => total + valueOf(item), 0)
+}

@@ -1,0 +1,87 @@
+/**
+ * Moves the clients of observers away before a scale-down stops them, regardless of which
+ * autoscaler or user asked for it. `status.drain` of the pool is the only state.
+ */
+import { ROUND_CONNECTIONS_MAX } from '../../lib/base/rebalance.ts'
+import type { ZkObservers } from '../api/objects.ts'
+import { formatTime } from '../api/time.ts'
+import type { DrainStatus } from '../api/types.ts'
+import type { Observed, ObservedPod } from '../ports/observed.ts'
+import { elapsedMs } from './clocks.ts'
+import { connectionsOf, podsOf } from './demand.ts'
+import type { PodShed } from './steps.ts'
+
+export interface Drain {
+  readonly status: DrainStatus
+  /** The round that `status` already counts. */
+  readonly sheds?: readonly PodShed[]
+  readonly isActive?: boolean
+}
+
+const PAUSE_MS = 4000
+/** A drain has this many rounds, unless they would be very small or very large. */
+const ROUNDS = 8
+const ROUND_CONNECTIONS_MIN = 10
+/**
+ * A failing readiness probe takes the observer out of all Services. Each round renews the request,
+ * so the observer returns by itself if the scale-down is cancelled or the operator is gone.
+ */
+const UNREADY_SECONDS = 30
+/** Clients move after this time even if Kubernetes still reports the pod as ready. */
+const UNREADY_WAIT_MS = 45_000
+
+/** The pods that the pool's spec no longer asks for. */
+export function leavingPods(observed: Observed, pool: ZkObservers): readonly ObservedPod[] {
+  return podsOf(observed, pool).filter(pod => pod.ordinal >= pool.spec.replicas)
+}
+
+/** Members that report no load are too old to leave their Services, so they stop at once. */
+function drainablePods(observed: Observed, pool: ZkObservers): readonly ObservedPod[] {
+  return leavingPods(observed, pool).filter(
+    ({ isTerminating, answer }) =>
+      !isTerminating && answer?.isServing === true && answer.load !== undefined,
+  )
+}
+
+function currentDrain({ spec, status }: ZkObservers): DrainStatus | undefined {
+  return status.drain?.replicas === spec.replicas ? status.drain : undefined
+}
+
+/** The number of pods that must go on running: those of the spec, and those that are drained. */
+export function keptReplicas(observed: Observed, pool: ZkObservers): number {
+  const drain = currentDrain(pool)
+  const isOver = drain?.roundsLeft === 0 && elapsedMs(observed, drain.time) >= PAUSE_MS
+  const kept = isOver ? [] : drainablePods(observed, pool).filter(pod => connectionsOf([pod]) > 0)
+  return Math.max(pool.spec.replicas, ...kept.map(pod => pod.ordinal + 1))
+}
+
+/** Undefined if no observer of the pool has to be drained. */
+export function drainOf(observed: Observed, pool: ZkObservers): Drain | undefined {
+  const { replicas } = pool.spec
+  if (observed.cluster.spec.paused || leavingPods(observed, pool).length === 0) return undefined
+  const before = currentDrain(pool)
+  if (keptReplicas(observed, pool) === replicas) return before && { status: before }
+  const pods = drainablePods(observed, pool)
+  const time = formatTime(observed.nowMs)
+  const round = (status: Omit<DrainStatus, 'time'>, percentage: number): Drain => ({
+    status: { ...status, time },
+    sheds: pods.flatMap(({ name, address }) =>
+      address === undefined
+        ? []
+        : { pod: name, address, percentage, unreadySeconds: UNREADY_SECONDS },
+    ),
+    isActive: true,
+  })
+  if (before === undefined) return round({ replicas, roundsLeft: roundsFor(pods), since: time }, 0)
+  if (elapsedMs(observed, before.time) < PAUSE_MS) return { status: before, isActive: true }
+  const isInService = pods.some(pod => pod.isReady)
+  if (isInService && elapsedMs(observed, before.since) < UNREADY_WAIT_MS) return round(before, 0)
+  const { roundsLeft } = before
+  return round({ ...before, roundsLeft: roundsLeft - 1 }, Math.ceil(100 / roundsLeft))
+}
+
+function roundsFor(pods: readonly ObservedPod[]): number {
+  const most = Math.max(...pods.map(pod => connectionsOf([pod])))
+  const usual = Math.min(ROUNDS, most / ROUND_CONNECTIONS_MIN)
+  return Math.ceil(Math.max(usual, most / ROUND_CONNECTIONS_MAX))
+}

@@ -1,0 +1,105 @@
+/** Recognizes the kinds of load that more observers would not relieve. */
+import type { ZkObservers } from '../api/objects.ts'
+import type { Observed } from '../ports/observed.ts'
+import {
+  type ClientGroup,
+  type Demand,
+  demandOf,
+  exceeds,
+  hasHotClient,
+  loadsOf,
+  mean,
+  movableConnections,
+  podsOf,
+  readLatencyOf,
+  readsOf,
+} from './demand.ts'
+
+/** The texts have no figures, because each change of a message would be a write of the status. */
+export const OBSTACLES = {
+  WriteHeavy:
+    'Writes cause most of the load. Every member applies every write, so more observers would not help. Give the members more CPU, or find the writers with zk top.',
+  HotClient:
+    'A single client causes most of the load on a member, and would overload an observer too. Find the client with zk top.',
+  SlowDisk:
+    "Requests are waiting for the voters' disks, so more observers would not help. Put the transaction log on faster storage.",
+  NotBusy:
+    'Reads are slow although the observers have little to do, so more observers would not help. Check the other workloads on their nodes.',
+  ClientsNotMoving:
+    "Clients are not moving to the observers. Check that rebalanceClients is true, that the clients connect through the Service, and that rebalanceExempt doesn't cover all of them.",
+  NoEffect:
+    'The last scale-up neither lowered the utilization nor raised the throughput, so no more observers are added for this load. Check with zk top which clients cause it, and whether the nodes have CPU left.',
+  AtMaximum: 'The load needs more observers than maxReplicas allows.',
+  MembersTooOld:
+    'The members do not report their utilization. targetUtilizationPercent needs members of version 0.3.0 or later.',
+} as const
+
+export type Obstacle = keyof typeof OBSTACLES
+
+/** Below this utilization, requests do not wait for each other long enough to make reads slow. */
+export const BUSY_PERCENT = 30
+const SATURATED_PERCENT = 90
+const SLOW_FLUSH_MS = 500
+
+/** A saturated member cannot show how much more its clients would ask for. */
+export function isSaturated(percent: number): boolean {
+  return percent >= SATURATED_PERCENT
+}
+
+/** Why the pool should not grow although `demand` is too high. Undefined if it should grow. */
+export function obstacleToGrowth(
+  observed: Observed,
+  group: ClientGroup,
+  pool: ZkObservers,
+  demand: Demand | undefined,
+): Obstacle | undefined {
+  if (demand !== undefined && isWriteHeavy(demand)) return 'WriteHeavy'
+  const own = podsOf(group, pool)
+  const share = mean(demand?.pods ?? own, pod => movableConnections(observed, pod))
+  const isUnused = own.some(
+    pod => pod.answer !== undefined && movableConnections(observed, pod) < share / 2,
+  )
+  if (share < 1 || isUnused) return 'ClientsNotMoving'
+  return hadNoEffect(group, pool) ? 'NoEffect' : undefined
+}
+
+function isWriteHeavy({ percent, writePercent }: Demand): boolean {
+  return writePercent > percent / 2
+}
+
+/** A step must achieve a quarter of what its size promises, unless the load has changed since. */
+function hadNoEffect({ pods, size }: ClientGroup, { status }: ZkObservers): boolean {
+  const before = status.autoscaling?.baseline
+  const now = demandOf(pods)
+  if (before === undefined || now === undefined || size <= before.members) return false
+  const gain = 1 + (size / before.members - 1) / 4
+  // A member that does not answer in time still serves reads.
+  const reads = (readsOf(pods) * pods.length) / loadsOf(pods).length
+  const isSameLoad = reads > before.readsPerSecond / 2 && reads < before.readsPerSecond * gain
+  return isSameLoad && now.percent * gain > before.utilizationPercent
+}
+
+/** Explains trouble that the targets deliberately ignore. Undefined if there is none. */
+export function otherTrouble(
+  observed: Observed,
+  group: ClientGroup,
+  pool: ZkObservers,
+): Obstacle | undefined {
+  const { targetUtilizationPercent: target, readLatencyMs: limitMs } = pool.spec.autoscaling ?? {}
+  const own = podsOf(group, pool)
+  const isSlow = limitMs !== undefined && (readLatencyOf(own) ?? 0) > limitMs
+  if (!isSlow && target === undefined) return undefined
+  const loads = loadsOf(isSlow ? own : group.pods)
+  if (loads.length === 0)
+    return group.pods.some(pod => pod.answer?.isServing) ? 'MembersTooOld' : undefined
+  const busy = loads.filter(({ utilizationPercent: percent }) =>
+    isSlow ? percent >= BUSY_PERCENT : exceeds(percent, target),
+  )
+  if (busy.some(load => load.writePercent > load.utilizationPercent / 2)) return 'WriteHeavy'
+  if (busy.some(hasHotClient)) return 'HotClient'
+  // A write waits for a quorum of disks, and a read waits for earlier writes of its session.
+  const voters = loadsOf(observed.pods.filter(pod => pod.isVoter))
+  const slow = voters.filter(load => load.flushMs > (isSlow ? limitMs : SLOW_FLUSH_MS))
+  if (slow.length > voters.length / 2) return 'SlowDisk'
+  return isSlow ? 'NotBusy' : undefined
+}

@@ -1,0 +1,110 @@
+/** Computes how many observers each target of `autoscaling` needs right now. */
+import type { ZkObservers } from '../api/objects.ts'
+import {
+  type ClientGroup,
+  connectionsOf,
+  connectionsPerObserver,
+  type Demand,
+  demandOf,
+  exceeds,
+  hasHotClient,
+  podsOf,
+  readLatencyOf,
+} from './demand.ts'
+import { BUSY_PERCENT, isSaturated } from './scaling-obstacles.ts'
+
+export interface Need {
+  readonly target: 'connections' | 'utilization' | 'latency'
+  /** May lie outside `minReplicas` and `maxReplicas`. */
+  readonly replicas: number
+  /** A clause with the figure and its target. */
+  readonly why: string
+  /** The load that more observers would have to relieve. */
+  readonly demand?: Demand | undefined
+}
+
+/** An observer goes only if the others stay this far below the target. That prevents flapping. */
+const SCALE_DOWN_SHARE = 0.85
+/** With this share of writes in the load, observers only add work for the leader. */
+const MOSTLY_WRITES = 0.8
+/** Below this fraction of the limit, latency no longer prevents a scale-down. */
+const LOW_LATENCY_SHARE = 0.5
+
+/** The largest need comes first. */
+export function needsOf(group: ClientGroup, pool: ZkObservers): readonly Need[] {
+  return [byUtilization, byGroupConnections, byOwnConnections, byLatency]
+    .flatMap(need => need(group, pool) ?? [])
+    .sort((a, b) => b.replicas - a.replicas)
+}
+
+function byUtilization(group: ClientGroup, pool: ZkObservers): Need | undefined {
+  const { autoscaling, replicas: now } = pool.spec
+  const target = autoscaling?.targetUtilizationPercent
+  if (target === undefined) return undefined
+  const demand = demandOf(group.pods, target)
+  if (demand === undefined)
+    return { target: 'utilization', replicas: now, why: 'utilization is unknown' }
+  if (demand.percent > target / 2 && demand.writePercent > demand.percent * MOSTLY_WRITES) {
+    return { target: 'utilization', replicas: 0, why: 'writes cause nearly all of the load' }
+  }
+  const why = `utilization is ${Math.round(demand.percent)}%, and the target is ${target}%`
+  const need = (replicas: number): Need => ({ target: 'utilization', replicas, why, demand })
+  // While a member restarts, the others carry its clients. That needs no further observer.
+  const serving = group.pods.filter(pod => pod.isReady || pod.answer?.isServing === true).length
+  const others = group.size - now
+  if (exceeds(demand.percent, target)) {
+    const { percent, writePercent } = demand
+    const room = Math.max(target - writePercent, target / 2)
+    const growth = isSaturated(percent)
+      ? 2
+      : Math.max(percent / target, (percent - writePercent) / room)
+    return need(Math.max(now, Math.ceil(serving * Math.min(2, growth)) - others))
+  }
+  const own = podsOf(group, pool)
+  const staying = now === 1 ? group.pods.filter(pod => !own.includes(pod)) : group.pods
+  const { percent, writePercent } = demandOf(staying, target) ?? demand
+  const room = target * SCALE_DOWN_SHARE - writePercent
+  if (room <= 0) return need(now)
+  return need(Math.min(now, Math.ceil((serving * (percent - writePercent)) / room) - others))
+}
+
+function byGroupConnections({ pods, size }: ClientGroup, { spec }: ZkObservers): Need | undefined {
+  const target = spec.autoscaling?.connectionsPerMember
+  if (target === undefined) return undefined
+  const connections = connectionsOf(pods)
+  const replicasAt = (each: number): number => Math.ceil(connections / each) - size + spec.replicas
+  const kept = Math.min(spec.replicas, replicasAt(target * SCALE_DOWN_SHARE))
+  const why = `there are ${connections} connections, and the target is ${target} per member`
+  return { target: 'connections', replicas: Math.max(kept, replicasAt(target)), why }
+}
+
+function byOwnConnections(group: ClientGroup, pool: ZkObservers): Need | undefined {
+  const target = connectionsPerObserver(pool)
+  if (target === undefined) return undefined
+  const connections = connectionsOf(podsOf(group, pool))
+  const why = `there are ${connections} connections, and the target is ${target} per observer`
+  // The last observer always has some clients. Whether it stays is up to `minReplicas`.
+  return {
+    target: 'connections',
+    replicas: connections > target ? Math.ceil(connections / target) : 0,
+    why,
+  }
+}
+
+function byLatency(group: ClientGroup, pool: ZkObservers): Need | undefined {
+  const { autoscaling, replicas: now } = pool.spec
+  const limitMs = autoscaling?.readLatencyMs
+  // Older members report no load, so their latency always counts.
+  const busy = podsOf(group, pool).filter(({ answer }) => {
+    const load = answer?.load
+    return load === undefined || load.utilizationPercent >= BUSY_PERCENT
+  })
+  const latencyMs = readLatencyOf(busy) ?? 0
+  if (limitMs === undefined || latencyMs <= limitMs * LOW_LATENCY_SHARE) return undefined
+  const crowded = busy.filter(
+    ({ answer }) => answer?.load === undefined || !hasHotClient(answer.load),
+  )
+  const replicas = (readLatencyOf(crowded) ?? 0) > limitMs ? now + 1 : now
+  const why = `reads take ${Math.round(latencyMs)} ms, and the limit is ${limitMs} ms`
+  return { target: 'latency', replicas, why, demand: demandOf(busy) }
+}
