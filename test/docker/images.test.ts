@@ -37,6 +37,7 @@ void test("Confluent's variables are refused, and the printed ones, in the form 
     ZOO_PORT: '22181',
     ZOO_SERVERS: 'server.1=zoo1:2888:3888 server.2=zoo2:2888:3888 server.3=zoo3:2888:3888',
   })
+  await project.down()
   await project.define(three(id => ({ image: OFFICIAL, environment: printed[id] }))).up()
   await project.zk('zoo1', '-server zoo1:12181 create /shared yes')
   assert.equal(await project.zk('zoo1', '-server zoo3:32181 get /shared'), 'yes')
