@@ -144,6 +144,19 @@ test('everything that can be set', () => {
   golden('everything', everything(desire({ ...input, facts }), 5))
 })
 
+test('with labelled clients, the archiver reaches the client port only if backups are on', () => {
+  const clientPeers = (more: object): string => {
+    const cluster = testCluster({ networkPolicy: { clients: 'Labelled' }, ...more })
+    const objects = everything(desire(testInput(cluster)), 3)
+    const policy = objects.find(each => each.kind === 'NetworkPolicy')
+    ok(policy !== undefined)
+    const { ingress } = policy['spec'] as { ingress: { ports: { port: number }[] }[] }
+    return JSON.stringify(ingress.filter(({ ports }) => ports.some(({ port }) => port === 2181)))
+  }
+  match(clientPeers({ backup: { destination: { claimName: 'backups' } } }), /archiver/)
+  ok(!clientPeers({}).includes('archiver'))
+})
+
 test('with TLS required, only the operator may reach the plaintext port', () => {
   const tls = { clients: { secretName: 'zk-server', plaintext: false } }
   const specOf = (

@@ -49,8 +49,10 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
   }
   const ports = clientPorts(spec).map(name => tcp(PORTS[name]))
   const isForOperator = !clientPorts(spec).includes('client')
+  // Users run `zk undo` in the archiver's pod, which has the credentials of the store.
+  const own = [members, operator, ...(spec.backup === undefined ? [] : [archiver])]
   const clientRule =
-    clients === 'Any' ? { ports } : { from: [members, operator, labelled, ...clientsFrom], ports }
+    clients === 'Any' ? { ports } : { from: [...own, labelled, ...clientsFrom], ports }
   // Observers may synchronise with followers, on a port that the user chose.
   const observerMaster = Number(spec.config['observerMasterPort'] ?? 0)
   const peers = [PORTS.quorum, PORTS.election, ...(observerMaster > 0 ? [observerMaster] : [])]
