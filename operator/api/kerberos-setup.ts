@@ -1,6 +1,6 @@
 /**
- * The stages to Kerberos between members (docs/servers/sasl.md). Members of adjacent stages understand
- * each other, others do not.
+ * The stages to Kerberos between members (docs/servers/sasl.md). Members of adjacent stages
+ * understand each other, others do not.
  */
 export const KERBEROS_STAGES = ['accepted', 'spoken', 'required'] as const
 

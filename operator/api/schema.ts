@@ -1,6 +1,6 @@
 /**
  * The types of the API's single schema. tools/gen-crd.ts generates the CRDs, the TypeScript types,
- * the defaults and docs/reference/custom-resources.md from it. A test fails if one of them is outdated.
+ * the defaults and docs/reference/custom-resources.md from it. A test fails if one is outdated.
  */
 
 /** A CEL rule for the API server. With `oldSelf`, it applies to updates only. */

@@ -1,5 +1,5 @@
 /**
- * Writes the figures of the README and the sizing guide, and the list of missed goals from results/.
+ * Writes the figures of the README and the sizing guide, and the missed goals from results/.
  * `npm run bench` and `npm run docs` run this.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'

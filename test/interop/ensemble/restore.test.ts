@@ -1,4 +1,4 @@
-/** The procedure of docs/troubleshooting/quorum-lost.md: a new voter takes over the remaining data. */
+/** The procedure of quorum-lost.md: a new voter takes over the remaining data. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ok } from '../harness/client.ts'
