@@ -80,7 +80,7 @@ test('a version with a git tag is only released from the code of that tag', t =>
 test('a version in the registry is kept if it has the same inputs, and refused otherwise', () => {
   const ask = (tags: Record<string, string>) =>
     isReleased(
-      { nameOf: (_, tag = 'version') => tag, manifestOf: tag => tags[tag] },
+      { nameOf: (_, tag?: string) => tag ?? 'version', manifestOf: tag => tags[tag] },
       'node',
       'inputs',
     )
