@@ -155,8 +155,8 @@ void test('the commands of the manual repair an ensemble', async t => {
     for (const [source, names] of Object.entries(sources)) {
       await t.test(`all members are restored from ${source}`, async () => {
         await create(one, '/unsaved')
-        await shell.run(restore, { 's3://backups/zk': source })
         await ensemble.killAll()
+        await shell.run(restore, { 's3://backups/zk': source })
         for (const member of ensemble.members) await type(member, install)
         rmSync(join(shell.folder, 'restored'), { recursive: true })
         for (const member of ensemble.members) await member.server.launch()
