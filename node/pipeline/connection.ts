@@ -292,7 +292,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   onSignOfLife(): void {
-    if (!this.isPausedFor(Pause.backPressure)) return
+    // On a busy member, pings also wait behind the large reads of other clients.
+    const isQueued = !this.isPaused && (this.transport.unreadBytes?.() ?? 0) > 0
+    if (!isQueued && !this.isPausedFor(Pause.backPressure)) return
     this.heardAtMs = this.#owner.time.nowMs
     this.keepSession()
   }

@@ -2,6 +2,7 @@ import { equal, ok } from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import { SMALL_OUTPUT_BYTES } from '../../pipeline/memory/policy.ts'
 import { SocketTransport } from './socket-transport.ts'
 
 /** Both ends of a connection. */
@@ -79,4 +80,19 @@ test('gathered data is sent once the client reads, without another write', async
   client.resume()
   await isThere.promise
   equal(transport.queuedBytes(), 0)
+})
+
+test("the transport reports that a piece has left, even one too small for a 'drain'", async t => {
+  const [socket, client] = await pair(t)
+  client.pause()
+  const transport = new SocketTransport(socket)
+  const piece = Buffer.alloc(SMALL_OUTPUT_BYTES)
+  while (transport.queuedBytes() === 0) transport.send(piece, piece.length)
+  equal(socket.writableNeedDrain, false)
+  const hasLeft = Promise.withResolvers<void>()
+  transport.onDrained = () => {
+    if (transport.queuedBytes() === 0) hasLeft.resolve()
+  }
+  client.resume()
+  await hasLeft.promise
 })

@@ -192,3 +192,16 @@ test("replies wait for the kernel's buffers if those count towards the limit", (
   assert.equal(memory.offenders.disconnections, 0)
   for (const client of clients) assert.ok(bodyOf(client, 1).length > VALUE.length)
 })
+
+test('pings that wait behind other clients keep a session, and an endless request does not', () => {
+  const { member, pass } = crowded(0)
+  const queued = member.connect(TIMEOUT_MS)
+  const endless = member.connect(TIMEOUT_MS)
+  endless.push(Uint8Array.of(0, 0, 1, 0))
+  for (let i = 1; i <= 10; i++) {
+    Object.assign(queued, { unreadBytes: () => 12 * i })
+    endless.push(Uint8Array.of(0))
+    pass(1000)
+  }
+  assert.deepEqual([queued.isOpen, endless.isOpen], [true, false])
+})
