@@ -197,7 +197,10 @@ export class Output<Client extends Holder> {
 
   #enqueue(buffer: Writer, hasReply: boolean): void {
     const { gate, memory, outputs } = this.#owner
-    let from = 0
+    // The beginning of a long list needs no copy if it can leave at once.
+    const headBytes = this.#queue === undefined ? (this.#inserts?.[0]?.at ?? 0) : 0
+    let from = headBytes > PIECE_BYTES && gate.isOpen(this.#client) ? headBytes : 0
+    const isFree = from === 0 || this.#send(buffer, from)
     let streamsBytes = 0
     for (const { at, stream } of this.#inserts ?? []) {
       this.#copy(buffer, from, at)
@@ -207,7 +210,7 @@ export class Output<Client extends Holder> {
     }
     this.#inserts = undefined
     this.#copy(buffer, from, buffer.length)
-    outputs.giveBack(buffer)
+    if (isFree) outputs.giveBack(buffer)
     this.#withholdsReply ||= hasReply
     if (gate.tryOpen(this.#client, this.#withholdsReply)) this.#passGate()
     memory.charge(streamsBytes)
@@ -261,8 +264,8 @@ export class Output<Client extends Holder> {
     return isFree ? piece : undefined
   }
 
-  #send({ bytes, length }: Writer): boolean {
+  #send(buffer: Writer, length: number = buffer.length): boolean {
     this.#sentBytes += length
-    return this.#sink.send(bytes, length)
+    return this.#sink.send(buffer.bytes, length)
   }
 }
