@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { SMALL_OUTPUT_BYTES } from '../../pipeline/memory/policy.ts'
-import { SocketTransport } from './socket-transport.ts'
+import { SocketTransport, TLS_WRITE_MAX_BYTES } from './socket-transport.ts'
 
 /** Both ends of a connection. */
 async function pair(t: TestContext): Promise<readonly [server: Socket, client: Socket]> {
@@ -96,3 +96,25 @@ test("the transport reports that a piece has left, even one too small for a 'dra
   client.resume()
   await hasLeft.promise
 })
+
+for (const isEnded of [false, true]) {
+  test(`a TLS socket gets large output in slices and in order, ended: ${isEnded}`, async t => {
+    const [socket, client] = await pair(t)
+    const write = t.mock.method(socket, 'write')
+    const transport = new SocketTransport(Object.assign(socket, { encrypted: true }))
+    const parts = [900_000, 60, 20_000, 60, 300_000, 60].map((size, i) =>
+      Buffer.alloc(size, `part ${i}, and more`),
+    )
+    const expected = Buffer.concat(parts)
+    for (const part of parts) if (transport.send(part, part.length)) part.fill(0)
+    ok(transport.queuedBytes() >= expected.length - TLS_WRITE_MAX_BYTES)
+    if (isEnded) transport.end()
+    let received = Buffer.alloc(0)
+    for await (const chunk of client) {
+      received = Buffer.concat([received, chunk as Buffer])
+      if (received.length >= expected.length) break
+    }
+    ok(received.equals(expected))
+    ok(isEnded || write.mock.calls.every(call => call.arguments[0].length <= TLS_WRITE_MAX_BYTES))
+  })
+}

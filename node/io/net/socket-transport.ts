@@ -12,6 +12,11 @@ const LAST_WORDS_MS = 10_000
  * notification. So short pieces that have to wait are copied into one buffer.
  */
 const GATHERED_BYTES = 16 << 10
+/**
+ * Node.js encrypts each write into one buffer, and keeps that until the connection ends. Without
+ * this limit, 300 clients that have once read 900 kB would hold 270 MB.
+ */
+export const TLS_WRITE_MAX_BYTES: number = 63 << 10
 
 export class SocketTransport implements Transport {
   readonly reportsClose = true
@@ -23,11 +28,16 @@ export class SocketTransport implements Transport {
   readonly #tcp: Socket | undefined
   #gathered: Buffer | undefined
   #gatheredBytes = 0
+  readonly #writeMaxBytes: number
+  /** Set while output is written slice by slice. The socket would join all that it has queued. */
+  #backlog: Buffer[] | undefined = undefined
+  #backlogBytes = 0
 
   /** `tcp`: the TCP connection that carries the stream, if it carries nothing else. */
   constructor(socket: Duplex, tcp?: Socket) {
     this.#tcp = tcp
     this.#socket = socket
+    this.#writeMaxBytes = 'encrypted' in socket ? TLS_WRITE_MAX_BYTES : Number.POSITIVE_INFINITY
     socket.on('drain', () => {
       this.#passOn()
       this.onDrained()
@@ -37,8 +47,8 @@ export class SocketTransport implements Transport {
   send(bytes: Uint8Array, length: number): boolean {
     const socket = this.#socket
     if (!socket.writable) return true
-    // The socket emits 'drain' only in this state.
-    if (socket.writableNeedDrain && length < GATHERED_BYTES) {
+    // Only in these states does an event follow that passes the gathered bytes on.
+    if ((socket.writableNeedDrain || this.#backlog !== undefined) && length < GATHERED_BYTES) {
       this.#gather(bytes, length)
       return true
     }
@@ -51,11 +61,11 @@ export class SocketTransport implements Transport {
     }
     this.#write(view)
     // If the queue is empty, the operating system accepted the bytes during the call.
-    return socket.writableLength === 0
+    return socket.writableLength + this.#backlogBytes === 0
   }
 
   queuedBytes(): number {
-    return this.#socket.writableLength + this.#gatheredBytes
+    return this.#socket.writableLength + this.#backlogBytes + this.#gatheredBytes
   }
 
   unreadBytes(): number {
@@ -72,6 +82,7 @@ export class SocketTransport implements Transport {
 
   end(): void {
     this.#passOn()
+    this.#writeBacklog(Number.POSITIVE_INFINITY)
     this.#socket.end()
     // Discard further input. Unread data would hide that the client has closed its side, and would
     // make the kernel reset the connection before the client has read the last replies.
@@ -84,6 +95,8 @@ export class SocketTransport implements Transport {
   destroy(): void {
     this.#gathered = undefined
     this.#gatheredBytes = 0
+    this.#backlog = undefined
+    this.#backlogBytes = 0
     this.#socket.destroy()
   }
 
@@ -95,11 +108,44 @@ export class SocketTransport implements Transport {
     this.destroy()
   }
 
-  /** When memory is short, a connection waits with less output than leads to a 'drain' event. */
   #write(bytes: Buffer): void {
     const socket = this.#socket
-    if (socket.writableLength + bytes.length < SMALL_OUTPUT_BYTES) socket.write(bytes)
-    else socket.write(bytes, this.#written)
+    const queuedBytes = socket.writableLength + bytes.length
+    const isSlicing = this.#backlog !== undefined
+    if (isSlicing || queuedBytes > this.#writeMaxBytes) {
+      this.#backlog ??= []
+      this.#backlog.push(bytes)
+      this.#backlogBytes += bytes.length
+      if (!isSlicing) this.#writeBacklog(this.#writeMaxBytes)
+    } else if (queuedBytes >= SMALL_OUTPUT_BYTES) {
+      // When memory is short, a connection waits with less output than leads to a 'drain' event.
+      socket.write(bytes, this.#written)
+    } else socket.write(bytes)
+  }
+
+  #writeBacklog(maxBytes: number): void {
+    const backlog = this.#backlog
+    if (backlog === undefined || !this.#socket.writable) return
+    this.#socket.cork()
+    for (let left = Math.min(maxBytes, this.#backlogBytes); left > 0; ) {
+      const first = backlog[0]!
+      const slice = first.subarray(0, left)
+      if (slice.length < first.length) backlog[0] = first.subarray(left)
+      else backlog.shift()
+      left -= slice.length
+      this.#backlogBytes -= slice.length
+      this.#socket.write(slice, left === 0 ? this.#sliceWritten : undefined)
+    }
+    this.#socket.uncork()
+  }
+
+  readonly #sliceWritten = (): void => {
+    if (this.#backlogBytes > 0) this.#writeBacklog(this.#writeMaxBytes)
+    else {
+      this.#backlog = undefined
+      this.#passOn()
+    }
+    this.#written()
   }
 
   readonly #written = (): void => {
