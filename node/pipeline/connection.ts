@@ -296,6 +296,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
     const isQueued = !this.isPaused && (this.transport.unreadBytes?.() ?? 0) > 0
     if (!isQueued && !this.isPausedFor(Pause.backPressure)) return
     this.heardAtMs = this.#owner.time.nowMs
+    // Otherwise `Shares` would take this for the next chunk, and charge it the whole wait.
+    this.share.cameAtMs = Number.NaN
     this.keepSession()
   }
 
