@@ -106,7 +106,9 @@ export function hasOutlived(parent: Timeline, identity: Identity, nowMs: number)
 
 /** The reason for an entry that is `refused`. */
 export function refusalReason(head: Timeline, claimant: Claimant): string {
-  if (isOpenTo(head, claimant)) return 'whose line this ensemble does not continue'
+  if (isOpenTo(head, claimant)) {
+    return "but this ensemble's data does not descend from those backups"
+  }
   return `but this archiver's ZK_ARCHIVE_OWNER is ${claimant.owner ?? 'not set'}`
 }
 

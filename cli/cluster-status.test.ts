@@ -50,7 +50,7 @@ test('the status comes from the members, or from the operator if they were not a
     /^Ready is False since 2026-12-22T04:00:00Z \(Because\): zk-2 \\x1b\[31mstays out$/m,
   )
   assert.match(text, /^DataAtRisk is True .*\n2 of 4 conditions are good\. 2 of 3 voters serve\n/m)
-  assert.match(text, /that the operator saw last: zk-0: forbidden$/)
+  assert.match(text, /may be out of date: zk-0: forbidden$/)
 })
 
 test('a cluster without a status has no quorum', () => {

@@ -129,6 +129,6 @@ export function clusterText({ summary, members, conditions, gap, split }: Cluste
     `${good} of ${conditions.length} conditions are good.${summary === '' ? '' : ` ${shownName(summary)}`}`,
     ...(gap === null
       ? []
-      : [shownName(`Some values are those that the operator saw last: ${gap}`)]),
+      : [shownName(`Some values come from the operator and may be out of date: ${gap}`)]),
   ].join('\n')
 }

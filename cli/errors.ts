@@ -74,11 +74,12 @@ const ADVICE: Readonly<Partial<Record<ZkErrorCode, string>>> = {
     'this server has no quorum, or a disk or the memory is nearly full: `zk doctor` says which',
   invalidAcl: '`auth::cdrwa` needs credentials: addauth, or the variable ZK_AUTH',
   noAuth: 'log in first: addauth digest user:password, or ZK_AUTH=digest:user:password',
-  badVersion: '`stat` says which version it has now',
-  quotaExceeded: '`listquota` says what is used; `setquota` changes the limits',
+  badVersion: 'run `stat` to see the current version of the znode',
+  quotaExceeded: 'run `listquota` to see the usage, or `setquota` to change the limits',
   sessionClosedRequireSaslAuth:
     'log in before the first request: ZK_AUTH=digest:user:password, ZK_KERBEROS=true, or a JAAS file for SASL',
-  connectionLoss: '`zk status` says which members answer; -server names others',
+  connectionLoss:
+    'run `zk status` to see which members answer, or choose other servers with -server',
   reconfigDisabled: 'set reconfigEnabled=true on the servers',
   newConfigNoQuorum: 'start the new members first and wait until they follow',
 }
@@ -86,7 +87,7 @@ const ADVICE: Readonly<Partial<Record<ZkErrorCode, string>>> = {
 /** What the codes of the system mean for a file that the user named. */
 const FILE_FAULTS: ReadonlyMap<unknown, string> = new Map([
   ['ENOENT', 'no such file or folder'],
-  ['EEXIST', 'the file exists already, and stays as it is'],
+  ['EEXIST', 'the file already exists and was not overwritten'],
   ['EACCES', 'you have no permission to open it'],
   ['ENOSPC', 'the disk is full'],
 ])

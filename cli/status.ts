@@ -261,7 +261,7 @@ export function shortageText({ server, reason, ...source }: Shortage): string {
 function diskText({ setAside, trouble, ...source }: DiskStatus): readonly string[] {
   const facts = [
     ...setAside.map(
-      folder => `has set data aside in ${folder}; delete it when you have looked at it`,
+      folder => `has set data aside in ${folder}; inspect the folder, then delete it`,
     ),
     ...(trouble === undefined ? [] : [`has trouble with its disk: ${trouble}`]),
   ]
@@ -286,7 +286,7 @@ function quorumText({
     const missing = margin === undefined ? 'others' : `${-margin} more`
     const areWaiting = members.every(({ isVoter, refusal }) => !isVoter || refusal !== undefined)
     const remedy = areWaiting
-      ? 'The members wait for you'
+      ? 'The members are waiting for you to recover the ensemble'
       : 'Start the members that are missing. If a majority of the disks is lost, run `zk recover` first'
     return `No quorum: ${count}; writes need ${missing}. ${remedy}.`
   }

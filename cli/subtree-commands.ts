@@ -90,7 +90,7 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
   tree: {
     usage: '[--depth levels] [path]',
     does: 'draws a subtree',
-    options: { depth: valued('levels', 'draws only so many levels') },
+    options: { depth: valued('levels', 'draws at most this many levels') },
     words: [0, 1],
     pathAt: 0,
     isHereByDefault: true,
@@ -117,7 +117,7 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
   rm: {
     usage: '[--dry-run] [-f] path',
     does: 'deletes a znode and everything below it',
-    options: { 'dry-run': flag('only lists the znodes'), f: flag('does not ask') },
+    options: { 'dry-run': flag('only lists the znodes'), f: flag('does not ask for confirmation') },
     words: [1, 1],
     pathAt: 0,
     run: async (given, world) => {

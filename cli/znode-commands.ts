@@ -62,7 +62,7 @@ async function create(given: Given, { zk, note, readBytes }: World): Promise<Res
   return { json: { path: created.path, stat: statJson(created.stat) } }
 }
 
-const BOTH = 'The data comes from a word or from --file, not from both'
+const BOTH = 'Pass the data either as an argument or with --file, not both'
 const SET_USAGE = 'path data [-s] [-v version] [-b]'
 
 async function dataToSet(given: Given, { readBytes }: World): Promise<Uint8Array | string> {
@@ -117,7 +117,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
       s: flag('appends a sequence number to the name'),
       e: flag('ephemeral: deleted when this session ends'),
       c: flag('container: deleted after its last child'),
-      t: valued('ttl', 'deleted after so many ms without a change or a child'),
+      t: valued('ttl', 'deleted after this many ms without changes or children'),
       p: flag('also creates missing parents'),
       file: valued('file', 'reads the data from a file; - is the standard input'),
     },
@@ -148,7 +148,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     does: 'deletes a znode and everything below it',
     options: {
       b: valued('size', 'znodes that one request deletes; default: 1000'),
-      f: flag('does not ask'),
+      f: flag('does not ask for confirmation'),
     },
     words: [1, 1],
     pathAt: 0,

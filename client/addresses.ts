@@ -13,14 +13,14 @@ const DEFAULT_PORT = 2181
 
 /** Throws ZkError. */
 export function parseAddresses(text: string): Addresses {
-  if (typeof text !== 'string') throw badAddress(String(text), 'this is no text')
+  if (typeof text !== 'string') throw badAddress(String(text), 'expected a string')
   const slash = text.indexOf('/')
   const chroot = slash < 0 ? '' : text.slice(slash).replace(/(?<=.)\/$/, '')
   const fault = chroot === '' ? undefined : pathFault(chroot)
-  if (fault !== undefined) throw badAddress(text, `of the chroot ${chroot} the ${fault}`)
+  if (fault !== undefined) throw badAddress(text, `the chroot ${chroot} is invalid: the ${fault}`)
   const parts = (slash < 0 ? text : text.slice(0, slash)).split(',').map(part => part.trim())
   const servers = parts.filter(part => part !== '').map(part => parseServer(part, text))
-  if (servers.length === 0) throw badAddress(text, 'it names no server')
+  if (servers.length === 0) throw badAddress(text, 'expected at least one server')
   return { servers, chroot: chroot === '/' ? '' : chroot }
 }
 
@@ -28,7 +28,10 @@ function parseServer(part: string, text: string): HostPort {
   const hasPort = /^[^:]+:[^:]*$|\]:/.test(part)
   const server = parseHostPort(hasPort ? part : `${part}:${DEFAULT_PORT}`)
   if (server !== undefined && server.port > 0) return server
-  throw badAddress(text, `"${part}" is not host:port, with an IPv6 host in brackets`)
+  throw badAddress(
+    text,
+    `"${part}" is not a valid address; expected host:port, or [host]:port for IPv6`,
+  )
 }
 
 function badAddress(text: string, reason: string): ZkError {

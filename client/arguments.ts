@@ -19,7 +19,7 @@ export const FLAG: Rule = value => {
 }
 
 export const COUNT: Rule = value => {
-  return Number.isInteger(value) && Number(value) >= 1 ? undefined : 'a whole number from 1'
+  return Number.isInteger(value) && Number(value) >= 1 ? undefined : 'a whole number of at least 1'
 }
 
 export const LIST: Rule = value => (Array.isArray(value) ? undefined : 'a list')

@@ -19,7 +19,7 @@ export class Chroot {
 
   /** `add` for a path of the caller. Throws ZkError if `path + suffix` is invalid. */
   full(operation: string, path: string, suffix: string = ''): string {
-    const reason = typeof path === 'string' ? pathFault(path + suffix) : 'the path is no text'
+    const reason = typeof path === 'string' ? pathFault(path + suffix) : 'the path must be a string'
     if (reason !== undefined) throw new ZkError('badArguments', { operation, path }, { reason })
     // With a suffix, '/' is the beginning of a child's name, not the root itself.
     return suffix === '' ? this.add(path) : this.prefix + path

@@ -8,27 +8,27 @@ export type ZkErrorCode = Exclude<keyof typeof ErrorCode, 'ok'>
 /** Explanations for codes whose name says too little. */
 const REASONS: Readonly<Partial<Record<ZkErrorCode, string>>> = {
   noNode: 'there is no such znode',
-  nodeExists: 'the znode exists already',
+  nodeExists: 'the znode already exists',
   notEmpty: 'the znode has children',
-  noAuth: 'its ACL does not allow it',
-  badVersion: 'the znode has another version by now',
-  badArguments: 'the server refuses these arguments',
+  noAuth: 'the ACL does not give this client permission',
+  badVersion: 'the version of the znode does not match the expected version',
+  badArguments: 'the server rejected the arguments as invalid',
   marshallingError: 'the server cannot read or carry out the request',
-  unimplemented: 'the server does not know this operation, or it is not switched on',
+  unimplemented: 'the server does not support this operation, or the feature is disabled',
   invalidAcl: 'the server does not accept this ACL',
-  noChildrenForEphemerals: 'ephemeral znodes have no children',
+  noChildrenForEphemerals: 'ephemeral znodes cannot have children',
   notReadOnly: 'the server refuses this write: it has no quorum, or its disk or memory is full',
-  sessionExpired: 'the session has expired, its ephemeral znodes are gone',
+  sessionExpired: 'the session has expired, and its ephemeral znodes are gone',
   closing: 'the client is closed',
-  connectionLoss: 'the connection broke',
-  requestTimeout: 'no answer within the timeout of the session',
+  connectionLoss: 'the connection to the server was lost',
+  requestTimeout: 'the server did not answer within the session timeout',
   authFailed: 'the server does not accept the credentials',
   noWatcher: 'there is no such watch',
   quotaExceeded: 'the quota of the subtree is used up',
   throttledOp: 'the server is overloaded, or this session is above its request rate',
   reconfigDisabled: 'reconfigEnabled is not set on the servers',
   newConfigNoQuorum: 'no quorum of the new voters is connected and up to date',
-  sessionClosedRequireSaslAuth: 'the servers want clients to authenticate',
+  sessionClosedRequireSaslAuth: 'the servers require clients to authenticate',
 }
 
 const CODES = new Map<number, ZkErrorCode>(
@@ -68,7 +68,7 @@ export class ZkError extends Error {
 
   constructor(code: ZkErrorCode, { operation, path }: Asked, details: ErrorDetails = {}) {
     const { reason = reasonOf(code), mayHaveHappened = false } = details
-    const doubt = mayHaveHappened ? '; it may have happened' : ''
+    const doubt = mayHaveHappened ? '; the change may have been applied' : ''
     super(`${path === undefined ? operation : `${operation} ${path}`}: ${reason}${doubt} (${code})`)
     this.name = 'ZkError'
     this.code = code

@@ -45,7 +45,7 @@ export class LoginInterrupted extends Error {}
  */
 export function authInfoOf(scheme: string, auth: string | Uint8Array, asked: Asked): AuthInfo {
   if (typeof scheme === 'string') return { scheme, auth: bytesOf(auth, asked) ?? EMPTY }
-  throw new ZkError('badArguments', asked, { reason: 'the scheme of the credentials is no text' })
+  throw new ZkError('badArguments', asked, { reason: 'the scheme must be a string' })
 }
 
 /** `waiting`: the caller of `addAuth`, until the first answer arrives. */

@@ -87,7 +87,10 @@ void test('a lost connection: reads are asked again, of a write it is said that 
   const later = script.ask(true)
   assert.equal(write.outcome?.error?.code, 'connectionLoss')
   assert.equal(write.outcome?.error?.mayHaveHappened, true)
-  assert.match(write.outcome?.error?.message ?? '', /^setData \/a: the cable is cut; it may have /)
+  assert.match(
+    write.outcome?.error?.message ?? '',
+    /^setData \/a: the cable is cut; the change may have /,
+  )
   script.pass(0)
   script.open()
   script.sent()
@@ -297,7 +300,7 @@ void test('a session that has expired is the end, and says so to every request',
   assert.equal(waiting.outcome?.error?.mayHaveHappened, false)
   assert.equal(
     script.ask().outcome?.error?.message,
-    'getData /a: the session has expired, its ephemeral znodes are gone (sessionExpired)',
+    'getData /a: the session has expired, and its ephemeral znodes are gone (sessionExpired)',
   )
 })
 

@@ -85,7 +85,7 @@ export function parsed(content: ZnodeData, asked: Asked): unknown {
   try {
     return content.json()
   } catch (error) {
-    const reason = `the data is no JSON: ${String(error)}`
+    const reason = `the data is not valid JSON: ${String(error)}`
     throw new ZkError('marshallingError', asked, { reason })
   }
 }
@@ -96,7 +96,7 @@ export function bytesOf(data: Data, asked: Asked): Uint8Array | null {
   // Not `instanceof`, because test runners have their own Uint8Array.
   if (data === null || (ArrayBuffer.isView(data) && data.BYTES_PER_ELEMENT === 1)) return data
   throw new ZkError('badArguments', asked, {
-    reason: 'data is no text, no Uint8Array and not null',
+    reason: 'data must be a string, a Uint8Array or null',
   })
 }
 

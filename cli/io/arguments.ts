@@ -96,7 +96,7 @@ export function parseCommand(
   if (given.words.length < min) throw new CommandError(usage)
   if (given.words.length > max) {
     const [extra = ''] = given.words.slice(max)
-    const advice = `"${extra}" is one word too many: put text with blanks in quotation marks; nothing was done`
+    const advice = `"${extra}" is an unexpected argument: put quotes around text that contains spaces; nothing was done`
     throw new CommandError(usage, advice)
   }
   return { ...given, isJson: given.flags.has('json') }

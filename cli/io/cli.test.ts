@@ -190,7 +190,7 @@ void describe('the command line', () => {
       'Node does not exist: /no/parent/here',
       '  the parent /no/parent does not exist: create it first, or use create -p',
       'set path data [-s] [-v version] [-b]',
-      '  "words" is one word too many: put text with blanks in quotation marks; nothing was done',
+      '  "words" is an unexpected argument: put quotes around text that contains spaces; nothing was done',
       'redo is 9',
       '  expected a whole number from 0 to 2',
       '',
@@ -317,7 +317,7 @@ void describe('the command line', () => {
     try {
       const [member] = await namedMembers({ server: place, options: {} })
       assert.equal(member?.isServing, false)
-      assert.match(member.role, /^connect: no server takes the session: 127\.0\.0\.1/)
+      assert.match(member.role, /^connect: could not open a session on any server: 127\.0\.0\.1/)
     } finally {
       closed.close()
     }

@@ -41,7 +41,8 @@ export class Cluster {
     env: Environment,
   ): Promise<Cluster> {
     for (const text of [name, namespace ?? 'default']) {
-      if (!NAME.test(text)) throw new CommandError(`${shownName(text)} is no name of Kubernetes`)
+      if (!NAME.test(text))
+        throw new CommandError(`${shownName(text)} is not a valid Kubernetes name`)
     }
     const { node } = process.versions
     if (!isInPod(env) && Number.parseInt(node, 10) < LIBRARY_NODE) {
@@ -116,7 +117,10 @@ async function missing(kube: ApiServer, name: string, namespace: string): Promis
     readonly items?: readonly { readonly metadata: { readonly name: string } }[]
   }
   const names = items.map(({ metadata }) => metadata.name)
-  const others = names.length === 0 ? 'it has none; -n names another' : `it has ${names.join(', ')}`
+  const others =
+    names.length === 0
+      ? 'this namespace has no ZkClusters; choose another with -n'
+      : `it has ${names.join(', ')}`
   return new CommandError(`There is no ZkCluster ${name} in the namespace ${namespace}`, others)
 }
 
@@ -138,14 +142,14 @@ async function currentNamespace(env: Environment): Promise<string> {
 function explained(error: unknown): unknown {
   if ((error as Partial<NodeJS.ErrnoException>).code === 'ERR_MODULE_NOT_FOUND') {
     const advice =
-      'install it beside zkcluster (npm install, with -g if that is global); images do without it'
+      'install it beside zkcluster (npm install, with -g if that is global); the images do not include it'
     return new CommandError('--cluster needs the package @kubernetes/client-node', advice)
   }
   if (!(error instanceof KubeError)) return error
   const advice = {
     Forbidden: 'your account needs `get` and `list` for zkclusters.zkcluster.dev',
-    NotFound: 'is the operator installed? its chart brings the kind ZkCluster',
-    Unavailable: '`kubectl config current-context` says which cluster is asked',
+    NotFound: 'is the operator installed? its Helm chart installs the ZkCluster CRD',
+    Unavailable: '`kubectl config current-context` shows which Kubernetes cluster zk connects to',
     Conflict: undefined,
     Invalid: undefined,
   }[error.reason]

@@ -296,7 +296,10 @@ export class Session {
     const { terminal, signal } = run
     const checked = (path: string): string => {
       if (path !== '-' || !this.isShell) return path
-      throw new CommandError('The standard input has the commands of this shell', 'name a file')
+      throw new CommandError(
+        'This shell already reads its commands from the standard input',
+        'name a file',
+      )
     }
     return {
       zk,

@@ -142,7 +142,7 @@ export async function connect(addresses: string, options: ConnectOptions = {}): 
     const isLate = ['requestTimeout', 'closing'].includes(error.code)
     if (!isLate) throw new ZkError(error.code, CONNECT, error)
     const failures = [...transport.failures, ...(tickets?.failures ?? [])]
-    const reason = `no server takes the session: ${failures.join('; ')}`
+    const reason = `could not open a session on any server: ${failures.join('; ')}`
     throw new ZkError('connectionLoss', CONNECT, { reason })
   } finally {
     clearTimeout(alarm)
@@ -193,7 +193,7 @@ function saslOf(sasl: SaslUser | undefined): SaslUser | undefined {
   if (sasl === undefined) return undefined
   const wrong = (['user', 'password'] as const).find(name => typeof sasl[name] !== 'string')
   if (wrong === undefined) return sasl
-  throw badOption(`the ${wrong} for SASL is no text`)
+  throw badOption(`the ${wrong} for SASL must be a string`)
 }
 
 function ticketsOf(
@@ -201,7 +201,7 @@ function ticketsOf(
   transport: SocketTransport,
 ): ServerTickets | undefined {
   if (kerberos === false) return undefined
-  if (sasl !== undefined) throw badOption('both sasl and kerberos; expected one of them')
+  if (sasl !== undefined) throw badOption('both sasl and kerberos are set; use only one of them')
   return new ServerTickets(kerberos === true ? {} : kerberos, () => transport.host ?? '')
 }
 
@@ -214,7 +214,7 @@ function sessionOf(session: Credentials | undefined): Credentials | undefined {
   } catch {
     // The same error for both fields.
   }
-  throw badOption('session is no { id, password } with a bigint and a Uint8Array')
+  throw badOption('session must be { id, password } with a bigint and a Uint8Array')
 }
 
 function tlsOf(tls: ConnectOptions['tls']): () => TlsOptions | undefined {

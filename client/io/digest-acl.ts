@@ -11,7 +11,7 @@ import { SYSTEM } from './ports.ts'
  */
 export function digestAcl(user: string, password: string, perms: number = Perms.all): AclEntry {
   if (typeof user !== 'string' || typeof password !== 'string') {
-    const reason = `the ${typeof user === 'string' ? 'password' : 'user'} is no text`
+    const reason = `the ${typeof user === 'string' ? 'password' : 'user'} must be a string`
     throw new ZkError('badArguments', { operation: 'digestAcl', path: undefined }, { reason })
   }
   const credentials = plainUtf8Bytes(`${user}:${password}`)

@@ -107,7 +107,7 @@ function readDynamic(
   if (entries.size === 0) {
     // A crash or a full disk can leave an empty file. By Apache's rules this member would then be
     // standalone.
-    findings.problem(`${dynamicConfigPath} has no line: expected at least one server.N line`)
+    findings.problem(`${dynamicConfigPath} is empty: expected at least one server.N line`)
   }
   const version = versionOfName(dynamicConfigPath)
   if (version !== undefined) entries.set('version', version)

@@ -115,7 +115,7 @@ test('a mounted zoo.cfg overrides the variables, with a warning', () => {
     ['/data/myid'],
   )
   deepEqual(config.warnings, [
-    '/conf/zoo.cfg exists and wins; not looked at: ZOO_TICK_TIME, ZOO_SERVERS',
+    '/conf/zoo.cfg exists, so these variables are ignored: ZOO_TICK_TIME, ZOO_SERVERS',
   ])
 })
 

@@ -123,7 +123,7 @@ function warnIgnored(
 ): void {
   const ignored = written.filter(name => (environment.get(name) ?? '') !== '')
   if (ignored.length > 0) {
-    findings.warn(`${zooCfg.path} exists and wins; not looked at: ${ignored.join(', ')}`)
+    findings.warn(`${zooCfg.path} exists, so these variables are ignored: ${ignored.join(', ')}`)
   }
 }
 

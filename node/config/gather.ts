@@ -50,7 +50,7 @@ export function gather(
     if (comment !== undefined) findings.warn(comment)
     const before = given.get(name)
     if (before !== undefined && before !== value) {
-      findings.warn(`${name}: zoo.cfg wins over -D${PROPERTY_PREFIX}${name}`)
+      findings.warn(`${name}: the value in zoo.cfg overrides -D${PROPERTY_PREFIX}${name}`)
     }
     given.set(name, value)
   }
@@ -72,7 +72,7 @@ function nameOfProperty(name: string, unread: UnreadKeys, findings: Findings): s
   if (!name.startsWith(PROPERTY_PREFIX)) {
     if (key?.source === 'jvm') return name
     if (key !== undefined && isProperty(key)) {
-      findings.warn(`-D${name} has no effect; it is written -D${PROPERTY_PREFIX}${name}`)
+      findings.warn(`-D${name} has no effect; write it as -D${PROPERTY_PREFIX}${name}`)
     } else if (name.startsWith(JAVA_STORES)) {
       // Apache's members trust this store if they have none of their own.
       findings.warn(`-D${name} has no effect; stores are named by ssl.* and ssl.quorum.*`)
@@ -100,7 +100,7 @@ function unreadProperty(
   unread: UnreadKeys,
 ): string {
   if (key?.source === 'zoo.cfg') return `-D${name} has no effect; ${own} belongs in zoo.cfg`
-  if (key?.source === 'jvm') return `-D${name} has no effect; it is written -D${own}`
+  if (key?.source === 'jvm') return `-D${name} has no effect; write it as -D${own}`
   return `-D${name} has no effect${suggestion(own, unread)}`
 }
 
@@ -108,11 +108,11 @@ function unreadProperty(
 export function unreadInZooCfg(name: string, unread: UnreadKeys): string {
   const start = `${name} in zoo.cfg has no effect`
   if (findKey(name)?.source === 'jvm') {
-    return `${start}; it is a property of the JVM: give -D${name} in SERVER_JVMFLAGS`
+    return `${start}; it is a JVM system property, so set -D${name} in SERVER_JVMFLAGS`
   }
   if (name.startsWith(PROPERTY_PREFIX)) {
     const own = name.slice(PROPERTY_PREFIX.length)
-    if (findKey(own) !== undefined) return `${start}; in zoo.cfg it is written ${own}`
+    if (findKey(own) !== undefined) return `${start}; in zoo.cfg, write it as ${own}`
   }
   return `${start}${suggestion(name, unread)}`
 }

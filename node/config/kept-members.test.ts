@@ -32,7 +32,7 @@ test('the members after a reconfig count, not those of an older zoo.cfg', () => 
   const { quorum, warnings } = start({ '/data/membership': ALL_VOTE })
   equal(printMembership(quorum!.membership), ALL_VOTE)
   equal(quorum!.lastSeen, undefined)
-  match(warnings.join('\n'), /before a reconfig; those in \/data\/membership count/)
+  match(warnings.join('\n'), /ignoring the server list in zoo.cfg: \/data\/membership has a newer/)
 })
 
 test('a list that was updated by hand causes no warning', () => {
@@ -96,10 +96,7 @@ test('a copied data directory does not join the ensemble of its origin', () => {
     () => start({ '/data/membership': ALL_VOTE }, { servers }),
     (error: unknown) => {
       ok(error instanceof ConfigError)
-      match(
-        error.message,
-        /\/data\/membership .*names none of them.*version=100000005.*no such file/,
-      )
+      match(error.message, /\/data\/membership .*names none of those.*version=100000005.*or delete/)
       return true
     },
   )

@@ -43,16 +43,16 @@ export function startWithKept(
   const version = hexDigits(kept.version)
   if (!haveCommonPlace(kept, filed)) {
     findings.problem(
-      `${path} has the members since a reconfig, and zoo.cfg names none of them: expected a list ` +
-        `with one of them, or a line version=${version} with which the list of zoo.cfg counts, or ` +
-        'no such file',
+      `${path} has a server list from a reconfig, and zoo.cfg names none of those servers: ` +
+        `expected at least one of them. To use the list in zoo.cfg, add version=${version} to ` +
+        `zoo.cfg or delete ${path}`,
     )
     return filed
   }
   if (!hasSameMembers(kept, filed)) {
     findings.warn(
-      `zoo.cfg has members from before a reconfig; those in ${path} count. With a line ` +
-        `version=${version} in zoo.cfg its list would`,
+      `ignoring the server list in zoo.cfg: ${path} has a newer one from a reconfig. To use ` +
+        `zoo.cfg instead, add version=${version} to it`,
     )
   }
   const own = me === undefined ? undefined : memberOf(filed, me)

@@ -24,7 +24,7 @@ export function parseProperties(text: string): Properties {
     return { entries, duplicates: [], problems }
   }
   if (text.includes('\0')) {
-    problems.push('the text has zero bytes, as UTF-16 does; expected UTF-8')
+    problems.push('the text contains NUL bytes and may be UTF-16; expected UTF-8')
     return { entries, duplicates: [], problems }
   }
   for (const { line, number } of logicalLines(text)) {

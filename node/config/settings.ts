@@ -80,11 +80,11 @@ export class Settings {
     if (word === 'true' || word === 'false') return word === 'true'
     if (isProperty(key)) {
       this.#findings.warn(
-        `${shown(key.name, text)} counts as ${otherwise}; expected true and false`,
+        `${shown(key.name, text)} is treated as ${otherwise}; expected true or false`,
       )
       return otherwise
     }
-    this.#findings.problem(`${shown(key.name, text)}: expected true and false`)
+    this.#findings.problem(`${shown(key.name, text)}: expected true or false`)
     return false
   }
 
@@ -92,7 +92,7 @@ export class Settings {
   #yesNo(key: Key, text: string): boolean {
     const word = text.toLowerCase()
     if (word === 'yes' || word === 'no') return word === 'yes'
-    this.#findings.warn(`${shown(key.name, text)} counts as ${key.default}; expected yes and no`)
+    this.#findings.warn(`${shown(key.name, text)} is treated as ${key.default}; expected yes or no`)
     return key.default === 'yes'
   }
 
@@ -112,7 +112,7 @@ export class Settings {
       this.#findings.problem(`${shown(key.name, text)}: ${valid}`)
       if (key.default === '') return undefined
     } else if (parsed < raiseTo) {
-      const raised = `is raised to ${raiseTo}, the least that works`
+      const raised = `is raised to ${raiseTo}, the smallest supported value`
       this.#findings.warn(`${shown(key.name, text)} ${raised}`)
     }
     const value = isValid ? Math.max(parsed, raiseTo) : Number(key.default)
@@ -217,7 +217,7 @@ export function judgeUse(given: Given, findings: Findings): void {
     if (key.use === 'refused') {
       findings.problem(`${shown(key.name, value)}: ${key.reason} Expected ${valid}`)
     } else {
-      findings.warn(`${shown(key.name, value)} changes nothing here. ${key.reason}`)
+      findings.warn(`${shown(key.name, value)} has no effect in zkcluster. ${key.reason}`)
     }
   }
 }

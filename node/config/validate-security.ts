@@ -106,13 +106,15 @@ function enforcedSchemes(config: Config, read: Read, findings: Findings): void {
       } else findings.problem(`enforce.auth.schemes names sasl: ${expected}`)
     } else {
       findings.problem(
-        `enforce.auth.schemes names ${scheme}, which no provider answers for: ` +
+        `enforce.auth.schemes names ${scheme}, which no authentication provider supports: ` +
           `expected ${[...available].join(', ')}`,
       )
     }
   }
   if (schemes.includes('ip')) {
-    findings.warn('enforce.auth.schemes names ip, which every connection has: all are let in')
+    findings.warn(
+      'enforce.auth.schemes names ip, which every connection has, so all clients are accepted',
+    )
   }
 }
 
@@ -120,11 +122,12 @@ function warnOfOpenAccess(config: Config, findings: Findings): void {
   if (config.auth.sasl.rootUsers.length > 0 && !config.auth.sasl.isInAcls) {
     findings.problem('sasl.rootUsers: expected an authProvider.N with SASLAuthenticationProvider')
   }
-  if (config.auth.skipAcl) findings.warn('skipACL=yes: every client may do everything')
+  if (config.auth.skipAcl)
+    findings.warn('skipACL=yes: ACLs are not checked, so every client has full access')
   const { superDigest, algorithm } = config.auth.digest
   if (superDigest === undefined || isDigestOf(algorithm, superDigest.reveal())) return
   findings.warn(
-    'DigestAuthenticationProvider.superDigest is no digest, perhaps a password: there is no super ' +
+    'DigestAuthenticationProvider.superDigest is not a digest (it may be a plain password): there is no super ' +
       `user; expected super:<base64 of the ${algorithm} digest of super:password>`,
   )
 }

@@ -42,10 +42,16 @@ const REFUSED: readonly (readonly [string, RegExp])[] = [
   [`${BASE}client.portUnification=true`, /^client.portUnification=true: expected ssl.key/],
   [`${BASE}client.tlsRequired=true`, /^client.tlsRequired=true: expected secureClientPort/],
   [`${BASE}ssl.keyStore.location=/k.txt`, /^ssl.keyStore.location=\/k.txt: the file name/],
-  [`${BASE}secureClientPort=2181\nssl.keyStore.location=/k.pem`, /is the address of the client/],
+  [
+    `${BASE}secureClientPort=2181\nssl.keyStore.location=/k.pem`,
+    /is also the address of the client/,
+  ],
   [`${LIMITS}${THREE}clientPort=2181\nsecureClientPort=3888\nssl.keyStore.location=/k.pem`, /^sec/],
   [`${BASE}enforce.auth.enabled=true`, /^enforce.auth.enabled=true: expected enforce/],
-  [`${BASE}enforce.auth.enabled=true\nenforce.auth.schemes=x509`, /names x509, which no provider/],
+  [
+    `${BASE}enforce.auth.enabled=true\nenforce.auth.schemes=x509`,
+    /names x509, which no authentication provider/,
+  ],
   [
     `${BASE}enforce.auth.enabled=true\nenforce.auth.schemes=sasl`,
     /^enforce.auth.schemes names sasl/,
@@ -71,7 +77,7 @@ const TOLERATED: readonly (readonly [string, RegExp, (config: Config) => boolean
     /^clients that need SASL are refused/,
     ({ auth }) => auth.enforce.enabled,
   ],
-  [`${BASE}minSessionTimeout=-3`, /counts as 0/, ({ sessions }) => sessions.minTimeoutMs === 0],
+  [`${BASE}minSessionTimeout=-3`, /is treated as 0/, ({ sessions }) => sessions.minTimeoutMs === 0],
   [
     `${BASE}secureClientPort=2281`,
     /^secureClientPort stays closed/,
@@ -95,7 +101,7 @@ const TOLERATED: readonly (readonly [string, RegExp, (config: Config) => boolean
   ],
   [
     `${LIMITS}${THREE}fastleader.maxNotificationInterval=100`,
-    /^fastleader.maxNotificationInterval=100 counts as 200/,
+    /^fastleader.maxNotificationInterval=100 is treated as 200/,
     ({ quorum }) => quorum?.election.maxNotificationIntervalMs === 200,
   ],
   [
@@ -175,13 +181,16 @@ test('settings for ensembles neither stop nor affect a standalone member', () =>
 /** A text and the only warning that it must cause. */
 const WARNED: readonly (readonly [string, RegExp])[] = [
   [`${BASE}${DASHBOARD_ALONE}`, /^dashboard.enabled=true has no effect without the AdminServer or/],
-  [`${LIMITS}${THREE}peerType=observer`, /^peerType=observer is overruled by the role participant/],
+  [
+    `${LIMITS}${THREE}peerType=observer`,
+    /^peerType=observer is overridden by the role participant/,
+  ],
   [`${LIMITS}server.1=a:1:2;3\nserver.2=b:1:2;3`, /^2 participants/],
   [`${LIMITS}server.1=a:1:2;3\nserver.2=b:1:2;3\noraclePath=/o`, /^oraclePath=\/o: one of exactly/],
   [`${LIMITS}${THREE}server.4=d:1:2;3`, /^4 participants tolerate no more failures than 3/],
   [
     `${LIMITS}clientPort=3\nclientPortAddress=h\nstandaloneEnabled=false\nserver.1=a:1:2;10.0.0.1:3`,
-    /^clientPort and clientPortAddress say h:3, server.1 says 10.0.0.1:3, and that counts/,
+    /^clientPort and clientPortAddress say h:3, server.1 says 10.0.0.1:3; the server line takes precedence/,
   ],
   [
     `${LIMITS}server.1=a:1:2;3\nserver.2=a:1:2;3\nserver.3=c:1:2;3`,
@@ -196,11 +205,8 @@ const WARNED: readonly (readonly [string, RegExp])[] = [
     /^localSessionsUpgradingEnabled=true has no/,
   ],
   ['dataDir=/data', /^no client can connect/],
-  [
-    'dataDir="/data"\nclientPort=2181',
-    /depends on the folder .* quotation marks .* dataDir=\/data$/,
-  ],
-  [`${BASE}dataLogDir=logs`, /^dataLogDir=logs depends on the folder .* or \.\/logs$/],
+  ['dataDir="/data"\nclientPort=2181', /is relative to .* quotation marks .* dataDir=\/data$/],
+  [`${BASE}dataLogDir=logs`, /^dataLogDir=logs is relative to .* or \.\/logs$/],
   [`${BASE}forceSync=no`, /^forceSync=no: acknowledged writes are lost/],
   [`${BASE}skipACL=yes`, /^skipACL=yes/],
   [`${BASE}snapshot.trust.empty=true`, /^snapshot.trust.empty=true/],
@@ -231,7 +237,7 @@ test('a superDigest that no password matches causes a warning without its value'
       `super:${hexadecimal}`,
       `super:=${digest}`,
     ]) {
-      match(warn(wrong), /superDigest is no digest.* there is no super user; expected/)
+      match(warn(wrong), /superDigest is not a digest.* there is no super user; expected/)
       ok(!warn(wrong).includes(wrong))
     }
   }

@@ -73,7 +73,7 @@ function directoriesAreAbsolute({ config, findings }: Facts): void {
       quoted === undefined
         ? `expected an absolute path or ./${path}`
         : `the quotation marks are part of its name: expected ${key}=${quoted}`
-    findings.warn(`${key}=${path} depends on the folder in which the member is started; ${valid}`)
+    findings.warn(`${key}=${path} is relative to the working directory of the server; ${valid}`)
   }
 }
 
@@ -90,7 +90,7 @@ function sessionTimeoutsAreOrdered({ config, read, findings }: Facts): void {
   }
   if (read.sessions.minTimeoutMs < -1) {
     findings.warn(
-      `minSessionTimeout=${read.sessions.minTimeoutMs} counts as 0: expected -1, or a number of ` +
+      `minSessionTimeout=${read.sessions.minTimeoutMs} is treated as 0: expected -1, or a number of ` +
         'milliseconds',
     )
   }
@@ -115,7 +115,7 @@ function keysOfEnsemblesCount({ config, given, findings }: Facts): void {
   if (config.quorum !== undefined) return
   const idle = KEYS_OF_ENSEMBLES.filter(key => given.get(key)?.toLowerCase() === 'true')
   if (idle.length === 0) return
-  findings.warn(`${idle.join(', ')}: without effect here, since this member is in no ensemble`)
+  findings.warn(`${idle.join(', ')}: ignored, because this server is not part of an ensemble`)
 }
 
 function someVoterExists({ config, ensemble, findings }: Facts): void {
@@ -170,7 +170,7 @@ function roleIsTheLines({ config, read, given, findings }: Facts): void {
   const { peerType } = read.membership
   if (peerType !== config.quorum.role) {
     findings.warn(
-      `peerType=${peerType} is overruled by the role ${config.quorum.role} in ` +
+      `peerType=${peerType} is overridden by the role ${config.quorum.role} in ` +
         `server.${config.quorum.serverId}`,
     )
   }
@@ -201,7 +201,7 @@ function idFitsSessions({ config, findings }: Facts): void {
     )
   } else if (serverId > SERVER_ID_MAX) {
     findings.warn(
-      `server id ${serverId}: ids up to ${SERVER_ID_MAX} give every member session ids of its own`,
+      `server id ${serverId}: use ids up to ${SERVER_ID_MAX}, so that session ids are unique across members`,
     )
   }
 }
@@ -266,7 +266,7 @@ function intervalsAreOrdered({ config, read, given, findings }: Facts): void {
   const { minNotificationIntervalMs: min, maxNotificationIntervalMs: max } = read.quorum.election
   if (min <= max) return
   findings.warn(
-    `fastleader.maxNotificationInterval=${max} counts as ${min}: expected at least ` +
+    `fastleader.maxNotificationInterval=${max} is treated as ${min}: expected at least ` +
       'fastleader.minNotificationInterval',
   )
 }
@@ -278,7 +278,7 @@ function portsAreDistinct({ config, findings }: Facts): void {
     const other = listeners.find(before => overlap(before.address, address))
     if (other !== undefined) {
       findings.problem(
-        `${what} ${printHostPort(address)} is the address of ${other.what} too: expected ` +
+        `${what} ${printHostPort(address)} is also the address of ${other.what}: expected ` +
           'different ports',
       )
     }
@@ -395,7 +395,7 @@ export function resolveClientAddress(
     `says ${printHostPort(line)}`
   const mayBeSame = !isAnyHost(line.host) && (isName(fromKeys.host) || isName(line.host))
   if (isSamePort && mayBeSame) {
-    findings.warn(`${both}, and that counts`)
+    findings.warn(`${both}; the server line takes precedence`)
   } else {
     findings.problem(`${both}: expected the same address, or only one of them`)
   }

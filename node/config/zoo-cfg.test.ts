@@ -106,8 +106,8 @@ test('zoo.cfg overrides system properties, which set only properties', () => {
   equal(config.tickTimeMs, 3000)
   deepEqual(config.warnings, [
     '-Dzookeeper.tickTime has no effect; tickTime belongs in zoo.cfg',
-    'snapCount: zoo.cfg wins over -Dzookeeper.snapCount',
-    'multiAddress.enabled: zoo.cfg wins over -Dzookeeper.multiAddress.enabled',
+    'snapCount: the value in zoo.cfg overrides -Dzookeeper.snapCount',
+    'multiAddress.enabled: the value in zoo.cfg overrides -Dzookeeper.multiAddress.enabled',
   ])
   equal(config.properties.get('zookeeper.snapCount'), '7')
   equal(config.properties.get('java.net.preferIPv4Stack'), 'true')
@@ -121,11 +121,11 @@ test('properties without the prefix come from -D only', () => {
   equal(config.limits.maxBufferBytes, 0x400000)
   equal(config.storage.snapCount, 100000)
   deepEqual(config.warnings, [
-    '-DsnapCount has no effect; it is written -Dzookeeper.snapCount',
+    '-DsnapCount has no effect; write it as -Dzookeeper.snapCount',
     'readonlymode.enabled in zoo.cfg has no effect; ' +
-      'it is a property of the JVM: give -Dreadonlymode.enabled in SERVER_JVMFLAGS',
+      'it is a JVM system property, so set -Dreadonlymode.enabled in SERVER_JVMFLAGS',
     'jute.maxbuffer in zoo.cfg has no effect; ' +
-      'it is a property of the JVM: give -Djute.maxbuffer in SERVER_JVMFLAGS',
+      'it is a JVM system property, so set -Djute.maxbuffer in SERVER_JVMFLAGS',
   ])
   const wrong = parse(BASE, {
     properties: {
@@ -136,7 +136,7 @@ test('properties without the prefix come from -D only', () => {
   })
   deepEqual(wrong.warnings, [
     '-Djute.maxbufer has no effect; the nearest key is -Djute.maxbuffer',
-    '-Dzookeeper.jute.maxbuffer has no effect; it is written -Djute.maxbuffer',
+    '-Dzookeeper.jute.maxbuffer has no effect; write it as -Djute.maxbuffer',
     '-Djavax.net.ssl.trustStore has no effect; stores are named by ssl.* and ssl.quorum.*',
   ])
 })
@@ -149,7 +149,7 @@ test('unknown keys become properties, with the nearest key in a warning', () => 
   equal(config.properties.get('zookeeper.zookeeper.snapCount'), '5')
   equal(config.properties.get('zookeeper.myOwn.key'), '7')
   deepEqual(config.warnings, [
-    'zookeeper.snapCount in zoo.cfg has no effect; in zoo.cfg it is written snapCount',
+    'zookeeper.snapCount in zoo.cfg has no effect; in zoo.cfg, write it as snapCount',
     'snapCont in zoo.cfg has no effect; the nearest key is snapCount',
     'myOwn.key in zoo.cfg has no effect',
     'throttledOpWaitTime in zoo.cfg has no effect; the nearest key is throttled_op_wait_time',
@@ -165,16 +165,16 @@ test('keys without effect and duplicates cause warnings, and values below the mi
   equal(config.storage.purge.retainCount, 3)
   equal(config.storage.commitLogCount, 500)
   deepEqual(config.warnings, [
-    'clientPort occurs more than once; the last one wins',
-    'nio.numWorkerThreads=4 changes nothing here. ' +
+    'clientPort occurs more than once; the last value is used',
+    'nio.numWorkerThreads=4 has no effect in zkcluster. ' +
       'One thread serves all connections, so there is no pool to size.',
-    'commitLogCount=20 is raised to 500, the least that works',
-    'autopurge.snapRetainCount=1 is raised to 3, the least that works',
+    'commitLogCount=20 is raised to 500, the smallest supported value',
+    'autopurge.snapRetainCount=1 is raised to 3, the smallest supported value',
   ])
 })
 
 test('an invalid boolean is an error for a key, and means false with a warning for a property', () => {
-  equal(problemsOf(`${BASE}reconfigEnabled=yes`)[0], 'reconfigEnabled=yes: expected true and false')
+  equal(problemsOf(`${BASE}reconfigEnabled=yes`)[0], 'reconfigEnabled=yes: expected true or false')
   equal(parse(`${BASE}reconfigEnabled=TRUE`).features.reconfigEnabled, true)
   const config = parse(`${BASE}digest.enabled=1`)
   equal(config.storage.digestEnabled, false)
@@ -188,13 +188,13 @@ test('a value that is neither yes nor no means the default', () => {
   equal(config.client.leaderServes, true)
   equal(config.auth.skipAcl, false)
   deepEqual(config.warnings, [
-    'leaderServes=true counts as yes; expected yes and no',
-    'forceSync=false counts as yes; expected yes and no',
-    'skipACL=true counts as no; expected yes and no',
+    'leaderServes=true is treated as yes; expected yes or no',
+    'forceSync=false is treated as yes; expected yes or no',
+    'skipACL=true is treated as no; expected yes or no',
   ])
 })
 
-test('an empty value counts as a missing one', () => {
+test('an empty value is treated as a missing one', () => {
   const empty = ['ssl.clientAuth', 'authProvider.1', 'superUser.1', 'ssl.crl', 'serverCnxnFactory']
   const { auth, tls } = parse(BASE + empty.map(key => `${key}=\n`).join(''))
   equal(tls.client.clientAuth, 'need')
@@ -204,7 +204,7 @@ test('an empty value counts as a missing one', () => {
 test('a time-out that looks like seconds is raised to the time of a name look-up and a handshake', () => {
   const config = parse(`${QUORUM}cnxTimeout=10`)
   equal(config.quorum?.election.connectTimeoutMs, 1000)
-  deepEqual(config.warnings, ['cnxTimeout=10 is raised to 1000, the least that works'])
+  deepEqual(config.warnings, ['cnxTimeout=10 is raised to 1000, the smallest supported value'])
 })
 
 test('valid and invalid numbers', () => {

@@ -43,7 +43,7 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
   // The text was not read at all, so no missing keys are reported.
   if (file.entries.size === 0) findings.throwIfAny()
   for (const key of file.duplicates)
-    findings.warn(`${key} occurs more than once; the last one wins`)
+    findings.warn(`${key} occurs more than once; the last value is used`)
   const { given, properties, propertyOf, isSecret } = gather(
     file.entries,
     input.systemProperties,

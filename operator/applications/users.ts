@@ -50,7 +50,9 @@ export async function judgeUsers(
     } catch (error) {
       // A Secret that is being replaced must not lock the application out.
       const found = findingOf(error)
-      problem = login ? { ...found, message: `${found.message}; the last password stays` } : found
+      problem = login
+        ? { ...found, message: `${found.message}; the previous password remains valid` }
+        : found
     }
     const overlapMs = spec.overlapSeconds * 1000
     if (login !== undefined && (overlapMs === 0 || nowMs >= login.since + overlapMs)) {
@@ -110,7 +112,8 @@ function delivery(
     return no('NotConfined', `members of an older version ignore its paths: ${names(lax)}`)
   }
   const late = behind(members, Math.max(login?.since ?? 0, login?.subtreesSince ?? 0))
-  if (late.length > 0) return no('Delivering', `members lack the password so far: ${names(late)}`)
+  if (late.length > 0)
+    return no('Delivering', `waiting for the password to reach these members: ${names(late)}`)
   const isUnheard = members.some(({ isReady, answer }) => isReady && answer === undefined)
   const isServed = answering.some(({ answer }) => answer?.isServing)
   return isKnown || (isServed && !isUnheard)

@@ -114,7 +114,7 @@ test('an observer that does not stop delays restarts, and a condition names it',
   equal(await world.settle(700), false)
   equal(world.condition('Degraded')['status'], 'True')
   const ready = textAt(world.condition('Ready'), 'message')
-  equal(ready, 'zk-observers-1 does not stop: no further restart')
+  equal(ready, 'zk-observers-1 does not stop: the rolling restart is on hold')
   world.stranded = new Set()
   ok(await world.settle())
   assertHealthy(world)

@@ -158,7 +158,7 @@ test('a recovery inside a pod is a split, and two leaders of the same voters are
   const pod = world.ensemble.leader?.pod === 'zk-0' ? 'zk-1' : 'zk-0'
   world.ensemble.split([pod], {})
   await world.settle(1)
-  match(said(world, 'Degraded'), /^False NotSettled .*both report that they lead/)
+  match(said(world, 'Degraded'), /^False NotSettled .*both claim to be the leader/)
   const { config, myid } = diskOf(world, pod)
   const members = config!.members.filter(({ id }) => id === myid)
   world.ensemble.split([pod], {

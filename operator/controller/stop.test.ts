@@ -118,7 +118,10 @@ test('the stop waits while deleted claims would disappear with their pods', asyn
   world.edit({ stopped: true })
   await run(world, 10)
   equal(world.kube.all('Pod').length, 3)
-  match(String(textAt(world.condition('Stopped'), 'message')), /the stop waits: deleted claims/)
+  match(
+    String(textAt(world.condition('Stopped'), 'message')),
+    /the ensemble cannot be stopped yet: deleted claims/,
+  )
   world.edit({ restartedAt: formatTime(world.kube.nowMs) })
   await run(world, 150)
   equal(state(world, 'Stopped'), 'True Stopped')

@@ -33,7 +33,10 @@ test('a changed configuration restarts all members one by one, the leader last',
     line => line.includes('restartPod') || line.includes('passLead'),
   )
   equal(restarts.length, 4)
-  match(restarts[2] ?? '', new RegExp(`passLead ${leader} leads and restarts last`))
+  match(
+    restarts[2] ?? '',
+    new RegExp(`passLead transferring leadership .* before restarting ${leader}`),
+  )
   match(restarts[3] ?? '', new RegExp(`restartPod restarting ${leader}`))
 })
 
@@ -136,7 +139,7 @@ test('nothing changes while a follower lacks transactions of the leader', async 
     steps(world).filter(step => step.includes('restartPod')),
     [],
   )
-  equal(world.condition('ScaleAllowed')['message'], `${slow} lacks transactions of ${leader}`)
+  equal(world.condition('ScaleAllowed')['message'], `${slow} is still catching up with ${leader}`)
   world.ensemble.slow = new Set()
   ok(await world.settle())
   assertHealthy(world)

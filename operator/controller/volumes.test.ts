@@ -63,7 +63,7 @@ for (const [how, growthMs] of [
       await world.reconcile()
     }
     equal(steps(world)[0], 'growClaims: growClaim')
-    match(world.log[0] ?? '', /data-zk-1 grows from 8Gi to 9Gi/)
+    match(world.log[0] ?? '', /expanding PVC data-zk-1 from 8Gi to 9Gi/)
     // The model does not restart members on its own.
     if (growthMs < 60_000) world.deletePod('zk-1')
     ok(await world.settle(1000), world.log.join('\n'))

@@ -488,7 +488,10 @@ test('a stop and another StorageClass wait for the end of the migration', async 
   world.offer('fast')
   world.edit({ stopped: true, storage: { data: { storageClassName: 'fast' } } })
   equal(await world.settle(20), false)
-  equal(world.condition('Ready')['message'], 'the stop waits: a migration is not over')
+  equal(
+    world.condition('Ready')['message'],
+    'the ensemble cannot be stopped yet: a migration is still in progress',
+  )
   deepEqual(pods(), before)
   deepEqual(voters(world), NEW)
 })

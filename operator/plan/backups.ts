@@ -75,11 +75,11 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
     return {
       step: 'remove',
       object: job,
-      message: 'the restore begins again with the present spec',
+      message: 'restarting the restore with the current spec',
     }
   }
   if (job === undefined && backups.restore?.hasPod === true) {
-    return wait('Restoring', 'the pod of an earlier restore stops')
+    return wait('Restoring', 'waiting for the pod of an earlier restore to stop')
   }
   if (claim?.isDeleting === true)
     return wait('ClaimDeleting', `claim ${claim.name} is being deleted`)
@@ -93,7 +93,7 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
     return {
       step: 'apply',
       objects: [wanted.manifest],
-      message: 'the first voter starts from a backup',
+      message: 'restoring the first voter from a backup',
     }
   }
   return applyOutdated(observed, [objects.account, objects.job]) ?? awaitJob(observed)

@@ -102,7 +102,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     const margin = synced + 1 - quorumOf(voters)
     const even = voters % 2 === 0 ? `, no more than with ${voters - 1} voters` : ''
     const text = `${synced + 1} of ${voters} voters are synced`
-    if (margin <= 0) return no('NoMargin', `${text}: the loss of one more stops the ensemble`)
+    if (margin <= 0)
+      return no('NoMargin', `${text}: the ensemble will lose its quorum if one more fails`)
     const shared = sharedPlace(observed, margin)
     if (shared?.isUnwanted === true) return no(shared.reason, `${text}, but ${shared.text}`)
     const but = shared === undefined ? '' : `; ${shared.text}`
@@ -111,7 +112,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   MembersAligned: observed => {
     const { committed, cluster } = observed
     if (committed === undefined) return unknown('NoLeader', 'the configuration is unknown')
-    if (observed.migration !== undefined) return no('Migrating', 'old members take part')
+    if (observed.migration !== undefined)
+      return no('Migrating', 'members of the old ensemble are still in the configuration')
     const voters = votersOf(committed).length
     const wanted = cluster.spec.voters
     return voters === wanted
@@ -156,7 +158,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     if (unseen !== undefined) return unknown('TemplateNotSeen', unseen)
     const stale = observed.pods.filter(pod => isStale(observed, pod))
     return stale.length === 0
-      ? no('UpToDate', 'all pods are made from the newest template')
+      ? no('UpToDate', 'all pods use the latest template')
       : yes('Restarting', `${stale.length} of ${observed.pods.length} pods still have to restart`)
   },
   StorageHealthy: observed => {
@@ -168,20 +170,20 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     const voters = voterSetOf(observed)?.replicas ?? 0
     const moving = observed.claims.filter(each => each.ordinal < voters && isMoving(observed, each))
     if (moving.length > 0) {
-      return no('Moving', `claims to be replaced for another StorageClass: ${names(moving)}`)
+      return no('Moving', `PVCs that still have to move to the new StorageClass: ${names(moving)}`)
     }
     const growing = observed.claims.filter(claim => isGrowing(observed, claim))
     if (growing.length > 0) {
-      return no('Growing', `claims are growing: ${names(growing)}`)
+      return no('Growing', `PVCs are being expanded: ${names(growing)}`)
     }
     const small = smallClaims(observed)
     if (small.length > 0) {
-      return no('TooSmall', `claims are smaller than the spec says: ${names(small)}`)
+      return no('TooSmall', `PVCs are smaller than the spec requests: ${names(small)}`)
     }
     const shortages = voterPods(observed).flatMap(pod => spaceShortage(observed, pod) ?? [])
     return shortages.length > 0
       ? no('LittleRoom', listed(shortages))
-      : yes('Healthy', 'all claims have the size of the spec, and space for snapshots')
+      : yes('Healthy', 'all PVCs have the requested size and enough space for snapshots')
   },
   DataAtRisk: observed => {
     const lost = lostDisks(observed)

@@ -68,7 +68,8 @@ export const extras: Rule = ({ observed, desired }) => {
 export const awaitEarlierCluster: Rule = ({ observed }) => {
   if (isInitialized(observed) || voterSetOf(observed) !== undefined) return undefined
   const pod = voterPods(observed).find(each => each.isTerminating)
-  if (pod !== undefined) return wait('MemberStopping', `${pod.name} of an earlier cluster stops`)
+  if (pod !== undefined)
+    return wait('MemberStopping', `waiting for pod ${pod.name} of an earlier cluster to stop`)
   const claim = observed.claims.find(each => each.isDeleting || each.ownerUid !== undefined)
   if (claim === undefined) return undefined
   return wait('ClaimDeleting', `claim ${claim.name} is being deleted with an earlier cluster`)
@@ -87,7 +88,7 @@ export const deleteUnboundClaims: Rule = ({ observed }) => {
   )
   if (claim === undefined) return undefined
   if (claim.isDeleting) return wait('ClaimDeleting', `claim ${claim.name} is being deleted`)
-  const message = `claim ${claim.name} never got a volume: it is created again from the present spec`
+  const message = `recreating PVC ${claim.name} from the current spec, because it never got a volume`
   return { step: 'deleteClaim', claim, message }
 }
 
@@ -199,7 +200,7 @@ export const firstQuorum: Rule = ({ observed }) => {
     pod => !pod.isReady && !pod.isTerminating && !pod.isBeingRestored && isStale(observed, pod),
   )
   if (broken !== undefined) {
-    const message = `${broken.name} is not ready and older than the spec`
+    const message = `restarting ${broken.name}: the pod is not ready and uses an outdated template`
     return { step: 'restartPod', pod: broken, reason: 'Unready', message }
   }
   const missing = neverStarted(observed)
@@ -221,7 +222,8 @@ export const firstQuorum: Rule = ({ observed }) => {
   const claims = observed.claims.filter(
     claim => claim.ordinal < set.replicas && !missing.has(claim.id),
   )
-  const message = 'the ensemble exists: from now on, no member votes with an empty disk'
+  const message =
+    'the ensemble is initialized: from now on, a member with an empty disk cannot vote'
   return { step: 'markInitialized', claims, set, message }
 }
 

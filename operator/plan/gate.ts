@@ -66,10 +66,10 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
   }
   const settledMs = LEADER_TICKS * tickMs(observed)
   if ((leader.answer.leader?.leadingForMs ?? settledMs) < settledMs) {
-    return closed(`${leader.name} has led for less than ${settledMs / 1000} s`)
+    return closed(`${leader.name} has been the leader for less than ${settledMs / 1000} s`)
   }
   if (1 + others < quorumOf(voters.length)) {
-    return closed(`${1 + others} of ${voters.length} voters are present, which is no quorum`)
+    return closed(`${1 + others} of ${voters.length} voters are present, which is not a quorum`)
   }
   return { isSettled: true, leader, committed, voters }
 }
@@ -132,7 +132,7 @@ function noLeaderReason(observed: Observed): string {
   if (unreachable !== undefined) return unreachable
   const leaders = allMembers(observed).filter(pod => pod.answer?.role === 'leader')
   return leaders.length > 1
-    ? `${leaders.map(pod => pod.name).join(' and ')} both report that they lead`
+    ? `${leaders.map(pod => pod.name).join(' and ')} both claim to be the leader`
     : 'there is no leader'
 }
 
@@ -150,10 +150,10 @@ function unsettledReason(
     return `${pod.name} is stopping${problemSuffix(pod)}`
   const { answer } = pod
   if (answer === undefined) return `${pod.name} does not answer${problemSuffix(pod)}`
-  if (!answer.isServing) return `${pod.name} does not serve yet`
+  if (!answer.isServing) return `${pod.name} is not serving clients yet`
   if (!pod.isReady) return `${pod.name} is not ready`
   if (!answer.isVoting) return `${pod.name} has not committed a configuration in which it votes yet`
-  if (isBehind(answer, leader.answer)) return `${pod.name} lacks transactions of ${leader.name}`
+  if (isBehind(answer, leader.answer)) return `${pod.name} is still catching up with ${leader.name}`
   if (!hasSame(answer.membership, committed)) {
     return `${pod.name} has not committed the configuration of ${leader.name} yet`
   }

@@ -39,7 +39,7 @@ export const join: Rule = ({ observed, desired, gate }) => {
   }
   const host = `${joiner.name}.${memberDomain(desired.input)}`
   const joining = [serverLine(joiner.id, host, 'participant')]
-  const change = `${voters.length} voters become ${voters.length + 1}`
+  const change = `scaling from ${voters.length} to ${voters.length + 1} voters`
   return reconfig(gate, { joining }, `${joiner.name} has synced: ${change}`)
 }
 
@@ -47,7 +47,7 @@ export const join: Rule = ({ observed, desired, gate }) => {
 function unsyncedReason(observed: Observed, pod: ObservedPod, leader: Leader): string | undefined {
   const { name, answer } = pod
   if (answer?.isServing !== true) return `${name} is not synced yet`
-  if (isBehind(answer, leader.answer)) return `${name} lacks transactions of ${leader.name}`
+  if (isBehind(answer, leader.answer)) return `${name} is still catching up with ${leader.name}`
   if (leader.old === undefined && countedBeside(answer, leader) === 0)
     return `${leader.name} does not count ${name} as synced yet`
   return isFresh(observed, pod) ? `${name} synced only moments ago` : undefined
@@ -70,5 +70,9 @@ export const grow: Rule = ({ observed, desired, gate }) => {
     return wait('ClaimDeleting', `the old claim of ${name} is still being deleted`)
   }
   const objects = [desired.voterSet(next + 1, set.claimSizes)]
-  return { step: 'apply', objects, message: `starting ${name}, which joins without a vote first` }
+  return {
+    step: 'apply',
+    objects,
+    message: `starting ${name}, which will become a voter once it has synced`,
+  }
 }

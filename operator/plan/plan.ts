@@ -231,6 +231,6 @@ function withEdits(observed: Observed, step: Step): Step {
   const edited = editedObjects(observed, step.objects)
   if (edited.length === 0) return checked
   const what = edited.map(({ kind, name }) => `${kind} ${name}`)
-  const message = `changes to ${listed(what)} are undone: the ZkCluster decides`
+  const message = `changes to ${listed(what)} are being reverted: edit the ZkCluster instead`
   return { ...checked, edited, message }
 }

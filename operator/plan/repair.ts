@@ -68,7 +68,7 @@ export const lostDisk: Rule = ({ observed }) => {
   }
   const open = gate(observed, new Set(lost.map(pod => pod.id)))
   if (!open.isSettled) return wait('DiskLost', `${message}; the repair waits: ${open.message}`)
-  const remedy = 'it leaves the configuration and joins again, empty'
+  const remedy = 'removing it from the ensemble, so that it can rejoin and copy the data'
   return reconfig(open, { leaving: [first.id] }, `${first.name} lost its disk: ${remedy}`)
 }
 
@@ -140,7 +140,7 @@ export const restartUnreadyFirst: Rule = ({ observed }) => {
     pod: broken,
     growing: growingClaims(observed, broken),
     reason: 'Unready',
-    message: `${broken.name} is not ready and older than the spec${problemSuffix(broken)}`,
+    message: `restarting ${broken.name}: the pod is not ready and uses an outdated template${problemSuffix(broken)}`,
   }
 }
 

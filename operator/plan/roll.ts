@@ -71,8 +71,8 @@ function restart(observed: Observed, pod: ObservedPod): Step {
   const reason = reasonToRestart(observed, pod) ?? 'Changed'
   const message =
     reason === 'Changed'
-      ? `restarting ${pod.name}, which is older than the spec`
-      : `restarting ${pod.name}, whose file system grows at a restart`
+      ? `restarting ${pod.name}, which uses an outdated pod template`
+      : `restarting ${pod.name} to finish resizing its file system`
   const growing = growingClaims(observed, pod)
   return { step: 'restartPod', pod, growing, reason, message }
 }
@@ -100,7 +100,7 @@ function restartLeader(observed: Observed, leader: LeadingPod): Step {
     to: successor.id,
     thenRestart: true,
     growing: growingClaims(observed, leader),
-    message: `${leader.name} leads and restarts last: it hands leadership over to ${successor.name}`,
+    message: `transferring leadership to ${successor.name} before restarting ${leader.name}`,
   }
 }
 
@@ -125,7 +125,7 @@ function rollObservers(observed: Observed): Step | undefined {
       const what = failed.isTerminating ? 'does not stop' : 'does not become ready'
       return refused(
         'ObserverNotReady',
-        `${failed.name} ${what}${problemSuffix(failed)}: no further restart`,
+        `${failed.name} ${what}${problemSuffix(failed)}: the rolling restart is on hold`,
       )
     }
     const fresh = away.filter(pod => pod.isTerminating || !isStale(observed, pod))
@@ -165,6 +165,6 @@ export const drain: Rule = ({ observed, gate }) => {
     from: gate.leader,
     to: successor.id,
     thenRestart: false,
-    message: `the node of ${gate.leader.name} is about to be drained: it hands leadership over to ${successor.name}`,
+    message: `the node of ${gate.leader.name} is about to be drained: transferring leadership to ${successor.name}`,
   }
 }

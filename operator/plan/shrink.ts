@@ -23,11 +23,11 @@ export const cleanUpRemovedVoter: Rule = ({ observed, desired }) => {
     const claims = claimsOf(observed, last).filter(claim => claim.leftAt === undefined)
     const name = `${set.name}-${last}`
     if (claims.length > 0) {
-      const message = `${name} is no longer a member: its disk is marked as outdated`
+      const message = `${name} is no longer a member: marking its disk as outdated`
       return { step: 'markLeft', claims, version: committed.version, message }
     }
     const objects = [desired.voterSet(last, set.claimSizes)]
-    return { step: 'apply', objects, message: `${name} is no longer a member: its pod is deleted` }
+    return { step: 'apply', objects, message: `${name} is no longer a member: deleting its pod` }
   }
   const claim = observed.claims.find(
     each =>
@@ -96,9 +96,9 @@ export const shrink: Rule = world => {
       to: successorOf(observed, leader)?.id,
       // It still votes: with two voters, there is no leader until it is back.
       thenRestart: canStartAgain(world),
-      message: `${leader.name} leads and will be removed: it hands leadership over first`,
+      message: `transferring leadership away from ${leader.name} before removing it`,
     }
   }
-  const message = `removing voter ${going.name}: ${voters.length} voters become ${voters.length - 1}`
+  const message = `removing voter ${going.name}: scaling from ${voters.length} to ${voters.length - 1} voters`
   return reconfig(open, { leaving: [going.id] }, message)
 }

@@ -50,8 +50,8 @@ export const stop: Rule = world => {
 function stopBlocker(observed: Observed): string | undefined {
   if (!observed.cluster.spec.stopped || isStopping(observed)) return undefined
   const message =
-    observed.migration === undefined ? deletedClaims(observed) : 'a migration is not over'
-  return message && `the stop waits: ${message}`
+    observed.migration === undefined ? deletedClaims(observed) : 'a migration is still in progress'
+  return message && `the ensemble cannot be stopped yet: ${message}`
 }
 
 export const reportHeldStop: Rule = ({ observed }) => {
@@ -63,7 +63,11 @@ export const reportHeldStop: Rule = ({ observed }) => {
 function keepClaim({ cluster, claims }: Observed): Step | undefined {
   const claim = claims.find(each => each.ownerUid !== undefined && !each.isDeleting)
   if (claim === undefined || cluster.spec.storage.whenDeleted !== 'Retain') return undefined
-  return { step: 'keepClaim', claim, message: `claim ${claim.name} will stay after a deletion` }
+  return {
+    step: 'keepClaim',
+    claim,
+    message: `PVC ${claim.name} will be kept if the ZkCluster is deleted`,
+  }
 }
 
 /** A pool keeps its `replicas`, which an autoscaler or Git may own. */

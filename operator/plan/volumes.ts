@@ -63,7 +63,7 @@ export const growClaims: Rule = ({ observed }) => {
       small.find(claim => isGrowing(observed, claim)) ??
       (isBusy ? undefined : small[0])
     if (next === undefined) continue
-    const message = `claim ${next.name} grows from ${next.requested} to ${volume.size}`
+    const message = `expanding PVC ${next.name} from ${next.requested} to ${volume.size}`
     return { step: 'growClaim', claim: next, size: volume.size, atMs, message }
   }
   return undefined
@@ -140,7 +140,7 @@ export const volumesGrown: Rule = ({ observed }) => {
   if (stuck !== undefined) return refused('VolumeNotGrown', stuck)
   const growing = observed.claims.find(claim => isGrowing(observed, claim))
   if (growing === undefined) return undefined
-  return wait('VolumeGrowing', `claim ${growing.name} is growing to ${growing.requested}`)
+  return wait('VolumeGrowing', `PVC ${growing.name} is being expanded to ${growing.requested}`)
 }
 
 /** Describes why volumes do not grow; undefined: they grow, or have grown. */

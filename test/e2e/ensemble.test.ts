@@ -30,8 +30,8 @@ import {
 } from './scene.ts'
 import { follow } from './terminal.ts'
 
-const LEFT = `${NAME}-1 lost its disk: it leaves the configuration and joins again, empty`
-const JOINED = `${NAME}-1 has synced: 2 voters become 3`
+const LEFT = `${NAME}-1 lost its disk: removing it from the ensemble, so that it can rejoin and copy the data`
+const JOINED = `${NAME}-1 has synced: scaling from 2 to 3 voters`
 
 void describe('one ensemble', () => {
   before(async () => {

@@ -117,7 +117,7 @@ void describe('a network policy', () => {
   void test('zk status says how to admit the API server, and then asks the members', async () => {
     const status = async (): Promise<string> =>
       command(process.execPath, 'dist/cli/zk.js', 'status', '--cluster', CLUSTER)
-    assert.match(await status(), /saw last: .*spec\.networkPolicy\.adminFrom$/m)
+    assert.match(await status(), /out of date: .*spec\.networkPolicy\.adminFrom$/m)
     const addresses = 'jsonpath={.endpoints[*].addresses[*]}'
     const adminFrom = (await kubectl('get', 'endpointslice', 'kubernetes', '-o', addresses))
       .split(' ')
@@ -125,7 +125,7 @@ void describe('a network policy', () => {
     const change = JSON.stringify({ spec: { networkPolicy: { adminFrom } } })
     await kubectl('patch', 'zk', CLUSTER, '--type=merge', '-p', change)
     const isAsked = async (): Promise<true | undefined> =>
-      (await status()).includes('saw last') ? undefined : true
+      (await status()).includes('out of date') ? undefined : true
     await poll('the members answer', isAsked, PODS_MS)
   })
 

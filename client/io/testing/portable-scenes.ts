@@ -93,7 +93,10 @@ async function foreignArguments({ zk, root }: Stage): Promise<void> {
       Reflect.apply(Reflect.get(target, method), target, given)
     await assert.rejects(call, { code: 'badArguments' }, `${method} with ${given.length} arguments`)
   }
-  assert.throws(() => new Semaphore(zk, path, 0), /leases is 0; expected a whole number from 1/)
+  assert.throws(
+    () => new Semaphore(zk, path, 0),
+    /leases is 0; expected a whole number of at least 1/,
+  )
   await assert.rejects(zk.delete(path, 99 as never), /the options are 99; expected \{ version, /)
   const { text, stat } = await zk.getData(path)
   assert.deepEqual([text, stat.version, stat.aversion, stat.cversion], ['kept', 0, 0, 0])

@@ -66,7 +66,10 @@ async function dataAndErrors({ zk, root }: Stage): Promise<void> {
   assert.equal(stale.path, path)
   assert.equal(stale.operation, 'setData')
   assert.equal(stale.mayHaveHappened, false)
-  assert.equal(stale.message, `setData ${path}: the znode has another version by now (badVersion)`)
+  assert.equal(
+    stale.message,
+    `setData ${path}: the version of the znode does not match the expected version (badVersion)`,
+  )
   await fails(zk.create(path), 'nodeExists')
   await fails(zk.delete(root), 'notEmpty')
   await fails(zk.delete(path, { version: 7 }), 'badVersion')

@@ -86,7 +86,7 @@ test('a mounted zoo.cfg wins over variables, but turns no protection off', () =>
     start({ ...BITNAMI, ...more }, { [`${CONF}/zoo.cfg`]: `${text}\n${line}` })
   const { client, auth, warnings } = mounted({ ...AUTH, ZOO_PORT_NUMBER: '5' })
   deepEqual([client.plain?.port, auth.sasl.users?.size, auth.sasl.isInAcls], [2, 2, true])
-  match(warnings.join('\n'), /not looked at: ZOO_PORT_NUMBER$/m)
+  match(warnings.join('\n'), /are ignored: ZOO_PORT_NUMBER$/m)
   throws(() => mounted(QUORUM_AUTH), /ZOO_ENABLE_QUORUM_AUTH would have no effect/)
   throws(() => mounted(QUORUM_AUTH, 'quorum.auth.enableSasl=true'), /serverRequireSasl=true/)
   const key = 'sessionRequireClientSASLAuth'

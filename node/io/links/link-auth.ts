@@ -110,7 +110,11 @@ export class SaslAuth implements LinkAuth {
   /** The log already says why a ticket is missing. */
   #runWithTicket(socket: Socket, opening: Promise<Opening>, onReady: () => void): void {
     const fail = ({ message }: Error): void => void socket.destroy(new Error(`SASL: ${message}`))
-    const limit = setTimeout(fail, this.#options.timeoutMs, new Error('no ticket in time'))
+    const limit = setTimeout(
+      fail,
+      this.#options.timeoutMs,
+      new Error('timed out waiting for a Kerberos ticket'),
+    )
     const begin = ({ side, token, refused }: Opening): void => {
       if (socket.destroyed) return
       // Without a listener for its end, a socket that has ended meanwhile would wait in vain.

@@ -60,8 +60,8 @@ export function testLogins(
       fails(connect(secure, { ...short, tls: true }), 'connectionLoss'),
       fails(connect(secure, { ...short, tls: { ...TLS, servername: 'other' } }), 'connectionLoss'),
     ])
-    assert.match(unknown.message, /no server takes the session: .*certificate/)
-    assert.match(other.message, /no server takes the session: .*other/)
+    assert.match(unknown.message, /could not open a session on any server: .*certificate/)
+    assert.match(other.message, /could not open a session on any server: .*other/)
     const unreadable = await fails(connect(secure, { tls: { cert: 'x' } }), 'badArguments')
     assert.match(unreadable.message, /^connect: tls: /)
   })

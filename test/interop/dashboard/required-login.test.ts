@@ -21,7 +21,7 @@ void test('the page asks for a log-in, and shows the znodes after it', async t =
   page.setDefaultTimeout(TIMEOUT_MS)
   await page.goto(`http://127.0.0.1:${scene.server.adminPort}/dashboard/#/znodes/`)
   await page
-    .getByText(/want clients to authenticate/)
+    .getByText(/require clients to authenticate/)
     .first()
     .waitFor()
   await page.getByRole('button', { name: 'Log in' }).click()
