@@ -51,12 +51,11 @@ test('dates are those of Date.toString in UTC', () => {
   assert.equal(javaDate(Date.UTC(2024, 1, 29, 23, 59, 59, 999)), 'Thu Feb 29 23:59:59 UTC 2024')
 })
 
-test("dates equal those of the platform's calendar", () => {
+test('a printed date is parsed as the same second', () => {
   const limitMs = Date.UTC(2400, 0)
   fc.assert(
     fc.property(fc.integer({ min: -limitMs, max: limitMs }), wallMs => {
-      const [day, date, month, year, time] = new Date(wallMs).toUTCString().split(/,? /)
-      assert.equal(javaDate(wallMs), `${day} ${month} ${date} ${time} UTC ${Number(year)}`)
+      assert.equal(Date.parse(javaDate(wallMs)), Math.floor(wallMs / 1000) * 1000)
     }),
   )
 })

@@ -34,55 +34,11 @@ export function fourDecimals(value: number): number {
   return Math.round(scaled) / 10_000
 }
 
-const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'] as const
-const MONTHS = [
-  'Jan',
-  'Feb',
-  'Mar',
-  'Apr',
-  'May',
-  'Jun',
-  'Jul',
-  'Aug',
-  'Sep',
-  'Oct',
-  'Nov',
-  'Dec',
-] as const
-
-const DAY_MS = 86_400_000
-
 /** `Date.toString` in UTC: `Sun Nov 22 12:23:23 UTC 2026`. */
 export function javaDate(wallMs: number): string {
-  const days = Math.floor(wallMs / DAY_MS)
-  const seconds = Math.floor((wallMs - days * DAY_MS) / 1000)
-  const time = [seconds / 3600, (seconds / 60) % 60, seconds % 60].map(twoDigits).join(':')
-  const { year, month, day } = civilDate(days)
-  const weekday = DAYS[(((days + 4) % 7) + 7) % 7] // 1 January 1970 was a Thursday
-  return `${weekday} ${MONTHS[month - 1]} ${twoDigits(day)} ${time} UTC ${year}`
-}
-
-/**
- * Converts days since 1970 to a date of the Gregorian calendar. Years begin in March, so that the
- * leap day is the last day of its year. An era is 400 years, or 146,097 days.
- */
-export function civilDate(days: number): { year: number; month: number; day: number } {
-  const shifted = days + 719_468
-  const era = Math.floor(shifted / 146_097)
-  const dayOfEra = shifted - era * 146_097
-  const leapDays =
-    Math.floor(dayOfEra / 1460) - Math.floor(dayOfEra / 36_524) + Math.floor(dayOfEra / 146_096)
-  const yearOfEra = Math.floor((dayOfEra - leapDays) / 365)
-  const dayOfYear =
-    dayOfEra - 365 * yearOfEra - Math.floor(yearOfEra / 4) + Math.floor(yearOfEra / 100)
-  const monthFromMarch = Math.floor((5 * dayOfYear + 2) / 153)
-  const day = dayOfYear - Math.floor((153 * monthFromMarch + 2) / 5) + 1
-  const month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
-  return { year: yearOfEra + era * 400 + (month <= 2 ? 1 : 0), month, day }
-}
-
-function twoDigits(value: number): string {
-  return String(Math.floor(value)).padStart(2, '0')
+  // ECMAScript specifies this form: `Sun, 22 Nov 2026 12:23:23 GMT`.
+  const [weekday, day, month, year, time] = new Date(wallMs).toUTCString().split(/,? /)
+  return `${weekday} ${month} ${day} ${time} UTC ${Number(year)}`
 }
 
 /**
