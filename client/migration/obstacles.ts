@@ -12,7 +12,7 @@ import type { OldEnsemble, OldServer } from './old-ensemble.ts'
 
 export interface Obstacle {
   /** One word, also for `migrateFrom.accept`. */
-  readonly name: string
+  readonly name: ObstacleName
   /** The stage that waits. */
   readonly blocks: 'Check' | 'Shadow' | 'Switch' | 'Finish'
   readonly message: string
@@ -39,6 +39,22 @@ export const ACCEPTABLE = [
   'Ticks',
 ] as const
 
+export type ObstacleName =
+  | (typeof ACCEPTABLE)[number]
+  | 'Addresses'
+  | 'Ids'
+  | 'Memory'
+  | 'NoAnswer'
+  | 'NoMajority'
+  | 'NoPermission'
+  | 'NotFollowing'
+  | 'OldVersion'
+  | 'OneVoter'
+  | 'ReconfigOff'
+  | 'SecretMissing'
+  | 'Standalone'
+  | 'TwoEnsembles'
+
 /** The cluster that takes over. */
 export interface Target {
   readonly voters: number
@@ -56,7 +72,7 @@ export interface Target {
 const TEXT_MAX = 2000
 
 export function obstacle(
-  name: string,
+  name: ObstacleName,
   blocks: Obstacle['blocks'],
   message: string,
   remedy: string,

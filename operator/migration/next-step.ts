@@ -1,6 +1,6 @@
 /** What the user has to do next in a migration, with the command for this cluster. */
 
-import { ACCEPTABLE } from '../../client/migration/obstacles.ts'
+import { ACCEPTABLE, type ObstacleName } from '../../client/migration/obstacles.ts'
 import { defined } from '../../lib/base/defined.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { NextStep, ObstacleStatus } from '../api/types.ts'
@@ -64,8 +64,15 @@ export function nextStep(now: Situation): NextStep | undefined {
     const description = 'Let the new members and the operator through the old NetworkPolicy.'
     return { description, command: admitNewMembers(old, now.input) }
   }
+  return stageStep(now, old)
+}
+
+/** The next step from the stage that has been reached, when nothing is more urgent. */
+function stageStep(now: Situation, old: OldWorkload | undefined): NextStep | undefined {
+  const { observed, migration, obstacles } = now
+  const wanted = observed.cluster.spec.migrateFrom?.stage
   const isForward = wanted === 'Switch' || wanted === 'Finish'
-  switch (reached) {
+  switch (reachedStage(observed, migration)) {
     case 'Check':
       return wanted === 'Shadow' ? undefined : setStage(now, 'Shadow', 'Start the new members.')
     case 'Shadow':
@@ -120,7 +127,7 @@ export function afterFinish(cluster: ZkCluster, { workload }: ObservedMigration)
   return { description: `If clients use ${left}, add it to extraServices first. ${description}` }
 }
 
-function has({ obstacles }: Situation, name: string): boolean {
+function has({ obstacles }: Situation, name: ObstacleName): boolean {
   return obstacles.some(each => each.name === name)
 }
 
@@ -166,11 +173,11 @@ function prepareOld(now: Situation, old: OldWorkload): NextStep | undefined {
 function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined {
   const { cluster } = now.observed
   const { variables } = old
-  const switches = {
-    ReconfigOff: 'ZOO_RECONFIG_ENABLED',
-    SettingsUnknown: 'ZOO_ENABLE_ADMIN_SERVER',
-  }
-  const pairs = Object.entries(switches)
+  const switches = [
+    ['ReconfigOff', 'ZOO_RECONFIG_ENABLED'],
+    ['SettingsUnknown', 'ZOO_ENABLE_ADMIN_SERVER'],
+  ] as const
+  const pairs = switches
     .filter(([obstacle, name]) => has(now, obstacle) && !variables.has(name))
     .map(([, name]) => `${name}=yes`)
   const variable = has(now, 'NoPermission') ? superUserVariable(old) : undefined
