@@ -104,15 +104,9 @@ export async function undo(
     hints,
   }
   show(planText(past, plan, isDry ? Number.POSITIVE_INFINITY : LISTED_MAX))
-  const [changed, deleted] = [plan.changed.length, plan.deleted.length]
   if (!isDry) {
     if (!restartsCounters) refuseBrokenOrder(plan.counters)
-    const created = plan.created.length
-    if (created + changed + deleted > 0) {
-      await world.confirm(`Create ${created}, change ${changed} and delete ${deleted} znodes?`)
-    } else if (plan.counters.some(each => each.isRaised)) {
-      await world.confirm('Raise the sequence counters?')
-    }
+    await confirmPlan(world, plan)
     const taken = await writeBesideClients(world, found, znodes, {
       overwrites,
       isDry,
@@ -124,16 +118,30 @@ export async function undo(
     if (prunes) await prune(world, newer)
     if (!restartsCounters) await verifyOrder(world, plan.counters)
   }
+  return { text: summaryText(plan, isDry), json: plan }
+}
+
+async function confirmPlan(world: Pick<World, 'confirm'>, plan: Changes): Promise<void> {
+  const [changed, deleted] = [plan.changed.length, plan.deleted.length]
+  const created = plan.created.length
+  if (created + changed + deleted > 0) {
+    await world.confirm(`Create ${created}, change ${changed} and delete ${deleted} znodes?`)
+  } else if (plan.counters.some(each => each.isRaised)) {
+    await world.confirm('Raise the sequence counters?')
+  }
+}
+
+function summaryText(plan: Changes, isDry: boolean): string {
   const would = isDry ? 'would be ' : ''
-  const leftOut = plan.taken.length + ephemerals.length
+  const leftOut = plan.taken.length + plan.ephemerals.length
   const counts = [
     `${plan.created.length} ${would}created`,
-    `${changed} ${would}changed`,
-    `${deleted} ${would}deleted`,
+    `${plan.changed.length} ${would}changed`,
+    `${plan.deleted.length} ${would}deleted`,
     `${plan.keptChanged.length + plan.keptNewer.length} later changes kept`,
     ...(leftOut === 0 ? [] : [`${leftOut} left out`]),
   ]
-  return { text: counts.join(', '), json: plan }
+  return counts.join(', ')
 }
 
 function lines(max: number, verb: string, paths: readonly string[], reason: string = ''): string[] {

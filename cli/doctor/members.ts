@@ -88,7 +88,7 @@ export function checkEnsemble({
     })
   }
   for (const status of members) {
-    const { isServing, isVoter, role, refusal, disk } = status
+    const { isServing, isVoter, role, refusal } = status
     const name = capital(nameOf(status))
     if (!isServing && role !== UNLOCATED) {
       const isLast = isVoter && margin === 0
@@ -101,20 +101,39 @@ export function checkEnsemble({
         remedy,
       })
     }
-    if (disk?.trouble !== undefined) {
-      const text = `${name} has trouble with its disk: ${disk.trouble}.`
-      findings.push({ level: 'problem', check: 'disk', text, remedy: 'Look at that disk now.' })
-    }
-    if (disk !== undefined && disk.setAside.length > 0) {
-      const text = `${name} has set data aside in ${disk.setAside.join(', ')}. It may hold writes that the ensemble lacks.`
-      findings.push({
-        level: 'warning',
-        check: 'disk',
-        text,
-        remedy: 'Look at it with `zk log`, then delete it.',
-      })
-    }
+    findings.push(...diskFindings(status))
   }
+  findings.push(...shortageFindings(members))
+  if (voters === 2 && margin !== undefined) {
+    const text =
+      'The ensemble has two voters. Unless it has an oracle, writes stop if either fails.'
+    findings.push({ level: 'warning', check: 'quorum', text, remedy: 'Add a third voter.' })
+  }
+  return { findings, unchecked: gap === undefined ? [] : [`the list of members; ${gap}.`] }
+}
+
+function diskFindings(status: MemberStatus): Finding[] {
+  const { disk } = status
+  const name = capital(nameOf(status))
+  const findings: Finding[] = []
+  if (disk?.trouble !== undefined) {
+    const text = `${name} has trouble with its disk: ${disk.trouble}.`
+    findings.push({ level: 'problem', check: 'disk', text, remedy: 'Look at that disk now.' })
+  }
+  if (disk !== undefined && disk.setAside.length > 0) {
+    const text = `${name} has set data aside in ${disk.setAside.join(', ')}. It may hold writes that the ensemble lacks.`
+    findings.push({
+      level: 'warning',
+      check: 'disk',
+      text,
+      remedy: 'Look at it with `zk log`, then delete it.',
+    })
+  }
+  return findings
+}
+
+function shortageFindings(members: readonly MemberStatus[]): Finding[] {
+  const findings: Finding[] = []
   // Members on one machine may all have been asked at the same AdminServer.
   const shortages = members.flatMap(({ memory }) =>
     memory === undefined ? [] : [shortageText(memory)],
@@ -130,12 +149,7 @@ export function checkEnsemble({
       'Remove that cause, or give the members more memory (docs/troubleshooting/memory.md).'
     findings.push({ level: 'problem', check: 'memory', text: `${text}.`, remedy })
   }
-  if (voters === 2 && margin !== undefined) {
-    const text =
-      'The ensemble has two voters. Unless it has an oracle, writes stop if either fails.'
-    findings.push({ level: 'warning', check: 'quorum', text, remedy: 'Add a third voter.' })
-  }
-  return { findings, unchecked: gap === undefined ? [] : [`the list of members; ${gap}.`] }
+  return findings
 }
 
 /** Whether some members have far more clients than others. */

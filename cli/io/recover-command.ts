@@ -70,16 +70,8 @@ export async function recover(
   world: ToolWorld,
   adminPorts: readonly number[] | undefined,
 ): Promise<Result> {
-  const { flags, values } = given
-  const text = values.get('member')
-  const member = text === undefined ? undefined : integerOf('--member', text, 0)
-  const named = values
-    .get('voters')
-    ?.split(',')
-    .map(id => integerOf('--voters', id, 0))
-  if (member === undefined && named !== undefined) {
-    throw new CommandError('--voters needs --member', 'name the member whose data is right')
-  }
+  const { flags } = given
+  const { member, named } = choiceOf(given)
   const [where] = given.words
   const ensemble = isList(where) ? undefined : await findEnsemble(world.settings, where)
   const admins = ensemble === undefined ? where!.split(',') : adminsOf(ensemble, adminPorts)
@@ -146,6 +138,20 @@ export async function recover(
     json: { ...planned, isDone: true, isServing: hasQuorum, remainder: left ?? null },
     exitCode: hasQuorum && !isSplit ? 0 : 1,
   }
+}
+
+/** The values of --member and --voters. */
+function choiceOf({ values }: Given): { member: number | undefined; named: number[] | undefined } {
+  const text = values.get('member')
+  const member = text === undefined ? undefined : integerOf('--member', text, 0)
+  const named = values
+    .get('voters')
+    ?.split(',')
+    .map(id => integerOf('--voters', id, 0))
+  if (member === undefined && named !== undefined) {
+    throw new CommandError('--voters needs --member', 'name the member whose data is right')
+  }
+  return { member, named }
 }
 
 async function awaitLosers(
