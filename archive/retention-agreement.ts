@@ -70,7 +70,8 @@ export class RetentionAgreement {
   ): RetentionTerms {
     const wantedMs = this.#wantedMs
     const { retentionMs = 0, keptFrom, proposedRetentionMs: foundMs } = record ?? {}
-    // A full store takes no proposal. It counts anyway: a shorter retention is the remedy.
+    // A full store rejects the write of the proposal. The delay runs even so, because otherwise a
+    // user could never free space in a full store by shortening the retention.
     const proposedMs = this.#hasWritten ? foundMs && Math.max(foundMs, wantedMs) : wantedMs
     const proposedRetentionMs = retentionMs > wantedMs ? proposedMs : undefined
     const passedMs = Math.min(nowMs - (this.#checkedMs ?? nowMs), this.#checkMs)

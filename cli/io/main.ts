@@ -104,7 +104,9 @@ function spareMember(): void {
   setFlagsFromString('--semi-space-growth-factor=1')
   setFlagsFromString('--heap-growing-percent=30')
   try {
-    // Otherwise the kernel kills the largest process first (proc_pid_oom_score_adj(5)).
+    // Asks the kernel to kill zk instead of the largest process, which is the member
+    // (proc_pid_oom_score_adj(5)). This does not help on Kubernetes with cgroup v2, where all
+    // processes of the container are killed together by default.
     writeFileSync('/proc/self/oom_score_adj', '1000')
   } catch {
     // Only Linux has the file, and some sandboxes forbid it.

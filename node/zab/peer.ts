@@ -418,7 +418,7 @@ export class Peer {
     })
   }
 
-  /** The end of the role forgets some of this. */
+  /** Read this before leaving the role: afterwards, a leader no longer knows that it led. */
   #situation(): Situation {
     const { contacts, survey } = this.#core
     const isCutOff = this.#active instanceof Election && contacts.isCutOff

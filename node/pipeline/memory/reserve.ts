@@ -148,7 +148,8 @@ function useOf(changes: PendingChanges, node: PendingNode): Use | undefined {
     return changes.isNew(node) ? 'ephemeral' : 'existing'
   }
   if (!changes.hasNewValue(node) || isWithin(node.path, QUOTA_PATH)) {
-    // These are as rare as unproven parents, and last as long.
+    // An administrator must be able to set an ACL or a quota in a full tree. Such changes outlive
+    // the session, so they share the limits of unproven parents and cannot use up the reserve.
     return node.growthBytes > RULE_MAX_BYTES ? undefined : 'parent'
   }
   if (valueBytes > TINY_VALUE_MAX_BYTES) return undefined
