@@ -4,6 +4,7 @@
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { type ChartFigure, chartOf } from './chart.ts'
 import { figureGoal, loadGoal } from './goals.ts'
 import { type Workload, workloadNamed } from './load/workloads.ts'
 import { estimate, type PairedLoad, printEstimate, readPaired } from './paired-results.ts'
@@ -161,21 +162,44 @@ function worstLatency(runs: readonly Run[]): string {
   )
 }
 
-export function headline(runs: readonly Run[]): string {
-  const loads = RESULT_ROWS.map(([words, name, field, print]) => [
-    words,
-    print(measured(runs, name, field, 'ours')),
-    print(measured(runs, name, field, 'apache')),
-  ])
+/** The figures of the README's table and chart. */
+function headlineFigures(runs: readonly Run[]): readonly ChartFigure[] {
+  const loads = RESULT_ROWS.map(
+    ([title, name, field, print]): ChartFigure => ({
+      title,
+      better: field === 'operationsPerSecond' ? 'higher' : 'lower',
+      ours: measured(runs, name, field, 'ours'),
+      apache: measured(runs, name, field, 'apache'),
+      print,
+    }),
+  )
   const failover = figuresOf(runs.filter(run => configurationOf(run) === '3 voters'))
     .filter(({ scenario, name }) => scenario === 'failover' && name === 'worst of all trials, ms')
-    .map(({ ours, apache }) => [
-      'Longest pause in writes after `kill -9` of the leader',
-      `${rounded(ours)} ms`,
-      `${rounded(apache)} ms`,
-    ])
-  const table = tableOf(['Three servers', 'zkcluster', 'Apache'], [...loads, ...failover])
-  return `${table}\n\n${worstLatency(runs)}`
+    .map(
+      ({ ours, apache }): ChartFigure => ({
+        title: 'Longest pause in writes after the leader is killed',
+        better: 'lower',
+        ours,
+        apache,
+        print: ms => `${rounded(ms)} ms`,
+      }),
+    )
+  return [...loads, ...failover]
+}
+
+const CHART = 'docs/performance.svg'
+
+export function headline(runs: readonly Run[]): string {
+  const rows = headlineFigures(runs).map(({ title, ours, apache, print }) => [
+    title,
+    print(ours),
+    print(apache),
+  ])
+  return [
+    `![A bar chart of the results in the following table](${CHART})`,
+    tableOf(['Three servers', 'zkcluster', 'Apache'], rows),
+    worstLatency(runs),
+  ].join('\n\n')
 }
 
 /** The rows of the sizing guide: words, load, share of writes. */
@@ -207,7 +231,7 @@ function sizing(runs: readonly Run[]): string {
 
 const GENERATED = /(?<=<!-- written by test\/bench\/summary\.ts -->\n)[^]*?(?=<!-- end -->)/
 
-/** The path and the current text of each page. */
+/** The path and the current text of each page, and of the chart. */
 export function summaryPages(): ReadonlyMap<string, string> {
   const runs = readRuns()
   const parts = [
@@ -215,13 +239,14 @@ export function summaryPages(): ReadonlyMap<string, string> {
     [join(import.meta.dirname, 'README.md'), missedGoals(runs)],
     [join(import.meta.dirname, '..', '..', 'docs', 'operate', 'sizing.md'), sizing(runs)],
   ] as const
-  return new Map(
+  const pages = new Map(
     parts.map(([path, part]) => {
       const page = readFileSync(path, 'utf8')
       if (!GENERATED.test(page)) throw new Error(`${path} has lost its markers`)
       return [path, page.replace(GENERATED, () => `${part}\n`)]
     }),
   )
+  return pages.set(join(import.meta.dirname, '..', '..', CHART), chartOf(headlineFigures(runs)))
 }
 
 export function writeSummaries(): void {
