@@ -46,6 +46,9 @@ export const HELP = `npm run bench -- [options]
 npm run bench -- paired [options]
   light loads in 8 alternating rounds of 10 seconds, with intervals and a control
   --against FILE     compares with the dist/node/main.js of another build instead
+npm run bench -- etcd [options]
+  three members each of zkcluster, Apache and etcd, under their Go clients (needs Go)
+  takes --quick, --only, --rounds, --seconds, --members, --work and --out
 npm run bench -- clients
   compares clients for Node.js instead of servers
 npm run bench -- kerberos

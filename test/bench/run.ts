@@ -6,6 +6,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { BenchEnsemble } from './ensemble.ts'
 import { ENSEMBLE_SCENARIOS } from './ensemble-scenarios.ts'
+import { benchEtcd } from './etcd/compare.ts'
 import type { ScenarioName } from './goals.ts'
 import { LARGE_SCENARIO } from './large-scenario.ts'
 import type { LoadResult } from './load/measure.ts'
@@ -49,6 +50,10 @@ async function main(args: readonly string[]): Promise<void> {
   if (args[0] === 'paired') {
     const all = [...PAIRED_DEFAULTS, ...args.slice(1)]
     return await benchPaired(parseOptions(all, import.meta.dirname), command)
+  }
+  if (args[0] === 'etcd') {
+    const all = ['--members', '3', ...args.slice(1)]
+    return await benchEtcd(parseOptions(all, import.meta.dirname), command)
   }
   const options = parseOptions(args, import.meta.dirname)
   const startedAt = new Date().toISOString()

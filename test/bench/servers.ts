@@ -120,8 +120,7 @@ export class BenchServer {
     const { child, exited } = startLogged(program, args, this.#logFile, { cwd: this.folder })
     this.#child = child
     this.#exited = exited
-    running.add(child)
-    child.once('exit', () => running.delete(child))
+    endOnExit(child)
   }
 
   /** Returns the milliseconds from exec to the first answer that names a role. */
@@ -200,6 +199,11 @@ export class BenchServer {
 
 /** Processes to end before this program ends. */
 const running = new Set<ChildProcess>()
+
+export function endOnExit(child: ChildProcess): void {
+  running.add(child)
+  child.once('exit', () => running.delete(child))
+}
 
 process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL')
