@@ -60,6 +60,15 @@ test('a short peak adds no observer, and neither does a paused operator', async 
   deepEqual([traffic.sizes, traffic.reason], [[0], 'Inactive'])
 })
 
+test('members that do not answer are not mistaken for idle ones', async () => {
+  const traffic = await Traffic.begin(ON_DEMAND)
+  traffic.reads = 300
+  await traffic.run(120)
+  traffic.world.ensemble.describe = () => Promise.resolve(undefined)
+  await traffic.run(80)
+  deepEqual([traffic.sizes, traffic.reason], [[0, 3], 'Settling'])
+})
+
 const HOT = { utilizationPercent: 100, busiestClientPercent: 95 }
 const STUCK = { utilizationPercent: 100, readsPerSecond: 50_000 }
 const UNHELPFUL: [string, number[], (traffic: Traffic) => unknown][] = [

@@ -64,7 +64,8 @@ export function dueStep(
   const isNew = now === 1 && !observed.sets.has(names.pool(meta.name))
   const to = clamp(isNew ? 0 : now, limits)
   const why = `${now > limits.maxReplicas ? 'maxReplicas' : 'minReplicas'} is ${to}`
-  return to === now ? undefined : { to, message: stepText(now, to, why) }
+  if (to === now) return undefined
+  return { to, message: isNew ? `Starting with ${to} observers: ${why}.` : stepText(now, to, why) }
 }
 
 /** Undefined if the pool has no autoscaling. */
@@ -120,9 +121,9 @@ function decide(situation: Situation, needs: readonly Need[]): Decision {
   if (areClientsMoving(situation)) return { reason: 'Settling' }
   if (largest.replicas > now) return grow(situation, largest)
   const isTooLarge = clamp(largest.replicas, limits) < now
+  const known = group.pods.filter(pod => pod.isReady && pod.answer !== undefined)
   // The last step cannot be judged before its observers serve, so its baseline has to stay.
-  if (!isTooLarge && group.pods.filter(pod => pod.isReady).length < group.size)
-    return { reason: 'Settling' }
+  if (!isTooLarge && known.length < group.size) return { reason: 'Settling' }
   const calm: Decision = isTooLarge ? shrink(situation, largest) : { reason: 'Steady' }
   return {
     ...calm,
