@@ -23,6 +23,8 @@ import type { TurnTime } from './turn.ts'
 
 /** The socket behind a connection, as the pipeline sees it. */
 export interface Transport {
+  /** Returns true if other clients wait. The transport then calls `Pipeline.drained` after them. */
+  yieldIfBusy?(): boolean
   /** Sends bytes[0, length). True when the bytes may be reused at once. */
   send(bytes: Uint8Array, length: number): boolean
   /**

@@ -6,21 +6,21 @@
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
-import { Writer } from '../../lib/wire/writer.ts'
-import { giveBack } from '../tree/give-back.ts'
+import type { Writer } from '../../lib/wire/writer.ts'
 import { ByteStream, type Stream } from '../tree/streams.ts'
 import type { MemoryBudget } from './memory/budget.ts'
 import type { Holder } from './memory/holdings.ts'
 import { SMALL_OUTPUT_BYTES } from './memory/policy.ts'
 import { type Outputs, takenBytes } from './turn.ts'
 
-/** The queue goes to the socket in pieces of at most this size. */
-const PIECE_BYTES: number = 128 << 10
+/** The queue goes to the socket in pieces of at most this size, which fit into one TLS write. */
+export const PIECE_BYTES: number = 63 << 10
 /** The memory of the objects that a stream needs in the queue. Shorter values are just copied. */
 export const STREAM_BYTES = 1024
 
 interface Sink {
   send(bytes: Uint8Array, length: number): boolean
+  yieldIfBusy?(): boolean
 }
 
 export interface OutputOwner<Client> {
@@ -56,6 +56,8 @@ export class Output<Client extends Holder> {
   #copiedBytes = 0
   #sentBytes = 0
   #longestBytes = 0
+  /** The last piece, if the socket could not take all of it at once. */
+  #lentPiece: Writer | undefined = undefined
   #isClosed = false
 
   constructor(owner: OutputOwner<Client>, client: Client, sink: Sink) {
@@ -159,16 +161,15 @@ export class Output<Client extends Holder> {
     memory.charge(chargedBytes)
   }
 
-  /** Sends as much of the queue as the socket has room for. */
+  /** Sends as much of the queue as the socket has room for, in turns with other clients. */
   sendQueued(): void {
     const { memory } = this.#owner
-    let spare: Writer | undefined
     while (this.#passedBytes > 0) {
       const maxBytes = Math.min(PIECE_BYTES, memory.allowanceBytes)
-      if (memory.socketBytesOf(this.#client) >= maxBytes) break
-      spare = this.#sendPiece(maxBytes, spare)
+      if (memory.socketBytesOf(this.#client) >= SMALL_OUTPUT_BYTES) break
+      this.#sendPiece(maxBytes)
+      if (this.#passedBytes > 0 && this.#sink.yieldIfBusy?.() === true) break
     }
-    if (spare !== undefined) giveBack(spare.bytes)
   }
 
   /**
@@ -190,6 +191,7 @@ export class Output<Client extends Holder> {
     while (this.#queue !== undefined && this.#queue.length > 0) this.#queue.shift()!.close()
     this.#inserts = undefined
     this.#queue = undefined
+    this.#lentPiece = undefined
     this.#passGate()
     this.#passedBytes = 0
     this.#copiedBytes = 0
@@ -240,12 +242,15 @@ export class Output<Client extends Holder> {
     this.#withholdsReply = false
   }
 
-  /** Returns the buffer of the piece, unless the socket still needs it. */
-  #sendPiece(maxBytes: number, spare?: Writer): Writer | undefined {
+  #sendPiece(maxBytes: number): void {
+    const { memory, outputs } = this.#owner
     const queue = this.#queue!
     const length = Math.min(maxBytes, this.#passedBytes)
-    const piece = spare?.bytes.length === length ? spare : new Writer(length)
-    piece.clear()
+    if (this.#lentPiece !== undefined && this.#client.socketBytes() === 0) {
+      outputs.keepPiece(this.#lentPiece)
+    }
+    this.#lentPiece = undefined
+    const piece = outputs.takePiece(length)
     while (piece.length < length) {
       const stream = queue.peek()!
       const count = Math.min(length - piece.length, stream.leftBytes)
@@ -260,8 +265,9 @@ export class Output<Client extends Holder> {
       this.#queue = undefined
     }
     const isFree = this.#send(piece)
-    this.#owner.memory.charge(length)
-    return isFree ? piece : undefined
+    if (isFree) outputs.keepPiece(piece)
+    else if (this.#passedBytes > 0) this.#lentPiece = piece
+    memory.charge(length)
   }
 
   #send(buffer: Writer, length: number = buffer.length): boolean {

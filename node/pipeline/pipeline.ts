@@ -152,6 +152,8 @@ export class Pipeline implements ConnectionOwner {
   role: RoleName = 'standalone'
   /** False while the member starts, recovers or stops: connections are closed. */
   isServing = false
+  /** A piece in the middle of a reply releases no connection, so its turn need not check them. */
+  #hasOnlyStreamed = false
   /** Set while ConnectRequests wait for an election (`holdConnects`), oldest first. */
   awaitingElection: Map<Connection, ConnectRequest> | undefined = undefined
   readonly lastRole: LastRole = { askedIn: -1, wholeBelow: -1, loss: undefined }
@@ -278,9 +280,11 @@ export class Pipeline implements ConnectionOwner {
   drained(connection: Connection): void {
     const isDue = connection.hasLongReply || this.limits.heldBack.has(connection)
     if (!isDue) return
+    const isOwnTurn = !this.time.isInTurn
     this.turn(() => {
       connection.onSignOfLife()
       connection.continueLongReply()
+      this.#hasOnlyStreamed = isOwnTurn && connection.hasLongReply
     })
   }
 
@@ -288,13 +292,14 @@ export class Pipeline implements ConnectionOwner {
   #endTurn(): void {
     this.proposals.flush()
     this.#flushConnections()
-    while (this.limits.heldBack.size > 0) {
+    while (this.limits.heldBack.size > 0 && !this.#hasOnlyStreamed) {
       this.#stages.release(this)
       this.proposals.flush()
       if (!this.#flushConnections()) break
     }
     if (this.#hasAsked) this.proposals.flush()
     this.#hasAsked = false
+    this.#hasOnlyStreamed = false
     this.checkDigest()
     this.time.end()
     this.compactIfDue()

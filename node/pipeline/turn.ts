@@ -58,6 +58,7 @@ export class Outputs<Connection> {
   readonly #free: Writer[] = []
   #freeBytes = 0
   #borrowers = 0
+  #piece: Writer | undefined = undefined
   readonly #bufferBytes: number
 
   /** `bufferBytes`: about this much output may wait for the end of a turn. */
@@ -85,6 +86,23 @@ export class Outputs<Connection> {
     if (writer === undefined) return new Writer(FIRST_BYTES)
     this.#freeBytes -= writer.bytes.length
     return writer
+  }
+
+  /** A buffer for one piece of a streamed reply. New memory costs more than filling it does. */
+  takePiece(length: number): Writer {
+    const piece = this.#piece
+    const sizeBytes = piece?.bytes.length ?? 0
+    // The budget counts only the bytes in use, so a waiting piece must not hold much more.
+    if (piece === undefined || sizeBytes < length || sizeBytes > 2 * length)
+      return new Writer(length)
+    this.#piece = undefined
+    piece.clear()
+    return piece
+  }
+
+  /** The socket has taken all bytes of the piece, so the next piece can use its buffer. */
+  keepPiece(piece: Writer): void {
+    this.#piece = piece
   }
 
   /** A connection has passed its buffer on. */

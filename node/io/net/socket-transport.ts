@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Transport } from '../../pipeline/connection.ts'
 import { SMALL_OUTPUT_BYTES } from '../../pipeline/memory/policy.ts'
+import { CLIENT_WORK } from '../clock.ts'
 import type { SocketInput } from './socket-input.ts'
 
 /** How long a client may take to read its last replies after the end of its session. */
@@ -32,6 +33,7 @@ export class SocketTransport implements Transport {
   /** Set while output is written slice by slice. The socket would join all that it has queued. */
   #backlog: Buffer[] | undefined = undefined
   #backlogBytes = 0
+  #hasYielded = false
 
   /** `tcp`: the TCP connection that carries the stream, if it carries nothing else. */
   constructor(socket: Duplex, tcp?: Socket) {
@@ -40,7 +42,7 @@ export class SocketTransport implements Transport {
     this.#writeMaxBytes = 'encrypted' in socket ? TLS_WRITE_MAX_BYTES : Number.POSITIVE_INFINITY
     socket.on('drain', () => {
       this.#passOn()
-      this.onDrained()
+      this.#written()
     })
   }
 
@@ -62,6 +64,17 @@ export class SocketTransport implements Transport {
     this.#write(view)
     // If the queue is empty, the operating system accepted the bytes during the call.
     return socket.writableLength + this.#backlogBytes === 0
+  }
+
+  yieldIfBusy(): boolean {
+    if (this.#hasYielded) return true
+    if (CLIENT_WORK.mayRun()) return false
+    this.#hasYielded = true
+    CLIENT_WORK.defer(() => {
+      this.#hasYielded = false
+      if (this.#socket.writable) this.onDrained()
+    })
+    return true
   }
 
   queuedBytes(): number {
@@ -149,7 +162,7 @@ export class SocketTransport implements Transport {
   }
 
   readonly #written = (): void => {
-    if (this.#socket.writable) this.onDrained()
+    if (this.#socket.writable && !this.yieldIfBusy()) this.onDrained()
   }
 
   #gather(bytes: Uint8Array, length: number): void {

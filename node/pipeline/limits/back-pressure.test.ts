@@ -102,8 +102,10 @@ test('deferred reads wait until their client reads, unless a write follows them'
   }
   member.settle()
   assertInOrder(reading, 402)
-  assert.ok(!lazy.isOpen)
-  assert.ok(lazy.receivedBytes < UNREAD_REPLIES_MAX_BYTES + 2_000_000)
+  // Its reads had to be executed, but their values stay in the tree.
+  assert.ok(lazy.connection.output.heldBytes + lazy.queuedBytes() < UNREAD_REPLIES_PAUSE_BYTES)
+  while (lazy.queuedBytes() > 0) lazy.drain()
+  assertInOrder(lazy, 402)
   assert.ok(slow.isOpen)
   while (slow.queuedBytes() > 0) {
     assert.ok(slow.queuedBytes() < UNREAD_REPLIES_PAUSE_BYTES + 1_000_000)
@@ -192,6 +194,7 @@ test('a single reply may exceed the limit of unread output', () => {
   member.connect().create('/a')
   member.settle()
   assert.ok(client.isOpen)
+  client.isReading = true
   client.drain()
   assert.equal(client.events.length, 1)
   assert.ok(client.last.body.length > UNREAD_REPLIES_MAX_BYTES)

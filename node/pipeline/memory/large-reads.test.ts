@@ -6,6 +6,7 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { writeMulti } from '../../../lib/wire/records/proto.ts'
+import { PIECE_BYTES } from '../output.ts'
 import type { TestClient } from '../testing/client.ts'
 import { type Keys, TestMember } from '../testing/member.ts'
 import { STALLED_MS } from './policy.ts'
@@ -204,4 +205,23 @@ test('pings that wait behind other clients keep a session, and an endless reques
     pass(1000)
   }
   assert.deepEqual([queued.isOpen, endless.isOpen], [true, false])
+})
+
+test('a busy member sends a large value in turns, and an idle member sends it at once', () => {
+  const member = new TestMember()
+  const client = member.connect()
+  client.create('/big', VALUE)
+  member.settle()
+  let isBusy = false
+  Object.assign(client, { yieldIfBusy: () => isBusy })
+  const whole = bodyOf(client, client.read(OpCode.getData, '/big'))
+
+  isBusy = true
+  const xid = client.read(OpCode.getData, '/big')
+  const [connection] = member.pipeline.connections
+  let turns = 1
+  for (; connection!.hasLongReply; turns++) member.pipeline.drained(connection!)
+  assert.equal(turns, Math.ceil(VALUE.length / PIECE_BYTES))
+  assert.deepEqual(bodyOf(client, xid), whole)
+  assert.equal(client.isPaused, false)
 })

@@ -23,7 +23,7 @@ import {
 import { ValueStream } from '../../tree/value-stream.ts'
 import { WatchMode } from '../../tree/watch-table.ts'
 import type { Connection } from '../connection.ts'
-import { STREAM_BYTES } from '../output.ts'
+import { PIECE_BYTES, STREAM_BYTES } from '../output.ts'
 import type { Read } from './operation.ts'
 
 /** The rest of a longer list of names is written when the client is ready for it. */
@@ -34,10 +34,10 @@ export function listMaxBytes({ columns }: DataTree, { output }: Connection): num
   return Math.min(LIST_MAX_BYTES, Math.max(output.roomBytes, STREAM_BYTES + columns.idLimit / 8))
 }
 
-/** Copies the value into the reply if the connection has room for it, and streams it otherwise. */
+/** Copies a short value into the reply if the connection has room for it, and streams the others. */
 export function writeValue(tree: DataTree, { output }: Connection, out: Writer, id: number): void {
   const length = tree.columns.get(id, Field.dataLength)
-  if (length <= STREAM_BYTES || length <= output.roomBytes) {
+  if (length <= STREAM_BYTES || length <= Math.min(PIECE_BYTES, output.roomBytes)) {
     writeNodeData(tree, out, id)
     return
   }
