@@ -34,7 +34,7 @@ export function listMaxBytes({ columns }: DataTree, { output }: Connection): num
   return Math.min(LIST_MAX_BYTES, Math.max(output.roomBytes, STREAM_BYTES + columns.idLimit / 8))
 }
 
-/** Copies a short value into the reply if the connection has room for it, and streams the others. */
+/** Copies a short value into the reply if the connection has room. Other values are streamed. */
 export function writeValue(tree: DataTree, { output }: Connection, out: Writer, id: number): void {
   const length = tree.columns.get(id, Field.dataLength)
   if (length <= STREAM_BYTES || length <= Math.min(PIECE_BYTES, output.roomBytes)) {
