@@ -1,9 +1,9 @@
 /** Observers on demand: the whole control loop, with a model of the clients' load. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
-import { listAt, numberAt, textAt } from '../api/read.ts'
+import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { assertHealthy, SEED } from './testing/story.ts'
 import { Traffic } from './testing/traffic.ts'
 
@@ -46,6 +46,54 @@ test('overloaded voters get observers, which go away again, and lock holders sta
     [],
   )
   assertHealthy(world)
+})
+
+function podsBehind({ world: { kube } }: Traffic, service: string) {
+  const selector = Object.entries(objectAt(kube.find('Service', service), 'spec', 'selector'))
+  return kube
+    .all('Pod')
+    .filter(({ metadata }) => selector.every(([key, value]) => metadata.labels?.[key] === value))
+    .map(pod => pod.metadata.name)
+}
+
+test('the Service of a pool that may scale to zero always has members', async () => {
+  const traffic = await Traffic.begin(ON_DEMAND)
+  const metadata = { name: 'team', namespace: 'apps' }
+  const spec = { cluster: 'zk', dedicated: true, replicas: 1 }
+  traffic.world.kube.create({ ...KINDS.pool, metadata, spec })
+  const check = () => deepEqual(podsBehind(traffic, 'zk-observers'), podsBehind(traffic, 'zk'))
+  traffic.reads = 300
+  await traffic.run(120, check)
+  traffic.reads = 30
+  await traffic.run(450, check)
+  deepEqual(traffic.sizes, [0, 3, 2, 1, 0])
+  deepEqual(podsBehind(traffic, 'zk-observers'), ['zk-0', 'zk-1', 'zk-2'])
+  deepEqual(podsBehind(traffic, 'team-observers'), ['team-observers-0'])
+})
+
+test('the Service of any other pool leads only to its observers', async () => {
+  const scaled = await Traffic.begin(scaledBy({ ...AUTOSCALING, minReplicas: 1 }))
+  deepEqual(podsBehind(scaled, 'zk-observers'), ['zk-observers-0'])
+  deepEqual(podsBehind(await Traffic.begin({ observers: { replicas: 0 } }), 'zk-observers'), [])
+})
+
+test('a new pool does not report a scale-down', async () => {
+  const { world } = await Traffic.begin(ON_DEMAND)
+  const messages = world.kube.events.map(event => event.message).join('\n')
+  match(messages, /Starting with 0 observers/)
+  doesNotMatch(messages, /Scaling down/)
+})
+
+test('HighLoad promises more observers only below maxReplicas', async () => {
+  const messageAt = async (maxReplicas: number) => {
+    const traffic = await Traffic.begin(scaledBy({ ...AUTOSCALING, minReplicas: 1, maxReplicas }))
+    traffic.reads = 400
+    await traffic.run(20)
+    equal(traffic.reason, 'HighLoad')
+    return traffic.pool().status.autoscaling!.message!
+  }
+  match(await messageAt(1), /has reached maxReplicas/)
+  match(await messageAt(2), /Observers are added/)
 })
 
 test('a short peak adds no observer, and neither does a paused operator', async () => {

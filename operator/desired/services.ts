@@ -72,9 +72,15 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
   })
 }
 
+/**
+ * A pool that may scale to zero would leave the clients of its Service without a member, so that
+ * Service leads to the same members as the cluster's. It does so at every size of the pool: a
+ * selector that changed with the size would have to reach all nodes before the last observer drains.
+ */
 export function poolService(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
-  const selector = poolSelector(spec.cluster, meta.name)
+  const mayBeEmpty = spec.autoscaling?.minReplicas === 0
+  const selector = mayBeEmpty ? servingPods(input) : poolSelector(spec.cluster, meta.name)
   const owner = ownerOf('ZkObservers', meta)
   return serviceFor(input, names.pool(meta.name), spec.service, selector, owner)
 }

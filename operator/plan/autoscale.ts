@@ -34,6 +34,9 @@ const MESSAGES = {
   ...OBSTACLES,
 } as const
 
+/** The reason stays `HighLoad` at first, because `AtMaximum` would warn of every short peak. */
+const HIGH_LOAD_AT_MAXIMUM = 'The load is above the target, but the pool has reached maxReplicas.'
+
 /** Percentiles of latency cover the last minute, so they show the effect of a step only then. */
 const LATENCY_WINDOW_SECONDS = 60
 const LOOK_MS = { stepDue: 100, high: 5000, onDemand: 10_000 } as const
@@ -81,6 +84,7 @@ export function autoscalingStatus(
   const { lastStep, baseline } = pool.status.autoscaling ?? {}
   const own = podsOf(group, pool)
   const [latencyMs, demand] = [readLatencyOf(own), demandOf(group.pods)]
+  const isCapped = decision.reason === 'HighLoad' && pool.spec.replicas >= limits.maxReplicas
   return {
     ...defined({
       lastStep,
@@ -89,7 +93,7 @@ export function autoscalingStatus(
       readLatencyMs: latencyMs && Math.round(latencyMs),
       utilizationPercent: demand && Math.round(demand.percent),
     }),
-    message: MESSAGES[decision.reason],
+    message: isCapped ? HIGH_LOAD_AT_MAXIMUM : MESSAGES[decision.reason],
     wantedReplicas: clamp(needs[0]?.replicas ?? 0, limits),
     connections: connectionsOf(own),
   }
