@@ -14,7 +14,7 @@ test('a deleted Secret is created again, and members restart for it', async () =
   equal(steps(world).filter(step => step === 'roll: restartPod').length, 2)
   const last = world.log.find(line => line.startsWith('roll: passLead')) ?? ''
   ok(
-    last.includes(`${leader} leads`),
+    last.includes(`before restarting ${leader}`),
     'the leader rejects the operator, and is restarted nevertheless',
   )
 })

@@ -88,7 +88,7 @@ test('the storage class forbids growth: other changes continue, and the size can
   const degraded = world.condition('Degraded')
   equal(degraded['reason'], 'KubernetesForbidden')
   equal(world.condition('StorageHealthy')['reason'], 'TooSmall')
-  match(textAt(degraded, 'message') ?? '', /^claim data-zk-0 grows .*: the storageclass .* must/)
+  match(textAt(degraded, 'message') ?? '', /^expanding PVC data-zk-0 .*: the storageclass .* must/)
   const pods = world.kube.all('Pod').map(pod => pod.metadata.uid)
   world.edit({ storage: { data: { size: '8Gi' } } })
   ok(await world.settle(), world.log.join('\n'))

@@ -98,7 +98,7 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'a read does not wait for the write before it',
     file: 'node/pipeline/receive.ts',
-    find: 'if (isLocalRead && before === 0 &&',
-    replace: 'if (isLocalRead &&',
+    find: 'if (!isLocalRead || before > 0 ||',
+    replace: 'if (!isLocalRead ||',
   },
 ]
