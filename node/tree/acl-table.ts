@@ -34,6 +34,8 @@ export class AclTable {
   readonly #byKey = new SteadyMap<string, number>()
   #nextId = 1
   #footprintBytes = 0
+  /** While a snapshot is loaded, a list without users may belong to a znode that comes later. */
+  #isLoading = false
 
   get size(): number {
     return this.#byId.size
@@ -88,7 +90,7 @@ export class AclTable {
     if (entry === undefined) return
     entry.users--
     invariant(entry.users >= 0, 'an ACL list is released as often as it was acquired')
-    if (entry.users === 0) this.#drop(entry)
+    if (entry.users === 0 && !this.#isLoading) this.#drop(entry)
   }
 
   /**
@@ -107,6 +109,7 @@ export class AclTable {
 
   /** Reads the section into an empty table. Users are counted as znodes are loaded. */
   read(reader: Reader): void {
+    this.#isLoading = true
     const count = reader.int()
     if (count < 0) throw new JuteError(`unreasonable number of ACL lists ${count}`)
     for (let i = 0; i < count; i++) {
@@ -119,6 +122,7 @@ export class AclTable {
 
   /** After a load: drops the lists that no znode uses. */
   dropUnused(): void {
+    this.#isLoading = false
     for (const entry of this.#byId.values()) if (entry.users === 0) this.#drop(entry)
   }
 

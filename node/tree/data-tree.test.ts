@@ -130,10 +130,22 @@ test('a tree is the same after it was written to a snapshot and read again', () 
       assertSame(again, model)
       assert.equal(again.acls.size, database.tree.acls.size)
     }),
-    // This seed found a fault: the configuration znode had released its list, but other znodes
-    // kept it.
-    { numRuns: 15, endOnFailure: true, examples: [[-1_330_952_617]] },
+    // With these seeds the configuration znode releases its list while other znodes keep it.
+    { numRuns: 15, endOnFailure: true, examples: [[-1_330_952_617], [365_480_381]] },
   )
+})
+
+test('a read-only znode keeps its ACL in a snapshot in which /zookeeper/config has another', () => {
+  const readOnly = [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }]
+  const admin = [{ perms: 31, id: { scheme: 'sasl', id: 'admin' } }]
+  const { tree } = new Database(TREE_OPTIONS)
+  tree.replaceAcl(tree.find('/zookeeper/config'), admin)
+  for (const path of ['/zookeeper/quota', '/zookeeper']) {
+    tree.replaceAcl(tree.find(path), readOnly)
+    const again = reload(tree)
+    assert.deepEqual(again.acl(again.find(path)), readOnly)
+    assert.deepEqual(again.acl(again.find('/zookeeper/config')), admin)
+  }
 })
 
 function reload(tree: DataTree): DataTree {
