@@ -79,7 +79,9 @@ export function packSegment(
 /** Two archivers of one timeline may have received the transaction `before` in different forms. */
 export function mayFollow(fields: SegmentFields, before: Uint8Array): boolean {
   const { afterHeaderSha256, afterSha256 } = fields
-  if (afterHeaderSha256 !== undefined) return afterHeaderSha256 === sha256(headerOf(before))
+  if (afterHeaderSha256 !== undefined && afterHeaderSha256 !== sha256(headerOf(before))) {
+    return false
+  }
   if (afterSha256 === undefined) return true
   return matchesAnyForm(before, form => sha256(form) === afterSha256) !== false
 }
