@@ -14,6 +14,7 @@ import { requestOf } from '../../lib/wire/records/operations.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
 import { readTxn } from '../../lib/wire/records/txn.ts'
 import { Database } from '../tree/database.ts'
+import { UNREAD_REPLIES_MAX_BYTES } from './limits/unread-replies.ts'
 import { Asker, checkMonotonic, checkRead, readsOf } from './testing/asker.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
@@ -469,6 +470,8 @@ test("an oversized reply closes the client's connection, not the learner's link"
   client.ask(OpCode.sync, out => out.string('/'))
   for (let i = 0; i < 100; i++) client.read(OpCode.getData, '/big')
   client.create('/behind')
+  // Large values are streamed, so the replies exceed the limit only in a socket that is full.
+  client.otherQueuedBytes = UNREAD_REPLIES_MAX_BYTES
   // The write is committed before the sync is answered, so the reads are answered first, all at
   // once.
   ensemble.pumpLeader(1, 10)
