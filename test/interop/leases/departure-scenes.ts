@@ -4,7 +4,7 @@ import type { Scene, Stage } from './scene.ts'
 const TICK_MS = 2000
 /** Members round an expiry up to a tick, so these timeouts cover one. */
 const TIMEOUTS_MS = [4000, 4500, 5000, 5500]
-/** A lease and a tick, whatever syncLimit is. */
+/** A lease and a tick, for every syncLimit. */
 const AFTER_CRASH = { endToleranceMs: 6.5 * TICK_MS }
 
 type Departure = (stage: Stage, id: number) => Promise<void>
