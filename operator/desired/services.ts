@@ -75,7 +75,8 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
 /**
  * A pool that may scale to zero would leave the clients of its Service without a member, so that
  * Service leads to the same members as the cluster's. It does so at every size of the pool: a
- * selector that changed with the size would have to reach all nodes before the last observer drains.
+ * selector that changed with the size would have to reach all nodes before the last observer
+ * drains.
  */
 export function poolService(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
