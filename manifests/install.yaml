@@ -30,6 +30,7 @@ spec:
           port: 8080
         - protocol: TCP
           port: 8081
+
 ---
 # Source: zk-operator/templates/rbac.yaml
 apiVersion: v1
@@ -294,9 +295,9 @@ spec:
                   than the odd number below.
                 type: boolean
               auth:
-                description: 'Clients may log in as ZkUsers, and members enforce hard
-                  quotas. Adding or removing it restarts members one by one. Absent:
-                  the operator configures no passwords.'
+                description: Clients may log in as ZkUsers, and members enforce hard
+                  quotas. Adding or removing it restarts members one by one. Without
+                  it, the operator configures no passwords.
                 properties:
                   closeRoot:
                     default: false
@@ -314,13 +315,13 @@ spec:
                       of restarts. Another user or password needs no restart.
                     properties:
                       password:
-                        description: 'A password in a Secret of your own. Absent:
-                          the operator generates one.'
+                        description: A password in a Secret of your own. By default,
+                          the operator generates one.
                         properties:
                           index:
-                            description: 'The key holds a list, separated by commas,
+                            description: The key holds a list, separated by commas,
                               semicolons or blanks, and the password has this position,
-                              from 0. Absent: the whole value is the password.'
+                              from 0. By default, the whole value is the password.
                             format: int64
                             maximum: 1000
                             minimum: 0
@@ -374,8 +375,8 @@ spec:
                       Give each ensemble its own.
                     properties:
                       caSecretName:
-                        description: 'Secret with the endpoint''s authority in `ca.crt`.
-                          Absent: the public ones.'
+                        description: Secret with the endpoint's authority in `ca.crt`.
+                          By default, public CAs are trusted.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -386,17 +387,17 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       encryption:
-                        description: 'The server-side encryption that each upload
-                          asks for. Absent: the bucket''s default, or `aws:kms` with
-                          `kmsKeyId`.'
+                        description: The server-side encryption that each upload asks
+                          for. Defaults to the bucket's setting, or to `aws:kms` with
+                          `kmsKeyId`.
                         enum:
                         - AES256
                         - aws:kms
                         - aws:kms:dsse
                         type: string
                       endpoint:
-                        description: 'URL of a store that is compatible with S3. Absent:
-                          AWS.'
+                        description: URL of a store that is compatible with S3. Defaults
+                          to AWS.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
@@ -412,7 +413,8 @@ spec:
                         maxLength: 1024
                         type: string
                       path:
-                        description: 'A folder in that claim. Absent: its root.'
+                        description: A folder in that claim. Defaults to the volume's
+                          root.
                         maxLength: 256
                         type: string
                         x-kubernetes-validations:
@@ -434,13 +436,13 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       region:
-                        description: 'Absent: us-east-1.'
+                        description: Region of the bucket. Defaults to us-east-1.
                         maxLength: 64
                         type: string
                       secretName:
-                        description: 'Secret with the keys `AWS_ACCESS_KEY_ID` and
-                          `AWS_SECRET_ACCESS_KEY`. New keys need no restart. Absent:
-                          the cloud identity of the ServiceAccount `<name>-backup`.'
+                        description: Secret with the keys `AWS_ACCESS_KEY_ID` and
+                          `AWS_SECRET_ACCESS_KEY`. New keys need no restart. Defaults
+                          to the cloud identity of the ServiceAccount `<name>-backup`.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -452,8 +454,8 @@ spec:
                         maxProperties: 16
                         type: object
                       stsEndpoint:
-                        description: 'URL of the STS that accepts the cloud identity.
-                          Absent: that of AWS, also with `endpoint`.'
+                        description: URL of the STS that accepts the cloud identity.
+                          Defaults to AWS STS, even with `endpoint`.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
@@ -489,9 +491,9 @@ spec:
                     minimum: 1
                     type: integer
                   resources:
-                    description: 'Requests and limits of the archiver, which holds
-                      the tree while it takes or verifies a copy. Absent: those of
-                      a member.'
+                    description: Requests and limits of the archiver, which holds
+                      the tree while it takes or verifies a copy. Defaults to a member's
+                      resources.
                     properties:
                       claims:
                         description: Devices.
@@ -576,8 +578,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   ipFamilyPolicy:
-                    description: 'Whether the Service has addresses of both IP families.
-                      Absent: of one.'
+                    description: Whether the Service has addresses of both IP families.
+                      By default, it uses one family.
                     enum:
                     - SingleStack
                     - PreferDualStack
@@ -593,7 +595,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   nodePort:
-                    description: 'Port on the nodes. Absent: Kubernetes chooses one.'
+                    description: Port on the nodes. By default, Kubernetes chooses
+                      one.
                     format: int64
                     maximum: 65535
                     minimum: 1
@@ -673,8 +676,9 @@ spec:
                     && self[''syncLimit''].matches(''^[1-9][0-9]{0,8}$'') ? int(self[''syncLimit''])
                     : 5)'
               dashboard:
-                description: 'A page with the live ensemble and its znodes, protected
-                  by a password, at the Service `<name>-dashboard`. Absent: no dashboard.'
+                description: A page with the live ensemble and its znodes, protected
+                  by a password, at the Service `<name>-dashboard`. The dashboard
+                  is off by default.
                 properties:
                   secretName:
                     description: Secret of the type `kubernetes.io/basic-auth` with
@@ -714,8 +718,8 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       ipFamilyPolicy:
-                        description: 'Whether the Service has addresses of both IP
-                          families. Absent: of one.'
+                        description: Whether the Service has addresses of both IP
+                          families. By default, it uses one family.
                         enum:
                         - SingleStack
                         - PreferDualStack
@@ -731,8 +735,8 @@ spec:
                         type: array
                         x-kubernetes-list-type: set
                       nodePort:
-                        description: 'Port on the nodes. Absent: Kubernetes chooses
-                          one.'
+                        description: Port on the nodes. By default, Kubernetes chooses
+                          one.
                         format: int64
                         maximum: 65535
                         minimum: 1
@@ -797,8 +801,8 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     ipFamilyPolicy:
-                      description: 'Whether the Service has addresses of both IP families.
-                        Absent: of one.'
+                      description: Whether the Service has addresses of both IP families.
+                        By default, it uses one family.
                       enum:
                       - SingleStack
                       - PreferDualStack
@@ -814,20 +818,20 @@ spec:
                           -N-external are reserved
                         rule: '!self.matches(''-(headless|dashboard|observers|[0-9]+-external)$'')'
                     port:
-                      description: 'Its port without TLS. Absent: 2181.'
+                      description: Its port without TLS. Defaults to 2181.
                       format: int64
                       maximum: 65535
                       minimum: 1
                       type: integer
                     securePort:
-                      description: 'Its port for TLS. Absent: 2281.'
+                      description: Its port for TLS. Defaults to 2281.
                       format: int64
                       maximum: 65535
                       minimum: 1
                       type: integer
                     type:
-                      description: 'Absent: an existing Service keeps its type, and
-                        a new one is `ClusterIP`.'
+                      description: Type of the Service. If unset, an existing Service
+                        keeps its type, and a new one is `ClusterIP`.
                       enum:
                       - ClusterIP
                       - NodePort
@@ -842,8 +846,8 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               firstId:
-                description: 'Id of the voter with the ordinal 0. The others follow.
-                  Absent: 1. Cannot be changed.'
+                description: Id of the voter with the ordinal 0. The others follow.
+                  Defaults to 1. Cannot be changed.
                 format: int64
                 maximum: 246
                 minimum: 0
@@ -864,8 +868,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   ipFamilyPolicy:
-                    description: 'Whether the Service has addresses of both IP families.
-                      Absent: of one.'
+                    description: Whether the Service has addresses of both IP families.
+                      By default, it uses one family.
                     enum:
                     - SingleStack
                     - PreferDualStack
@@ -873,8 +877,8 @@ spec:
                     type: string
                 type: object
               image:
-                description: 'Image of the members. Absent: that of the operator''s
-                  chart.'
+                description: Image of the members. Defaults to the image set in the
+                  operator's chart.
                 maxLength: 512
                 pattern: ^[a-zA-Z0-9][-a-zA-Z0-9._:/@]*$
                 type: string
@@ -896,9 +900,9 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               kerberos:
-                description: 'Clients may log in with Kerberos, and ACLs may have
-                  the scheme `sasl`. Members need an image of the Dockerfile''s target
-                  `kerberos`. Absent: no Kerberos.'
+                description: Clients may log in with Kerberos, and ACLs may have the
+                  scheme `sasl`. Members need an image of the Dockerfile's target
+                  `kerberos`. Kerberos is off by default.
                 properties:
                   krb5Conf:
                     description: The text of krb5.conf, with the default realm and
@@ -970,8 +974,9 @@ spec:
                     - Local
                     type: string
                   firstNodePort:
-                    description: 'Port on the nodes for the first member. The next
-                      members have the next ports. Absent: Kubernetes chooses them.'
+                    description: Port on the nodes for the first member. The next
+                      members have the next ports. By default, Kubernetes chooses
+                      them.
                     format: int64
                     maximum: 65535
                     minimum: 1
@@ -996,16 +1001,16 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   ipFamilyPolicy:
-                    description: 'Whether the Service has addresses of both IP families.
-                      Absent: of one.'
+                    description: Whether the Service has addresses of both IP families.
+                      By default, it uses one family.
                     enum:
                     - SingleStack
                     - PreferDualStack
                     - RequireDualStack
                     type: string
                   loadBalancerClass:
-                    description: 'Class of the load balancers. Absent: the default
-                      one. Cannot be changed.'
+                    description: Class of the load balancers. If unset, the default
+                      class is used. Cannot be changed.
                     maxLength: 253
                     type: string
                   loadBalancerSourceRanges:
@@ -1277,9 +1282,9 @@ spec:
                         - Local
                         type: string
                       firstNodePort:
-                        description: 'Port on the nodes for the first member. The
-                          next members have the next ports. Absent: Kubernetes chooses
-                          them.'
+                        description: Port on the nodes for the first member. The next
+                          members have the next ports. By default, Kubernetes chooses
+                          them.
                         format: int64
                         maximum: 65535
                         minimum: 1
@@ -1304,16 +1309,16 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       ipFamilyPolicy:
-                        description: 'Whether the Service has addresses of both IP
-                          families. Absent: of one.'
+                        description: Whether the Service has addresses of both IP
+                          families. By default, it uses one family.
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       loadBalancerClass:
-                        description: 'Class of the load balancers. Absent: the default
-                          one. Cannot be changed.'
+                        description: Class of the load balancers. If unset, the default
+                          class is used. Cannot be changed.
                         maxLength: 253
                         type: string
                       loadBalancerSourceRanges:
@@ -1407,8 +1412,8 @@ spec:
                         x-kubernetes-list-type: atomic
                     type: object
                   replicas:
-                    description: 'Number of observers. Absent: kubectl scale, a HorizontalPodAutoscaler
-                      or `autoscaling` sets it in the ZkObservers.'
+                    description: Number of observers. If unset, kubectl scale, a HorizontalPodAutoscaler
+                      or `autoscaling` sets it in the ZkObservers.
                     format: int64
                     maximum: 20
                     minimum: 0
@@ -1497,8 +1502,8 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       ipFamilyPolicy:
-                        description: 'Whether the Service has addresses of both IP
-                          families. Absent: of one.'
+                        description: Whether the Service has addresses of both IP
+                          families. By default, it uses one family.
                         enum:
                         - SingleStack
                         - PreferDualStack
@@ -1514,8 +1519,8 @@ spec:
                         type: array
                         x-kubernetes-list-type: set
                       nodePort:
-                        description: 'Port on the nodes. Absent: Kubernetes chooses
-                          one.'
+                        description: Port on the nodes. By default, Kubernetes chooses
+                          one.
                         format: int64
                         maximum: 65535
                         minimum: 1
@@ -1614,8 +1619,8 @@ spec:
                     maxProperties: 64
                     type: object
                   automountServiceAccountToken:
-                    description: 'Mount the token of the ServiceAccount, for sidecars
-                      that need it. Absent: false.'
+                    description: Mount the token of the ServiceAccount, for sidecars
+                      that need it. Defaults to false.
                     type: boolean
                   env:
                     description: Additional environment variables. Flags in `SERVER_JVMFLAGS`
@@ -1720,9 +1725,9 @@ spec:
                     maxProperties: 64
                     type: object
                   serviceAccountName:
-                    description: 'An existing ServiceAccount for the members. Absent:
+                    description: An existing ServiceAccount for the members. By default,
                       the operator creates one without permissions, with the name
-                      of the cluster.'
+                      of the cluster.
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
@@ -2030,13 +2035,13 @@ spec:
                     - message: expected a relative path such as nightly/zk.snapshot
                       rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                   source:
-                    description: 'The archive, which must hold a backup. Absent: `backup.destination`;
-                      if that holds none yet and no moment is named, the ensemble
-                      starts empty, with a warning.'
+                    description: The archive, which must hold a backup. Defaults to
+                      `backup.destination`. If that has no backup yet and no point
+                      in time is given, the ensemble starts empty, with a warning.
                     properties:
                       caSecretName:
-                        description: 'Secret with the endpoint''s authority in `ca.crt`.
-                          Absent: the public ones.'
+                        description: Secret with the endpoint's authority in `ca.crt`.
+                          By default, public CAs are trusted.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -2047,17 +2052,17 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       encryption:
-                        description: 'The server-side encryption that each upload
-                          asks for. Absent: the bucket''s default, or `aws:kms` with
-                          `kmsKeyId`.'
+                        description: The server-side encryption that each upload asks
+                          for. Defaults to the bucket's setting, or to `aws:kms` with
+                          `kmsKeyId`.
                         enum:
                         - AES256
                         - aws:kms
                         - aws:kms:dsse
                         type: string
                       endpoint:
-                        description: 'URL of a store that is compatible with S3. Absent:
-                          AWS.'
+                        description: URL of a store that is compatible with S3. Defaults
+                          to AWS.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
@@ -2073,7 +2078,8 @@ spec:
                         maxLength: 1024
                         type: string
                       path:
-                        description: 'A folder in that claim. Absent: its root.'
+                        description: A folder in that claim. Defaults to the volume's
+                          root.
                         maxLength: 256
                         type: string
                         x-kubernetes-validations:
@@ -2095,13 +2101,13 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       region:
-                        description: 'Absent: us-east-1.'
+                        description: Region of the bucket. Defaults to us-east-1.
                         maxLength: 64
                         type: string
                       secretName:
-                        description: 'Secret with the keys `AWS_ACCESS_KEY_ID` and
-                          `AWS_SECRET_ACCESS_KEY`. New keys need no restart. Absent:
-                          the cloud identity of the ServiceAccount `<name>-backup`.'
+                        description: Secret with the keys `AWS_ACCESS_KEY_ID` and
+                          `AWS_SECRET_ACCESS_KEY`. New keys need no restart. Defaults
+                          to the cloud identity of the ServiceAccount `<name>-backup`.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -2113,8 +2119,8 @@ spec:
                         maxProperties: 16
                         type: object
                       stsEndpoint:
-                        description: 'URL of the STS that accepts the cloud identity.
-                          Absent: that of AWS, also with `endpoint`.'
+                        description: URL of the STS that accepts the cloud identity.
+                          Defaults to AWS STS, even with `endpoint`.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
@@ -2191,9 +2197,9 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       size:
-                        description: 'Size of the claims. Absent: the current size,
-                          in a new cluster 8Gi. Volumes grow one after another. You
-                          can reduce the size until one of the volumes has grown.'
+                        description: Size of the claims. Defaults to the current size,
+                          or to 8Gi in a new cluster. Volumes grow one after another.
+                          You can reduce the size until one of the volumes has grown.
                         maxLength: 32
                         type: string
                         x-kubernetes-validations:
@@ -2201,9 +2207,9 @@ spec:
                             no B
                           rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                       storageClassName:
-                        description: 'StorageClass of the claims. Absent: new claims
-                          get the default one. After a change, one voter after the
-                          other gets new claims, and its old ones are deleted.'
+                        description: StorageClass of the claims. If unset, new claims
+                          get the default class. After a change, one voter after the
+                          other gets new claims, and its old ones are deleted.
                         maxLength: 253
                         type: string
                     type: object
@@ -2234,9 +2240,9 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       size:
-                        description: 'Size of the claims. Absent: the current size,
-                          in a new cluster 8Gi. Volumes grow one after another. You
-                          can reduce the size until one of the volumes has grown.'
+                        description: Size of the claims. Defaults to the current size,
+                          or to 8Gi in a new cluster. Volumes grow one after another.
+                          You can reduce the size until one of the volumes has grown.
                         maxLength: 32
                         type: string
                         x-kubernetes-validations:
@@ -2244,9 +2250,9 @@ spec:
                             no B
                           rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                       storageClassName:
-                        description: 'StorageClass of the claims. Absent: new claims
-                          get the default one. After a change, one voter after the
-                          other gets new claims, and its old ones are deleted.'
+                        description: StorageClass of the claims. If unset, new claims
+                          get the default class. After a change, one voter after the
+                          other gets new claims, and its old ones are deleted.
                         maxLength: 253
                         type: string
                     type: object
@@ -2296,8 +2302,8 @@ spec:
                       pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
                       type: string
                     paths:
-                      description: 'Its ZkNodes may have these paths and those below
-                        them, and take over the data there. Absent: `/tenants/<namespace>`.'
+                      description: Its ZkNodes may have these paths and those below
+                        them, and take over the data there. Defaults to `/tenants/<namespace>`.
                       items:
                         description: The top of a subtree.
                         maxLength: 512
@@ -2311,9 +2317,9 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     quota:
-                      description: 'The limits of each of its paths. They replace
-                        the quotas of ZkNodes there. Absent: its ZkNodes choose their
-                        own.'
+                      description: The limits of each of its paths. They replace the
+                        quotas of ZkNodes there. By default, its ZkNodes choose their
+                        own.
                       properties:
                         bytes:
                           description: Size of their data, such as `10Mi`.
@@ -2775,8 +2781,8 @@ spec:
                     description: How to delete the old ensemble after Finish.
                     properties:
                       command:
-                        description: 'A shell command that does it. Absent: wait,
-                          or decide yourself.'
+                        description: A shell command that does it. It is omitted if
+                          you have to wait or make a decision.
                         maxLength: 8192
                         type: string
                       description:
@@ -2815,12 +2821,12 @@ spec:
                         B
                       rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                   next:
-                    description: 'What you have to do next. Absent: the operator is
-                      working.'
+                    description: What you have to do next. It is omitted while the
+                      operator is working.
                     properties:
                       command:
-                        description: 'A shell command that does it. Absent: wait,
-                          or decide yourself.'
+                        description: A shell command that does it. It is omitted if
+                          you have to wait or make a decision.
                         maxLength: 8192
                         type: string
                       description:
@@ -3734,8 +3740,8 @@ spec:
                 - message: 'cluster: cannot be changed'
                   rule: self == oldSelf
               clusterNamespace:
-                description: 'Namespace of the ZkCluster, whose `tenants` must admit
-                  this one. Absent: the same.'
+                description: Namespace of the ZkCluster, whose `tenants` must admit
+                  this one. Defaults to this object's namespace.
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
@@ -3750,8 +3756,8 @@ spec:
                     and zookeeper_stats
                   rule: '!self.matches(''^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)'')'
               quota:
-                description: 'Members refuse writes above these limits. Absent: the
-                  subtree has none.'
+                description: Members refuse writes above these limits. By default,
+                  there is no quota.
                 properties:
                   bytes:
                     description: Size of their data, such as `10Mi`.
@@ -4064,8 +4070,9 @@ spec:
                     - Local
                     type: string
                   firstNodePort:
-                    description: 'Port on the nodes for the first member. The next
-                      members have the next ports. Absent: Kubernetes chooses them.'
+                    description: Port on the nodes for the first member. The next
+                      members have the next ports. By default, Kubernetes chooses
+                      them.
                     format: int64
                     maximum: 65535
                     minimum: 1
@@ -4090,16 +4097,16 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   ipFamilyPolicy:
-                    description: 'Whether the Service has addresses of both IP families.
-                      Absent: of one.'
+                    description: Whether the Service has addresses of both IP families.
+                      By default, it uses one family.
                     enum:
                     - SingleStack
                     - PreferDualStack
                     - RequireDualStack
                     type: string
                   loadBalancerClass:
-                    description: 'Class of the load balancers. Absent: the default
-                      one. Cannot be changed.'
+                    description: Class of the load balancers. If unset, the default
+                      class is used. Cannot be changed.
                     maxLength: 253
                     type: string
                   loadBalancerSourceRanges:
@@ -4281,8 +4288,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   ipFamilyPolicy:
-                    description: 'Whether the Service has addresses of both IP families.
-                      Absent: of one.'
+                    description: Whether the Service has addresses of both IP families.
+                      By default, it uses one family.
                     enum:
                     - SingleStack
                     - PreferDualStack
@@ -4298,7 +4305,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   nodePort:
-                    description: 'Port on the nodes. Absent: Kubernetes chooses one.'
+                    description: Port on the nodes. By default, Kubernetes chooses
+                      one.
                     format: int64
                     maximum: 65535
                     minimum: 1
@@ -4695,8 +4703,8 @@ spec:
                 - message: 'cluster: cannot be changed'
                   rule: self == oldSelf
               clusterNamespace:
-                description: 'Namespace of the ZkCluster, whose `tenants` must admit
-                  this one. Absent: the same.'
+                description: Namespace of the ZkCluster, whose `tenants` must admit
+                  this one. Defaults to this object's namespace.
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
@@ -4709,13 +4717,13 @@ spec:
                 minimum: 0
                 type: integer
               password:
-                description: 'A password in a Secret of your own. Absent: the operator
-                  generates one.'
+                description: A password in a Secret of your own. By default, the operator
+                  generates one.
                 properties:
                   index:
-                    description: 'The key holds a list, separated by commas, semicolons
-                      or blanks, and the password has this position, from 0. Absent:
-                      the whole value is the password.'
+                    description: The key holds a list, separated by commas, semicolons
+                      or blanks, and the password has this position, from 0. By default,
+                      the whole value is the password.
                     format: int64
                     maximum: 1000
                     minimum: 0
@@ -4735,9 +4743,9 @@ spec:
                 - secretName
                 type: object
               paths:
-                description: 'The user can read, change and watch only these subtrees,
-                  even if an ACL grants more. Absent: the paths of a tenant that is
-                  `confined`, otherwise the whole tree.'
+                description: The user can read, change and watch only these subtrees,
+                  even if an ACL grants more. Defaults to the paths of a `confined`
+                  tenant, and otherwise to the whole tree.
                 items:
                   description: The top of a subtree.
                   maxLength: 100
@@ -4757,8 +4765,8 @@ spec:
                 format: date-time
                 type: string
               username:
-                description: 'Absent: the name of this object. Outside the cluster''s
-                  namespace, the user logs in as `<namespace>/<username>`.'
+                description: The login name. Defaults to the name of this object.
+                  Outside the cluster's namespace, the user logs in as `<namespace>/<username>`.
                 maxLength: 63
                 pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
                 type: string
@@ -4853,6 +4861,7 @@ spec:
     storage: true
     subresources:
       status: {}
+
 ---
 # Source: zk-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -5003,6 +5012,7 @@ rules:
   - apiGroups: [zkcluster.dev]
     resources: [zkclusters/scale, zkobservers/scale]
     verbs: [update, patch]
+
 ---
 # Source: zk-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -5082,6 +5092,7 @@ subjects:
   - kind: ServiceAccount
     name: zk-operator
     namespace: zk-system
+
 ---
 # Source: zk-operator/templates/service.yaml
 apiVersion: v1
@@ -5103,6 +5114,7 @@ spec:
     - name: metrics
       port: 8080
       targetPort: metrics
+
 ---
 # Source: zk-operator/templates/deployment.yaml
 apiVersion: apps/v1

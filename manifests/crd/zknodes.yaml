@@ -83,7 +83,8 @@ spec:
                   type: string
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                   maxLength: 63
-                  description: "Namespace of the ZkCluster, whose `tenants` must admit this one. Absent: the same."
+                  description: Namespace of the ZkCluster, whose `tenants` must admit this one. Defaults to this
+                    object's namespace.
                 path:
                   type: string
                   pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
@@ -145,7 +146,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                           message: expected a size such as 8Gi or 500M; units have no B
-                  description: "Members refuse writes above these limits. Absent: the subtree has none."
+                  description: Members refuse writes above these limits. By default, there is no quota.
                   x-kubernetes-validations:
                     - rule: has(self.znodes) || has(self.bytes)
                       message: expected znodes or bytes

@@ -77,13 +77,14 @@ spec:
                   type: string
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                   maxLength: 63
-                  description: "Namespace of the ZkCluster, whose `tenants` must admit this one. Absent: the same."
+                  description: Namespace of the ZkCluster, whose `tenants` must admit this one. Defaults to this
+                    object's namespace.
                 username:
                   type: string
                   pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
                   maxLength: 63
-                  description: "Absent: the name of this object. Outside the cluster's namespace, the user logs in as
-                    `<namespace>/<username>`."
+                  description: The login name. Defaults to the name of this object. Outside the cluster's namespace,
+                    the user logs in as `<namespace>/<username>`.
                 password:
                   type: object
                   required:
@@ -105,9 +106,9 @@ spec:
                       format: int64
                       minimum: 0
                       maximum: 1000
-                      description: "The key holds a list, separated by commas, semicolons or blanks, and the password has
-                        this position, from 0. Absent: the whole value is the password."
-                  description: "A password in a Secret of your own. Absent: the operator generates one."
+                      description: The key holds a list, separated by commas, semicolons or blanks, and the password has
+                        this position, from 0. By default, the whole value is the password.
+                  description: A password in a Secret of your own. By default, the operator generates one.
                 paths:
                   type: array
                   maxItems: 4
@@ -120,8 +121,8 @@ spec:
                     x-kubernetes-validations:
                       - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                         message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
-                  description: "The user can read, change and watch only these subtrees, even if an ACL grants more.
-                    Absent: the paths of a tenant that is `confined`, otherwise the whole tree."
+                  description: The user can read, change and watch only these subtrees, even if an ACL grants more.
+                    Defaults to the paths of a `confined` tenant, and otherwise to the whole tree.
                 rotatedAt:
                   type: string
                   format: date-time

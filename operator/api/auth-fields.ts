@@ -40,7 +40,7 @@ export const PATH: Omit<Extract<Field, { kind: 'string' }>, 'description'> = {
 export const PASSWORD: ObjectSchema = {
   kind: 'object',
   name: 'PasswordSource',
-  description: 'A password in a Secret of your own. Absent: the operator generates one.',
+  description: 'A password in a Secret of your own. By default, the operator generates one.',
   fields: {
     secretName: { ...OBJECT_NAME, required: true, description: 'Secret in the same namespace.' },
     key: {
@@ -53,8 +53,8 @@ export const PASSWORD: ObjectSchema = {
     index: {
       ...integer(0, 1000),
       description:
-        'The key holds a list, separated by commas, semicolons or blanks, and the password has ' +
-        'this position, from 0. Absent: the whole value is the password.',
+        'The key holds a list, separated by commas, semicolons or blanks, and the password ' +
+        'has this position, from 0. By default, the whole value is the password.',
     },
   },
 }
@@ -63,8 +63,8 @@ export const AUTH: Field = {
   kind: 'object',
   name: 'Auth',
   description:
-    'Clients may log in as ZkUsers, and members enforce hard quotas. Adding or removing it ' +
-    'restarts members one by one. Absent: the operator configures no passwords.',
+    'Clients may log in as ZkUsers, and members enforce hard quotas. Adding or removing ' +
+    'it restarts members one by one. Without it, the operator configures no passwords.',
   fields: {
     required: {
       kind: 'boolean',
@@ -123,7 +123,7 @@ export const CONFINED_RULE: ValidationRule = {
 export const QUOTA: ObjectSchema = {
   kind: 'object',
   name: 'NodeQuota',
-  description: 'Members refuse writes above these limits. Absent: the subtree has none.',
+  description: 'Members refuse writes above these limits. By default, there is no quota.',
   fields: {
     znodes: {
       ...integer(1, 2 ** 31 - 1),
@@ -160,8 +160,8 @@ export const TENANTS: Field = {
         maxItems: 16,
         items: { ...PATH, description: 'The top of a subtree.' },
         description:
-          'Its ZkNodes may have these paths and those below them, and take over the data ' +
-          'there. Absent: `/tenants/<namespace>`.',
+          'Its ZkNodes may have these paths and those below them, and take over the data there. ' +
+          'Defaults to `/tenants/<namespace>`.',
       },
       confined: {
         kind: 'boolean',
@@ -172,8 +172,8 @@ export const TENANTS: Field = {
         ...QUOTA,
         name: 'TenantQuota',
         description:
-          'The limits of each of its paths. They replace the quotas of ZkNodes there. Absent: ' +
-          'its ZkNodes choose their own.',
+          'The limits of each of its paths. They replace the quotas of ZkNodes there. By ' +
+          'default, its ZkNodes choose their own.',
       },
     },
   },
@@ -198,7 +198,8 @@ export const CLUSTER_FIELDS: Readonly<Record<string, Field>> = {
     maxLength: 63,
     pattern: `^${LABEL}$`,
     description:
-      'Namespace of the ZkCluster, whose `tenants` must admit this one. Absent: the same.',
+      'Namespace of the ZkCluster, whose `tenants` must admit this one. Defaults to this ' +
+      "object's namespace.",
   },
 }
 

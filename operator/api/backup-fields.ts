@@ -36,9 +36,13 @@ function location(name: string, description: string): ObjectSchema {
         1024,
         '^https?://[^ ]+$',
         'a URL that begins with https:// or http://',
-        'URL of a store that is compatible with S3. Absent: AWS.',
+        'URL of a store that is compatible with S3. Defaults to AWS.',
       ),
-      region: { kind: 'string', maxLength: 64, description: 'Absent: us-east-1.' },
+      region: {
+        kind: 'string',
+        maxLength: 64,
+        description: 'Region of the bucket. Defaults to us-east-1.',
+      },
       virtualHosts: {
         kind: 'boolean',
         description: 'With `endpoint`: the bucket is a part of the host name, not of the path.',
@@ -46,8 +50,8 @@ function location(name: string, description: string): ObjectSchema {
       secretName: {
         ...OBJECT_NAME,
         description:
-          'Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. New keys need no ' +
-          'restart. Absent: the cloud identity of the ServiceAccount `<name>-backup`.',
+          'Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. New keys need ' +
+          'no restart. Defaults to the cloud identity of the ServiceAccount `<name>-backup`.',
       },
       serviceAccountAnnotations: {
         kind: 'map',
@@ -57,13 +61,16 @@ function location(name: string, description: string): ObjectSchema {
       },
       caSecretName: {
         ...OBJECT_NAME,
-        description: "Secret with the endpoint's authority in `ca.crt`. Absent: the public ones.",
+        description:
+          "Secret with the endpoint's authority in `ca.crt`. By default, public CAs are " +
+          'trusted.',
       },
       stsEndpoint: text(
         1024,
         '^https?://[^ ]+$',
         'a URL that begins with https:// or http://',
-        'URL of the STS that accepts the cloud identity. Absent: that of AWS, also with `endpoint`.',
+        'URL of the STS that accepts the cloud identity. Defaults to AWS STS, even with ' +
+          '`endpoint`.',
       ),
       proxy: text(
         1024,
@@ -86,8 +93,8 @@ function location(name: string, description: string): ObjectSchema {
         kind: 'string',
         enum: ['AES256', 'aws:kms', 'aws:kms:dsse'],
         description:
-          "The server-side encryption that each upload asks for. Absent: the bucket's default, or " +
-          '`aws:kms` with `kmsKeyId`.',
+          "The server-side encryption that each upload asks for. Defaults to the bucket's " +
+          'setting, or to `aws:kms` with `kmsKeyId`.',
       },
       kmsKeyId: { kind: 'string', maxLength: 2048, description: 'The KMS key of that encryption.' },
       claimName: {
@@ -98,7 +105,7 @@ function location(name: string, description: string): ObjectSchema {
         256,
         RELATIVE_PATH,
         'a relative path such as backups/zk',
-        'A folder in that claim. Absent: its root.',
+        "A folder in that claim. Defaults to the volume's root.",
       ),
     },
     rules: [
@@ -168,7 +175,7 @@ export const BACKUP: Field = {
       ...RESOURCES,
       description:
         'Requests and limits of the archiver, which holds the tree while it takes or verifies ' +
-        'a copy. Absent: those of a member.',
+        "a copy. Defaults to a member's resources.",
     },
   },
 }
@@ -183,8 +190,9 @@ export const RESTORE: Field = {
   fields: {
     source: location(
       'RestoreSource',
-      'The archive, which must hold a backup. Absent: `backup.destination`; if that holds none ' +
-        'yet and no moment is named, the ensemble starts empty, with a warning.',
+      'The archive, which must hold a backup. Defaults to `backup.destination`. If that has ' +
+        'no backup yet and no point in time is given, the ensemble starts empty, with a ' +
+        'warning.',
     ),
     at: text(
       40,

@@ -8,7 +8,7 @@ export const DASHBOARD: Field = {
   name: 'Dashboard',
   description:
     'A page with the live ensemble and its znodes, protected by a password, at the ' +
-    'Service `<name>-dashboard`. Absent: no dashboard.',
+    'Service `<name>-dashboard`. The dashboard is off by default.',
   fields: {
     secretName: {
       ...OBJECT_NAME,

@@ -8,8 +8,8 @@ import { MEMBER_SERVICES, SERVICE } from './service-fields.ts'
 export const STORAGE_CLASS: Field = {
   kind: 'string',
   description:
-    'StorageClass of the claims. Absent: new claims get the default one. After a change, one ' +
-    'voter after the other gets new claims, and its old ones are deleted.',
+    'StorageClass of the claims. If unset, new claims get the default class. After a ' +
+    'change, one voter after the other gets new claims, and its old ones are deleted.',
   maxLength: 253,
 }
 

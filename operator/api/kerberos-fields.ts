@@ -5,8 +5,8 @@ export const KERBEROS: Field = {
   kind: 'object',
   name: 'Kerberos',
   description:
-    'Clients may log in with Kerberos, and ACLs may have the scheme `sasl`. Members need an image ' +
-    "of the Dockerfile's target `kerberos`. Absent: no Kerberos.",
+    'Clients may log in with Kerberos, and ACLs may have the scheme `sasl`. Members need ' +
+    "an image of the Dockerfile's target `kerberos`. Kerberos is off by default.",
   fields: {
     secretName: {
       ...OBJECT_NAME,

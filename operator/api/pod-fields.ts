@@ -184,8 +184,8 @@ export const POD: Field = {
     serviceAccountName: {
       ...OBJECT_NAME,
       description:
-        'An existing ServiceAccount for the members. Absent: the operator creates one without ' +
-        'permissions, with the name of the cluster.',
+        'An existing ServiceAccount for the members. By default, the operator creates one ' +
+        'without permissions, with the name of the cluster.',
     },
     serviceAccountAnnotations: {
       kind: 'map',
@@ -196,7 +196,7 @@ export const POD: Field = {
     automountServiceAccountToken: {
       kind: 'boolean',
       description:
-        'Mount the token of the ServiceAccount, for sidecars that need it. Absent: false.',
+        'Mount the token of the ServiceAccount, for sidecars that need it. Defaults to false.',
     },
     volumes: VOLUMES,
     volumeMounts: VOLUME_MOUNTS,

@@ -4,7 +4,8 @@ const IP_FAMILIES: Readonly<Record<string, Field>> = {
   ipFamilyPolicy: {
     kind: 'string',
     enum: ['SingleStack', 'PreferDualStack', 'RequireDualStack'],
-    description: 'Whether the Service has addresses of both IP families. Absent: of one.',
+    description:
+      'Whether the Service has addresses of both IP families. By default, it uses one ' + 'family.',
   },
   ipFamilies: {
     kind: 'list',
@@ -44,7 +45,7 @@ export const SERVICE: ObjectSchema = {
     },
     nodePort: {
       ...integer(1, 65535),
-      description: 'Port on the nodes. Absent: Kubernetes chooses one.',
+      description: 'Port on the nodes. By default, Kubernetes chooses one.',
     },
     loadBalancerSourceRanges: {
       kind: 'list',
@@ -107,13 +108,14 @@ export const MEMBER_SERVICES: ObjectSchema = {
     firstNodePort: {
       ...integer(1, 65_535),
       description:
-        'Port on the nodes for the first member. The next members have the next ports. ' +
-        'Absent: Kubernetes chooses them.',
+        'Port on the nodes for the first member. The next members have the next ports. By ' +
+        'default, Kubernetes chooses them.',
     },
     loadBalancerClass: {
       kind: 'string',
       maxLength: 253,
-      description: 'Class of the load balancers. Absent: the default one. Cannot be changed.',
+      description:
+        'Class of the load balancers. If unset, the default class is used. Cannot be changed.',
     },
     loadBalancerSourceRanges: {
       kind: 'list',
@@ -184,10 +186,12 @@ export const EXTRA_SERVICES: Field = {
       type: {
         kind: 'string',
         enum: ['ClusterIP', 'NodePort', 'LoadBalancer'],
-        description: 'Absent: an existing Service keeps its type, and a new one is `ClusterIP`.',
+        description:
+          'Type of the Service. If unset, an existing Service keeps its type, and a new one is ' +
+          '`ClusterIP`.',
       },
-      port: { ...integer(1, 65_535), description: 'Its port without TLS. Absent: 2181.' },
-      securePort: { ...integer(1, 65_535), description: 'Its port for TLS. Absent: 2281.' },
+      port: { ...integer(1, 65_535), description: 'Its port without TLS. Defaults to 2181.' },
+      securePort: { ...integer(1, 65_535), description: 'Its port for TLS. Defaults to 2281.' },
       annotations: SERVICE.fields['annotations']!,
       ...IP_FAMILIES,
     },

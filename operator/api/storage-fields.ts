@@ -14,8 +14,9 @@ function volume(name: string, description: string): ObjectSchema {
       size: {
         kind: 'quantity',
         description:
-          `Size of the claims. Absent: the current size, in a new cluster ${DEFAULT_SIZE}. ` +
-          'Volumes grow one after another. You can reduce the size until one of the volumes has grown.',
+          `Size of the claims. Defaults to the current size, or to ${DEFAULT_SIZE} in a new ` +
+          'cluster. Volumes grow one after another. You can reduce the size until one of the ' +
+          'volumes has grown.',
       },
       storageClassName: STORAGE_CLASS,
       restoreFrom: {

@@ -172,7 +172,7 @@ export interface BackupDestination {
   readonly url?: string
   /** URL of a store that is compatible with S3. */
   readonly endpoint?: string
-  /** Absent: us-east-1. */
+  /** Region of the bucket. */
   readonly region?: string
   /** With `endpoint`: the bucket is a part of the host name, not of the path. */
   readonly virtualHosts?: boolean
@@ -230,7 +230,7 @@ export interface RestoreSource {
   readonly url?: string
   /** URL of a store that is compatible with S3. */
   readonly endpoint?: string
-  /** Absent: us-east-1. */
+  /** Region of the bucket. */
   readonly region?: string
   /** With `endpoint`: the bucket is a part of the host name, not of the path. */
   readonly virtualHosts?: boolean
@@ -315,7 +315,7 @@ export interface HeadlessService {
 export interface ExtraService {
   /** Its name. */
   readonly name: string
-  /** Absent: an existing Service keeps its type, and a new one is `ClusterIP`. */
+  /** Type of the Service. */
   readonly type?: 'ClusterIP' | 'NodePort' | 'LoadBalancer'
   /** Its port without TLS. */
   readonly port?: number
@@ -1120,7 +1120,7 @@ export interface ZkUserSpec {
   readonly cluster: string
   /** Namespace of the ZkCluster, whose `tenants` must admit this one. */
   readonly clusterNamespace?: string
-  /** Absent: the name of this object. */
+  /** The login name. */
   readonly username?: string
   /** A password in a Secret of your own. */
   readonly password?: PasswordSource

@@ -131,8 +131,8 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
     firstId: {
       ...integer(0, ID_MAX + 1 - VOTERS_MAX),
       description:
-        `Id of the voter with the ordinal 0. The others follow. Absent: ${VOTER_ID_OFFSET}. ` +
-        'Cannot be changed.',
+        'Id of the voter with the ordinal 0. The others follow. Defaults to ' +
+        `${VOTER_ID_OFFSET}. Cannot be changed.`,
     },
     observers: {
       kind: 'object',
@@ -143,7 +143,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         replicas: {
           ...integer(0, 20),
           description:
-            'Number of observers. Absent: kubectl scale, a HorizontalPodAutoscaler or ' +
+            'Number of observers. If unset, kubectl scale, a HorizontalPodAutoscaler or ' +
             '`autoscaling` sets it in the ZkObservers.',
         },
         ...POOL_FIELDS,
@@ -160,7 +160,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       kind: 'string',
       maxLength: 512,
       pattern: '^[a-zA-Z0-9][-a-zA-Z0-9._:/@]*$',
-      description: "Image of the members. Absent: that of the operator's chart.",
+      description: "Image of the members. Defaults to the image set in the operator's chart.",
     },
     imagePullPolicy: {
       kind: 'string',

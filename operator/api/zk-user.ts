@@ -33,8 +33,8 @@ export const ZK_USER: Resource = {
       username: {
         ...USER_NAME,
         description:
-          "Absent: the name of this object. Outside the cluster's namespace, the user logs in " +
-          'as `<namespace>/<username>`.',
+          "The login name. Defaults to the name of this object. Outside the cluster's " +
+          'namespace, the user logs in as `<namespace>/<username>`.',
       },
       password: PASSWORD,
       paths: {
@@ -44,8 +44,8 @@ export const ZK_USER: Resource = {
         maxItems: 4,
         items: { ...PATH, maxLength: 100, description: 'The top of a subtree.' },
         description:
-          'The user can read, change and watch only these subtrees, even if an ACL grants more. Absent: ' +
-          'the paths of a tenant that is `confined`, otherwise the whole tree.',
+          'The user can read, change and watch only these subtrees, even if an ACL grants more. ' +
+          'Defaults to the paths of a `confined` tenant, and otherwise to the whole tree.',
       },
       rotatedAt: {
         kind: 'string',

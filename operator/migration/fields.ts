@@ -154,10 +154,13 @@ const OLD_MEMBER: Field = {
 const NEXT_STEP: Field = {
   kind: 'object',
   name: 'NextStep',
-  description: 'What you have to do next. Absent: the operator is working.',
+  description: 'What you have to do next. It is omitted while the operator is working.',
   fields: {
     description: { ...text(4096, 'What to do, and why.'), required: true },
-    command: text(8192, 'A shell command that does it. Absent: wait, or decide yourself.'),
+    command: text(
+      8192,
+      'A shell command that does it. It is omitted if you have to wait or make a decision.',
+    ),
   },
 }
 

@@ -17,7 +17,7 @@ import {
 export class BasicKeys {
   /** Directory of snapshots, epoch files and `myid`; required. */
   dataDir: Key<string | undefined> = zooCfg('dataDir', optional('path'))
-  /** Directory of transaction logs; absent: dataDir. */
+  /** Directory of transaction logs. Defaults to dataDir. */
   dataLogDir: Key<string | undefined> = zooCfg('dataLogDir', optional('path'))
   /** Length of a tick: heartbeats, and the unit of initLimit, syncLimit and session timeouts. */
   tickTimeMs: Key<number> = zooCfg('tickTime', integerValue(3000, 'ms', { min: 1 }))
@@ -28,11 +28,11 @@ const NETTY_FACTORY = 'org.apache.zookeeper.server.NettyServerCnxnFactory'
 
 /** Where clients connect. */
 export class ClientPortKeys {
-  /** Plaintext client port; absent or 0: none. */
+  /** Plaintext client port. It is off if unset or 0. */
   port: Key<number | undefined> = zooCfg('clientPort', optionalInteger('', PORTS))
-  /** Address that clientPort listens on; absent: all. */
+  /** Address that clientPort listens on. Defaults to all addresses. */
   host: Key<string | undefined> = zooCfg('clientPortAddress', optional('host'))
-  /** TLS client port; absent or 0: none. */
+  /** TLS client port. It is off if unset or 0. */
   securePort: Key<number | undefined> = zooCfg('secureClientPort', optionalInteger('', PORTS))
   /** Address that secureClientPort listens on. */
   secureHost: Key<string | undefined> = zooCfg('secureClientPortAddress', optional('host'))

@@ -49,7 +49,7 @@ export class LimitKeys {
   memoryBytes: Key<number> = property('memoryLimitInMb', integerValue(0, 'MB'))
   /** Longest request; 0x and octal forms are understood. */
   maxBufferBytes: Key<number> = jvm('jute.maxbuffer', integerValue(1048575, 'bytes', { min: 1 }))
-  /** Allowance on top for records between servers and on disk; absent: jute.maxbuffer. */
+  /** Allowance on top for records between servers and on disk. Defaults to jute.maxbuffer. */
   maxBufferExtraBytes: Key<number | undefined> = property(
     'jute.maxbuffer.extrasize',
     optionalInteger('bytes', { raiseTo: 1024 }),

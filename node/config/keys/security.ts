@@ -89,7 +89,7 @@ class ClientSaslKeys {
   letAnySaslUserDoX: Key<string | undefined> = property('letAnySaslUserDoX', optional('text'))
   /** Section of the JAAS file for clients. */
   section: Key<string> = property('sasl.serverconfig', text('Server'))
-  /** JAAS file with SASL users or a Kerberos keytab; absent: no SASL. */
+  /** JAAS file with SASL users or a Kerberos keytab. Without it, SASL is off. */
   path: Key<string | undefined> = jvm('java.security.auth.login.config', optional('path'))
   /** Clients may continue after failed SASL authentication. */
   allowFailedClients: Key<boolean> = property('allowSaslFailedClients', booleanValue(false))
@@ -105,7 +105,7 @@ class ClientSaslKeys {
 }
 
 class KerberosKeys {
-  /** File with the realms and their KDCs. Absent: that of `KRB5_CONFIG`, or /etc/krb5.conf. */
+  /** File with the realms and their KDCs. Defaults to `KRB5_CONFIG`, or else /etc/krb5.conf. */
   configPath: Key<string | undefined> = jvm('java.security.krb5.conf', optional('path'))
   /** Rules that turn a Kerberos principal into the name in its id. */
   ruleText: Key<string> = property('security.auth_to_local', text('DEFAULT'))
@@ -130,7 +130,7 @@ export class AuthKeys {
   sasl: ClientSaslKeys = new ClientSaslKeys()
   kerberos: KerberosKeys = new KerberosKeys()
   enforce: EnforceKeys = new EnforceKeys()
-  /** Names of this ensemble, which clients check with the scheme `ensemble`; absent: none. */
+  /** Names of this ensemble, which clients check with the scheme `ensemble`. */
   ensembleNames: Key<readonly string[]> = property('ensembleAuthName', list())
   /** The AdminServer uses X-Forwarded-For for the scheme ip. */
   ipUsesForwardedFor: Key<boolean> = property(
@@ -149,8 +149,8 @@ export class AuditKeys {
   /** Write an audit log. */
   enabled: Key<boolean> = property('audit.enable', booleanValue(false))
   /**
-   * File of the audit log, rotated at 10 MB; ten files are kept. Absent: the member's log. Not a
-   * key of Apache.
+   * File of the audit log, rotated at 10 MB; ten files are kept. Defaults to the member's log.
+   * Not a key of Apache.
    */
   path: Key<string | undefined> = property('audit.file', optional('path'))
 }
@@ -168,7 +168,7 @@ export class StoreKeys {
   password: Key<Secret | undefined> = property('password', secret())
   /** File with the password of the store. It overrides the other key. */
   passwordPath: Key<string | undefined> = property('passwordPath', optional('path'))
-  /** Type of the store. Absent: by the file name (.jks .pem .p12 .pfx). BCFKS cannot be read. */
+  /** Store type. Defaults to the file extension (.jks .pem .p12 .pfx). BCFKS cannot be read. */
   type: Key<(typeof STORE_TYPES)[number]> = property('type', choice('', STORE_TYPES))
 }
 
@@ -181,7 +181,7 @@ export class TlsKeys {
     'clientAuth',
     choice('need', ['need', 'want', 'none']),
   )
-  /** TLS version; absent: what the runtime offers. */
+  /** TLS version. Defaults to the versions that the runtime offers. */
   protocol: Key<string | undefined> = property('protocol', optional('text'))
   /** TLS versions that are accepted. */
   enabledProtocols: Key<readonly string[]> = property('enabledProtocols', list())

@@ -101,7 +101,8 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 246
-                  description: "Id of the voter with the ordinal 0. The others follow. Absent: 1. Cannot be changed."
+                  description: Id of the voter with the ordinal 0. The others follow. Defaults to 1. Cannot be
+                    changed.
                 observers:
                   type: object
                   properties:
@@ -110,8 +111,8 @@ spec:
                       format: int64
                       minimum: 0
                       maximum: 20
-                      description: "Number of observers. Absent: kubectl scale, a HorizontalPodAutoscaler or `autoscaling`
-                        sets it in the ZkObservers."
+                      description: Number of observers. If unset, kubectl scale, a HorizontalPodAutoscaler or
+                        `autoscaling` sets it in the ZkObservers.
                     membership:
                       type: string
                       enum:
@@ -251,7 +252,7 @@ spec:
                           format: int64
                           minimum: 1
                           maximum: 65535
-                          description: "Port on the nodes. Absent: Kubernetes chooses one."
+                          description: Port on the nodes. By default, Kubernetes chooses one.
                         loadBalancerSourceRanges:
                           type: array
                           maxItems: 64
@@ -273,7 +274,7 @@ spec:
                             - SingleStack
                             - PreferDualStack
                             - RequireDualStack
-                          description: "Whether the Service has addresses of both IP families. Absent: of one."
+                          description: Whether the Service has addresses of both IP families. By default, it uses one family.
                         ipFamilies:
                           type: array
                           maxItems: 2
@@ -322,12 +323,12 @@ spec:
                           format: int64
                           minimum: 1
                           maximum: 65535
-                          description: "Port on the nodes for the first member. The next members have the next ports. Absent:
-                            Kubernetes chooses them."
+                          description: Port on the nodes for the first member. The next members have the next ports. By
+                            default, Kubernetes chooses them.
                         loadBalancerClass:
                           type: string
                           maxLength: 253
-                          description: "Class of the load balancers. Absent: the default one. Cannot be changed."
+                          description: Class of the load balancers. If unset, the default class is used. Cannot be changed.
                         loadBalancerSourceRanges:
                           type: array
                           maxItems: 64
@@ -351,7 +352,7 @@ spec:
                             - SingleStack
                             - PreferDualStack
                             - RequireDualStack
-                          description: "Whether the Service has addresses of both IP families. Absent: of one."
+                          description: Whether the Service has addresses of both IP families. By default, it uses one family.
                         ipFamilies:
                           type: array
                           maxItems: 2
@@ -465,7 +466,7 @@ spec:
                   type: string
                   pattern: ^[a-zA-Z0-9][-a-zA-Z0-9._:/@]*$
                   maxLength: 512
-                  description: "Image of the members. Absent: that of the operator's chart."
+                  description: Image of the members. Defaults to the image set in the operator's chart.
                 imagePullPolicy:
                   type: string
                   enum:
@@ -569,18 +570,17 @@ spec:
                         size:
                           type: string
                           maxLength: 32
-                          description: "Size of the claims. Absent: the current size, in a new cluster 8Gi. Volumes grow one
-                            after another. You can reduce the size until one of the volumes has
-                            grown."
+                          description: Size of the claims. Defaults to the current size, or to 8Gi in a new cluster. Volumes
+                            grow one after another. You can reduce the size until one of the volumes
+                            has grown.
                           x-kubernetes-validations:
                             - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                               message: expected a size such as 8Gi or 500M; units have no B
                         storageClassName:
                           type: string
                           maxLength: 253
-                          description: "StorageClass of the claims. Absent: new claims get the default one. After a change,
-                            one voter after the other gets new claims, and its old ones are
-                            deleted."
+                          description: StorageClass of the claims. If unset, new claims get the default class. After a change,
+                            one voter after the other gets new claims, and its old ones are deleted.
                         restoreFrom:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -600,18 +600,17 @@ spec:
                         size:
                           type: string
                           maxLength: 32
-                          description: "Size of the claims. Absent: the current size, in a new cluster 8Gi. Volumes grow one
-                            after another. You can reduce the size until one of the volumes has
-                            grown."
+                          description: Size of the claims. Defaults to the current size, or to 8Gi in a new cluster. Volumes
+                            grow one after another. You can reduce the size until one of the volumes
+                            has grown.
                           x-kubernetes-validations:
                             - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                               message: expected a size such as 8Gi or 500M; units have no B
                         storageClassName:
                           type: string
                           maxLength: 253
-                          description: "StorageClass of the claims. Absent: new claims get the default one. After a change,
-                            one voter after the other gets new claims, and its old ones are
-                            deleted."
+                          description: StorageClass of the claims. If unset, new claims get the default class. After a change,
+                            one voter after the other gets new claims, and its old ones are deleted.
                         restoreFrom:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -687,14 +686,14 @@ spec:
                         endpoint:
                           type: string
                           maxLength: 1024
-                          description: "URL of a store that is compatible with S3. Absent: AWS."
+                          description: URL of a store that is compatible with S3. Defaults to AWS.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ ]+$')
                               message: expected a URL that begins with https:// or http://
                         region:
                           type: string
                           maxLength: 64
-                          description: "Absent: us-east-1."
+                          description: Region of the bucket. Defaults to us-east-1.
                         virtualHosts:
                           type: boolean
                           description: "With `endpoint`: the bucket is a part of the host name, not of the path."
@@ -702,9 +701,9 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: "Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. New keys need no
-                            restart. Absent: the cloud identity of the ServiceAccount
-                            `<name>-backup`."
+                          description: Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. New keys need no
+                            restart. Defaults to the cloud identity of the ServiceAccount
+                            `<name>-backup`.
                         serviceAccountAnnotations:
                           type: object
                           maxProperties: 16
@@ -716,12 +715,12 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: "Secret with the endpoint's authority in `ca.crt`. Absent: the public ones."
+                          description: Secret with the endpoint's authority in `ca.crt`. By default, public CAs are trusted.
                         stsEndpoint:
                           type: string
                           maxLength: 1024
-                          description: "URL of the STS that accepts the cloud identity. Absent: that of AWS, also with
-                            `endpoint`."
+                          description: URL of the STS that accepts the cloud identity. Defaults to AWS STS, even with
+                            `endpoint`.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ ]+$')
                               message: expected a URL that begins with https:// or http://
@@ -748,8 +747,8 @@ spec:
                             - AES256
                             - aws:kms
                             - aws:kms:dsse
-                          description: "The server-side encryption that each upload asks for. Absent: the bucket's default, or
-                            `aws:kms` with `kmsKeyId`."
+                          description: The server-side encryption that each upload asks for. Defaults to the bucket's setting,
+                            or to `aws:kms` with `kmsKeyId`.
                         kmsKeyId:
                           type: string
                           maxLength: 2048
@@ -762,7 +761,7 @@ spec:
                         path:
                           type: string
                           maxLength: 256
-                          description: "A folder in that claim. Absent: its root."
+                          description: A folder in that claim. Defaults to the volume's root.
                           x-kubernetes-validations:
                             - rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                               message: expected a relative path such as backups/zk
@@ -831,8 +830,8 @@ spec:
                             x-kubernetes-preserve-unknown-fields: true
                             description: An entry.
                           description: Devices.
-                      description: "Requests and limits of the archiver, which holds the tree while it takes or verifies a
-                        copy. Absent: those of a member."
+                      description: Requests and limits of the archiver, which holds the tree while it takes or verifies a
+                        copy. Defaults to a member's resources.
                   description: Continuous backups, from which a new ZkCluster can start at any moment. Deleting the
                     ZkCluster or this field deletes no backup. A change restarts no member.
                 restore:
@@ -851,14 +850,14 @@ spec:
                         endpoint:
                           type: string
                           maxLength: 1024
-                          description: "URL of a store that is compatible with S3. Absent: AWS."
+                          description: URL of a store that is compatible with S3. Defaults to AWS.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ ]+$')
                               message: expected a URL that begins with https:// or http://
                         region:
                           type: string
                           maxLength: 64
-                          description: "Absent: us-east-1."
+                          description: Region of the bucket. Defaults to us-east-1.
                         virtualHosts:
                           type: boolean
                           description: "With `endpoint`: the bucket is a part of the host name, not of the path."
@@ -866,9 +865,9 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: "Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. New keys need no
-                            restart. Absent: the cloud identity of the ServiceAccount
-                            `<name>-backup`."
+                          description: Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. New keys need no
+                            restart. Defaults to the cloud identity of the ServiceAccount
+                            `<name>-backup`.
                         serviceAccountAnnotations:
                           type: object
                           maxProperties: 16
@@ -880,12 +879,12 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: "Secret with the endpoint's authority in `ca.crt`. Absent: the public ones."
+                          description: Secret with the endpoint's authority in `ca.crt`. By default, public CAs are trusted.
                         stsEndpoint:
                           type: string
                           maxLength: 1024
-                          description: "URL of the STS that accepts the cloud identity. Absent: that of AWS, also with
-                            `endpoint`."
+                          description: URL of the STS that accepts the cloud identity. Defaults to AWS STS, even with
+                            `endpoint`.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ ]+$')
                               message: expected a URL that begins with https:// or http://
@@ -912,8 +911,8 @@ spec:
                             - AES256
                             - aws:kms
                             - aws:kms:dsse
-                          description: "The server-side encryption that each upload asks for. Absent: the bucket's default, or
-                            `aws:kms` with `kmsKeyId`."
+                          description: The server-side encryption that each upload asks for. Defaults to the bucket's setting,
+                            or to `aws:kms` with `kmsKeyId`.
                         kmsKeyId:
                           type: string
                           maxLength: 2048
@@ -926,12 +925,13 @@ spec:
                         path:
                           type: string
                           maxLength: 256
-                          description: "A folder in that claim. Absent: its root."
+                          description: A folder in that claim. Defaults to the volume's root.
                           x-kubernetes-validations:
                             - rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                               message: expected a relative path such as backups/zk
-                      description: "The archive, which must hold a backup. Absent: `backup.destination`; if that holds
-                        none yet and no moment is named, the ensemble starts empty, with a warning."
+                      description: The archive, which must hold a backup. Defaults to `backup.destination`. If that has no
+                        backup yet and no point in time is given, the ensemble starts empty, with a
+                        warning.
                       x-kubernetes-validations:
                         - rule: has(self.url) != has(self.claimName)
                           message: expected either url or claimName
@@ -1175,7 +1175,7 @@ spec:
                       format: int64
                       minimum: 1
                       maximum: 65535
-                      description: "Port on the nodes. Absent: Kubernetes chooses one."
+                      description: Port on the nodes. By default, Kubernetes chooses one.
                     loadBalancerSourceRanges:
                       type: array
                       maxItems: 64
@@ -1197,7 +1197,7 @@ spec:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
-                      description: "Whether the Service has addresses of both IP families. Absent: of one."
+                      description: Whether the Service has addresses of both IP families. By default, it uses one family.
                     ipFamilies:
                       type: array
                       maxItems: 2
@@ -1246,12 +1246,12 @@ spec:
                       format: int64
                       minimum: 1
                       maximum: 65535
-                      description: "Port on the nodes for the first member. The next members have the next ports. Absent:
-                        Kubernetes chooses them."
+                      description: Port on the nodes for the first member. The next members have the next ports. By
+                        default, Kubernetes chooses them.
                     loadBalancerClass:
                       type: string
                       maxLength: 253
-                      description: "Class of the load balancers. Absent: the default one. Cannot be changed."
+                      description: Class of the load balancers. If unset, the default class is used. Cannot be changed.
                     loadBalancerSourceRanges:
                       type: array
                       maxItems: 64
@@ -1275,7 +1275,7 @@ spec:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
-                      description: "Whether the Service has addresses of both IP families. Absent: of one."
+                      description: Whether the Service has addresses of both IP families. By default, it uses one family.
                     ipFamilies:
                       type: array
                       maxItems: 2
@@ -1309,7 +1309,7 @@ spec:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
-                      description: "Whether the Service has addresses of both IP families. Absent: of one."
+                      description: Whether the Service has addresses of both IP families. By default, it uses one family.
                     ipFamilies:
                       type: array
                       maxItems: 2
@@ -1347,19 +1347,20 @@ spec:
                           - ClusterIP
                           - NodePort
                           - LoadBalancer
-                        description: "Absent: an existing Service keeps its type, and a new one is `ClusterIP`."
+                        description: Type of the Service. If unset, an existing Service keeps its type, and a new one is
+                          `ClusterIP`.
                       port:
                         type: integer
                         format: int64
                         minimum: 1
                         maximum: 65535
-                        description: "Its port without TLS. Absent: 2181."
+                        description: Its port without TLS. Defaults to 2181.
                       securePort:
                         type: integer
                         format: int64
                         minimum: 1
                         maximum: 65535
-                        description: "Its port for TLS. Absent: 2281."
+                        description: Its port for TLS. Defaults to 2281.
                       annotations:
                         type: object
                         maxProperties: 64
@@ -1373,7 +1374,7 @@ spec:
                           - SingleStack
                           - PreferDualStack
                           - RequireDualStack
-                        description: "Whether the Service has addresses of both IP families. Absent: of one."
+                        description: Whether the Service has addresses of both IP families. By default, it uses one family.
                       ipFamilies:
                         type: array
                         maxItems: 2
@@ -1526,8 +1527,8 @@ spec:
                                 each other; remove kerberos.members first"
                       description: Members authenticate each other with Kerberos. In a running ensemble it is enabled and
                         disabled in three rounds of restarts, so members can always communicate.
-                  description: "Clients may log in with Kerberos, and ACLs may have the scheme `sasl`. Members need an
-                    image of the Dockerfile's target `kerberos`. Absent: no Kerberos."
+                  description: Clients may log in with Kerberos, and ACLs may have the scheme `sasl`. Members need an
+                    image of the Dockerfile's target `kerberos`. Kerberos is off by default.
                 auth:
                   type: object
                   properties:
@@ -1586,14 +1587,14 @@ spec:
                               format: int64
                               minimum: 0
                               maximum: 1000
-                              description: "The key holds a list, separated by commas, semicolons or blanks, and the password has
-                                this position, from 0. Absent: the whole value is the password."
-                          description: "A password in a Secret of your own. Absent: the operator generates one."
+                              description: The key holds a list, separated by commas, semicolons or blanks, and the password has
+                                this position, from 0. By default, the whole value is the password.
+                          description: A password in a Secret of your own. By default, the operator generates one.
                       description: Members authenticate each other with a password. In a running ensemble it is enabled
                         and disabled in three rounds of restarts. Another user or password needs no
                         restart.
-                  description: "Clients may log in as ZkUsers, and members enforce hard quotas. Adding or removing it
-                    restarts members one by one. Absent: the operator configures no passwords."
+                  description: Clients may log in as ZkUsers, and members enforce hard quotas. Adding or removing it
+                    restarts members one by one. Without it, the operator configures no passwords.
                 tenants:
                   type: array
                   maxItems: 200
@@ -1622,8 +1623,8 @@ spec:
                           x-kubernetes-validations:
                             - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                               message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
-                        description: "Its ZkNodes may have these paths and those below them, and take over the data there.
-                          Absent: `/tenants/<namespace>`."
+                        description: Its ZkNodes may have these paths and those below them, and take over the data there.
+                          Defaults to `/tenants/<namespace>`.
                       confined:
                         type: boolean
                         description: Its ZkUsers can read, change and watch only its `paths`, even if an ACL grants more.
@@ -1643,8 +1644,8 @@ spec:
                             x-kubernetes-validations:
                               - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                                 message: expected a size such as 8Gi or 500M; units have no B
-                        description: "The limits of each of its paths. They replace the quotas of ZkNodes there. Absent: its
-                          ZkNodes choose their own."
+                        description: The limits of each of its paths. They replace the quotas of ZkNodes there. By default,
+                          its ZkNodes choose their own.
                         x-kubernetes-validations:
                           - rule: has(self.znodes) || has(self.bytes)
                             message: expected znodes or bytes
@@ -1777,7 +1778,7 @@ spec:
                           format: int64
                           minimum: 1
                           maximum: 65535
-                          description: "Port on the nodes. Absent: Kubernetes chooses one."
+                          description: Port on the nodes. By default, Kubernetes chooses one.
                         loadBalancerSourceRanges:
                           type: array
                           maxItems: 64
@@ -1799,7 +1800,7 @@ spec:
                             - SingleStack
                             - PreferDualStack
                             - RequireDualStack
-                          description: "Whether the Service has addresses of both IP families. Absent: of one."
+                          description: Whether the Service has addresses of both IP families. By default, it uses one family.
                         ipFamilies:
                           type: array
                           maxItems: 2
@@ -1820,8 +1821,8 @@ spec:
                           message: "loadBalancerSourceRanges: only with type LoadBalancer"
                         - rule: "!has(self.externalTrafficPolicy) || self.type != 'ClusterIP'"
                           message: "externalTrafficPolicy: only with type NodePort or LoadBalancer"
-                  description: "A page with the live ensemble and its znodes, protected by a password, at the Service
-                    `<name>-dashboard`. Absent: no dashboard."
+                  description: A page with the live ensemble and its znodes, protected by a password, at the Service
+                    `<name>-dashboard`. The dashboard is off by default.
                 pod:
                   type: object
                   properties:
@@ -1875,8 +1876,8 @@ spec:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
-                      description: "An existing ServiceAccount for the members. Absent: the operator creates one without
-                        permissions, with the name of the cluster."
+                      description: An existing ServiceAccount for the members. By default, the operator creates one
+                        without permissions, with the name of the cluster.
                     serviceAccountAnnotations:
                       type: object
                       maxProperties: 64
@@ -1886,7 +1887,7 @@ spec:
                       description: Annotations of the ServiceAccount that the operator creates.
                     automountServiceAccountToken:
                       type: boolean
-                      description: "Mount the token of the ServiceAccount, for sidecars that need it. Absent: false."
+                      description: Mount the token of the ServiceAccount, for sidecars that need it. Defaults to false.
                     volumes:
                       type: array
                       maxItems: 64
@@ -2685,8 +2686,8 @@ spec:
                         command:
                           type: string
                           maxLength: 8192
-                          description: "A shell command that does it. Absent: wait, or decide yourself."
-                      description: "What you have to do next. Absent: the operator is working."
+                          description: A shell command that does it. It is omitted if you have to wait or make a decision.
+                      description: What you have to do next. It is omitted while the operator is working.
                     afterFinish:
                       type: object
                       required:
@@ -2699,7 +2700,7 @@ spec:
                         command:
                           type: string
                           maxLength: 8192
-                          description: "A shell command that does it. Absent: wait, or decide yourself."
+                          description: A shell command that does it. It is omitted if you have to wait or make a decision.
                       description: How to delete the old ensemble after Finish.
                     obstacles:
                       type: array

@@ -231,7 +231,7 @@ spec:
                       format: int64
                       minimum: 1
                       maximum: 65535
-                      description: "Port on the nodes. Absent: Kubernetes chooses one."
+                      description: Port on the nodes. By default, Kubernetes chooses one.
                     loadBalancerSourceRanges:
                       type: array
                       maxItems: 64
@@ -253,7 +253,7 @@ spec:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
-                      description: "Whether the Service has addresses of both IP families. Absent: of one."
+                      description: Whether the Service has addresses of both IP families. By default, it uses one family.
                     ipFamilies:
                       type: array
                       maxItems: 2
@@ -302,12 +302,12 @@ spec:
                       format: int64
                       minimum: 1
                       maximum: 65535
-                      description: "Port on the nodes for the first member. The next members have the next ports. Absent:
-                        Kubernetes chooses them."
+                      description: Port on the nodes for the first member. The next members have the next ports. By
+                        default, Kubernetes chooses them.
                     loadBalancerClass:
                       type: string
                       maxLength: 253
-                      description: "Class of the load balancers. Absent: the default one. Cannot be changed."
+                      description: Class of the load balancers. If unset, the default class is used. Cannot be changed.
                     loadBalancerSourceRanges:
                       type: array
                       maxItems: 64
@@ -331,7 +331,7 @@ spec:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
-                      description: "Whether the Service has addresses of both IP families. Absent: of one."
+                      description: Whether the Service has addresses of both IP families. By default, it uses one family.
                     ipFamilies:
                       type: array
                       maxItems: 2
