@@ -132,7 +132,10 @@ export class Witness {
     }
   }
 
-  /** Returns whether the write has happened, and makes sure that it cannot happen later. */
+  /**
+   * Returns whether the write has happened, and makes sure that it cannot happen later. It marks
+   * the witness with the version that the write expects, so only one of the two can succeed.
+   */
   async #settle(own: Own, doubt: ZkError): Promise<boolean> {
     const zk = this.#zk
     try {

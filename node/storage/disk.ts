@@ -125,7 +125,7 @@ export async function readText(
 
 /**
  * Replaces dir/name so that a crash leaves the old or the new content: `<name>.tmp`, sync, rename,
- * sync of the directory (disk.md "Atomic writes"; Apache omits the last step).
+ * sync of the directory (Apache omits the last step).
  */
 export async function writeAtomically(
   disk: Disk,

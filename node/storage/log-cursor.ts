@@ -1,6 +1,6 @@
 /**
  * The log on disk as a source for learners that are further behind than memory reaches (quorum.md
- * "DIFF, TRUNC or SNAP", case 5). It is read in slices while new entries are appended. A gap is
+ * "DIFF, TRUNC or SNAP"). It is read in slices while new entries are appended. A gap is
  * never passed on (ZOOKEEPER-2846, 2418). Within an epoch the counters show it. At the end of an
  * epoch a snapshot to which no record leads shows it, because only a member that received a SNAP
  * has such a snapshot.

@@ -1,4 +1,4 @@
-/** Removing old snapshots and logs (disk.md "Purging"). */
+/** Removing old snapshots and logs. */
 
 import type { Compression, Disk } from './disk.ts'
 import type { DataDirs } from './file-names.ts'

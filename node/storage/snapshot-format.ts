@@ -166,9 +166,8 @@ function readDigest(reader: Reader): DigestPoint {
 }
 
 /**
- * Whether a file may be a snapshot, judged by its first or last bytes only (disk.md "Precheck of a
- * snapshot"). An empty or truncated plain file is not. A truncated compressed file passes and fails
- * later.
+ * Whether a file may be a snapshot, judged by its first or last bytes only. An empty or truncated
+ * plain file is not. A truncated compressed file passes and fails later.
  */
 export async function maybeValid(disk: Disk, file: SnapshotFile): Promise<boolean> {
   const size = await disk.size(file.path)

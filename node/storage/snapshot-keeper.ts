@@ -76,10 +76,7 @@ export interface SnapshotKeeperOptions extends SnapshotConfig {
   readonly turn?: SnapshotTurn | undefined
 }
 
-/**
- * Takes snapshots when they are due, one at a time, while the member serves (disk.md "When
- * snapshots are taken").
- */
+/** Takes snapshots when they are due, one at a time, while the member serves. */
 export class SnapshotKeeper {
   readonly #options: SnapshotKeeperOptions
   readonly #schedule: SnapshotSchedule

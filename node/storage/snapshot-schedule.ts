@@ -5,8 +5,8 @@ const SNAP_COUNT_MIN = 2
 const RANDOM_BELOW_MAX = 2 ** 31
 
 /**
- * Decides after which append a snapshot is due (disk.md "When snapshots are taken"): half of the
- * limits plus a random part, so that the members of an ensemble do not all write at once.
+ * Decides after which append a snapshot is due: half of the limits plus a random part, so that the
+ * members of an ensemble do not all write at once.
  */
 export class SnapshotSchedule {
   readonly #snapCount: number

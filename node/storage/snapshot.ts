@@ -269,9 +269,8 @@ export async function unnamedSource(
 
 /**
  * Fills an empty database from an uncompressed snapshot stream and checks all seals. The
- * AdminServer's restore uses it, too (disk.md "Administrative snapshots"). The caller sets
- * `lastZxid`, because it knows whether the file's name or the trailer counts. Rejects with
- * JuteError; the database is unusable then.
+ * AdminServer's restore uses it, too. The caller sets `lastZxid`, because it knows whether the
+ * file's name or the trailer counts. Rejects with JuteError; the database is unusable then.
  */
 export async function readSnapshot(
   source: ByteSource,

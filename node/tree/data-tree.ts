@@ -169,10 +169,7 @@ export class DataTree extends Znodes {
     this.digests.changed(id)
   }
 
-  /**
-   * Replaces a value without a change of the Stat, for quota statistics (client.md "Quota
-   * usage").
-   */
+  /** Replaces a value without a change of the Stat, for quota statistics (client.md "Quotas"). */
   replaceData(id: number, data: Uint8Array | null): void {
     this.#witness?.before(id)
     this.#storeData(id, data)

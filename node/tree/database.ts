@@ -1,6 +1,6 @@
 /**
  * The tree with its sessions and watches, and how transactions change them: for live requests,
- * recovery and learners (quorum.md "Applying transactions", disk.md "Fuzzy snapshots and replay").
+ * recovery and learners (disk.md "Fuzzy snapshots and replay").
  */
 import { failInvariant, unreachable } from '../../lib/base/invariant.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'

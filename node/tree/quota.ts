@@ -219,7 +219,7 @@ export class Quotas {
   }
 }
 
-/** If there is a hard limit, only that one counts (client.md "Quota enforcement"). */
+/** If there is a hard limit, only that one counts. */
 function over(
   subject: string,
   what: 'count' | 'bytes',

@@ -112,7 +112,7 @@ export function writeEphemeralPaths(
   return rest
 }
 
-/** All descendants, the znode itself not counted (client.md "getAllChildrenNumber"). */
+/** All descendants, the znode itself not counted. */
 export function countDescendants(tree: DataTree, top: number): number {
   if (top === ROOT) return tree.nodeCount - 1
   let count = 0

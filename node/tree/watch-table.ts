@@ -17,8 +17,8 @@ export interface Watcher {
   /** Takes one whole notification frame; the bytes are copied before the call returns. */
   notify(frame: Uint8Array, length: number): void
   /**
-   * Whether the connection is open and this ACL lets it read (client.md "Permission filter for
-   * events").
+   * Whether the connection is open and this ACL lets it read. addWatch checks no ACL, so events
+   * would otherwise reveal the paths of protected znodes (CVE-2024-23944).
    */
   mayRead(acl: readonly Acl[]): boolean
 }

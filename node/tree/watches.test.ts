@@ -44,8 +44,7 @@ interface Registration {
 }
 
 /**
- * A literal implementation of client.md "Finding the watchers" and "Events of each operation",
- * over a list of registrations.
+ * A literal implementation of client.md "Events of each operation", over a list of registrations.
  */
 class NaiveWatches {
   list: Registration[] = []

@@ -106,7 +106,7 @@ export class Watches {
   }
 }
 
-/** One notification frame, its length in front (client.md "Headers and order" and "Event record"). */
+/** One notification frame, its length in front (client.md "Headers and order"). */
 export function writeNotification(
   writer: Writer,
   type: EventType,

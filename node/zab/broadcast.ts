@@ -1,7 +1,4 @@
-/**
- * Leader side of broadcast (quorum.md "Proposals" and "Acknowledgements and commits"): proposals,
- * acks, commits, reconfigs.
- */
+/** Leader side of broadcast (quorum.md "Proposals"): proposals, acks, commits, reconfigs. */
 import { invariant } from '../../lib/base/invariant.ts'
 import { type Membership, memberOf, votersOf } from '../../lib/wire/config-string.ts'
 import { counterOf, hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'

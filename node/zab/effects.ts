@@ -95,7 +95,7 @@ export type Effect =
    * `maxEntries`, and stop after the entry that exceeds `maxBytes`. If `after` is not in the log,
    * start after the newest transaction below it. Answer with `logRead` and the same token once the
    * link has accepted everything that was sent before. If the link is closed, do not answer.
-   * `isLimited`: refuse when a snapshot is cheaper (quorum.md "DIFF, TRUNC or SNAP", case 5).
+   * `isLimited`: refuse when a snapshot is cheaper (quorum.md "DIFF, TRUNC or SNAP").
    */
   | {
       readonly do: 'readLog'

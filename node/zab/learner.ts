@@ -1,8 +1,7 @@
 /**
  * What follower and observer share: finding the leader, promising the epoch and synchronising
- * (quorum.md "Connecting to the leader", quorum.md "Discovery", quorum.md "Learner
- * synchronisation"). After NEWLEADER, `Follower` or `Observer` handles the stream. Before UPTODATE
- * nothing is delivered and no client is served.
+ * (quorum.md "Discovery", quorum.md "Learner synchronisation"). After NEWLEADER, `Follower` or
+ * `Observer` handles the stream. Before UPTODATE nothing is delivered and no client is served.
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
@@ -174,6 +173,8 @@ export class Learner {
         return
       case 'notTruncated':
         if (input.token !== this.#token) return
+        // A snapshot replaces log and tree in one step. If the log were emptied first, a crash
+        // would leave a member that votes with a high epoch and no history.
         this.#core.disk.requireSnapshot({ isOnTrial: false, setAside: undefined })
         // The history in memory is truncated already, so the disk must be read again.
         this.#core.leave('the log cannot be cut there: asks for everything', undefined, true)

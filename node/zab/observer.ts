@@ -1,4 +1,4 @@
-/** Observer side of broadcast (quorum.md "Observers"): it receives committed transactions only. */
+/** Observer side of broadcast (quorum.md "Broadcast"): it receives committed transactions only. */
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import {
   PacketType,

@@ -324,7 +324,7 @@ export class Peer {
     for (const asked of this.#splitWatch?.onHalfTick(learners) ?? []) this.#answer(asked)
   }
 
-  /** quorum.md "Receiving notifications". */
+  /** Handles a notification (quorum.md "Fast leader election"). */
   #onVote(from: PeerId, notification: Notification): void {
     if (!this.#isStarted || from === this.#core.me) return
     if (this.#core.survey.isForeignMember(notification, this.#core.report())) {
