@@ -39,7 +39,7 @@ export const OpCode = {
 } as const
 export type OpCode = (typeof OpCode)[keyof typeof OpCode]
 
-/** Reserved xids, which no request counter of a client uses (client.md "Special xids"). */
+/** Reserved xids, which no request counter of a client uses. */
 export const Xid = { notification: -1, ping: -2, auth: -4, setWatches: -8 } as const
 
 /** `flags` of create requests. */
@@ -54,7 +54,7 @@ export const CreateMode = {
 } as const
 export type CreateMode = (typeof CreateMode)[keyof typeof CreateMode]
 
-/** Watch events (client.md "Event record"). */
+/** Watch events. */
 export const EventType = {
   nodeCreated: 1,
   nodeDeleted: 2,

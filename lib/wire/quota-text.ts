@@ -1,6 +1,6 @@
 /** The text in a quota's znodes: its limits and its usage. */
 
-/** Usage or limits of a subtree; -1 is "no limit" (client.md "Quota text"). */
+/** Usage or limits of a subtree; -1 is "no limit" (client.md "Quotas"). */
 export interface QuotaNumbers {
   readonly count: number
   readonly bytes: number

@@ -44,10 +44,9 @@ export const INVALID_ACL = 'invalid ACL'
 export const UNREADABLE_ACL = 'unreadable ACL'
 
 /**
- * The list that is stored for a create or setACL (client.md "ACL validation"): duplicates are
- * dropped, and `auth` entries are replaced by the connection's own ids. There may be many ids and
- * many entries. More than `maxBytes` of them would fill the memory, and make a transaction that
- * learners cannot read.
+ * The list that is stored for a create or setACL: duplicates are dropped, and `auth` entries are
+ * replaced by the connection's own ids. There may be many ids and many entries. More than
+ * `maxBytes` of them would fill the memory, and make a transaction that learners cannot read.
  */
 export function fixUpAcl(
   schemes: Schemes,
@@ -114,8 +113,8 @@ export function aclBytes(acl: readonly Acl[]): number {
 }
 
 /**
- * Hides the hashes in ids of scheme digest from clients without ADMIN (client.md "getACL and
- * setACL").
+ * Hides the hashes in ids of scheme digest from clients without ADMIN (client.md "Rules of each
+ * operation").
  */
 export function maskDigests(acl: readonly Acl[]): readonly Acl[] {
   return acl.map(entry => {

@@ -15,7 +15,7 @@ export type AuthOutcome =
   /** The connection is closed without a reply, so that the client tries another ensemble. */
   | { readonly outcome: 'wrongEnsemble' }
 
-/** One authentication scheme (client.md "auth requests" and "Permission check"). */
+/** One authentication scheme (client.md "Authentication and ACLs" and "Permission check"). */
 export interface Scheme {
   readonly name: string
   /** Whether its ids prove an identity: `auth` in an ACL stands for these ids. */

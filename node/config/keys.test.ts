@@ -4,7 +4,7 @@ import { type KeySource, keysOf } from './key.ts'
 import { DOCUMENTED_NAMES, findKey, KEYS, nearestKey, TABLES } from './keys.ts'
 import { parseZooCfg } from './zoo-cfg.ts'
 
-/** Every key that Apache 3.9 reads (client.md "TLS options" has those of TLS). */
+/** Every key that Apache 3.9 reads. */
 const REFERENCE: Readonly<Record<KeySource, string>> = {
   'zoo.cfg': `
     dataDir dataLogDir clientPort clientPortAddress secureClientPort secureClientPortAddress

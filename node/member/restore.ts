@@ -9,11 +9,10 @@ import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import type { Database } from '../tree/database.ts'
 
 /**
- * Reads a snapshot (disk.md "Administrative snapshots") into `database`, which is empty, and checks
- * all seals. Rejects with JuteError for a damaged stream. It also accepts a compressed snapshot,
- * which the backup command returns if so configured; Apache refuses one. A snapshot that was
- * written while its tree changed would need the log after it, which is missing here: a warning says
- * so.
+ * Reads a snapshot into `database`, which is empty, and checks all seals. Rejects with JuteError
+ * for a damaged stream. It also accepts a compressed snapshot, which the backup command returns if
+ * so configured; Apache refuses one. A snapshot that was written while its tree changed would need
+ * the log after it, which is missing here: a warning says so.
  */
 export async function readRestored(
   body: AsyncIterable<Uint8Array>,

@@ -1,6 +1,6 @@
 /**
- * Attaches a connection to its session, or refuses it (client.md "New session" and "Re-attaching
- * a session").
+ * Attaches a connection to its session, or refuses it (client.md "Handshake" and "Re-attaching a
+ * session").
  */
 import type { SessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'

@@ -1,6 +1,6 @@
 /**
- * auth (100) and sasl (102), which wait for no write (client.md "auth requests", "Enforced
- * authentication" and "SASL").
+ * auth (100) and sasl (102), which wait for no write (client.md "Authentication and ACLs" and
+ * "SASL").
  */
 import { TOKEN_MAX_BYTES } from '../../lib/kerberos/sasl-gssapi.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'

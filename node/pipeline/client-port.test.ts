@@ -1,6 +1,6 @@
 /**
- * What a client can do at the port, in every order: client.md "Encoding", "Handshake", "Headers
- * and order" and "Sessions".
+ * What a client can do at the port, in every order: client.md "Encoding", "Handshake" and
+ * "Headers and order" and "Session expiry".
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

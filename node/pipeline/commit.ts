@@ -190,8 +190,7 @@ function answer(
     return
   }
   if (failureOf(txn.body)?.err === ErrorCode.sessionMoved) {
-    // This error is never sent: the session continues at another member (client.md "Moved
-    // sessions").
+    // This error is never sent: the session continues at another member (client.md "Error codes").
     connection.close('its session has moved to another member')
     return
   }

@@ -1,4 +1,3 @@
-/** client.md "Early ACL check". */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../../lib/wire/errors.ts'

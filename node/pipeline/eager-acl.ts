@@ -1,8 +1,7 @@
 /**
- * enableEagerACLCheck (client.md "Early ACL check"): in an ensemble, the member that receives a
- * write first checks the ACL in its own, committed state. Missing znodes, bad paths and
- * unreadable writes are left to the leader. The refusal is sent in request order; Apache's may
- * overtake earlier replies.
+ * enableEagerACLCheck: in an ensemble, the member that receives a write first checks the ACL in its
+ * own, committed state. Missing znodes, bad paths and unreadable writes are left to the leader. The
+ * refusal is sent in request order; Apache's may overtake earlier replies.
  */
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'

@@ -1,6 +1,5 @@
 /**
- * A leader and its learners: client.md "Ordering guarantees" and "Sessions", quorum.md
- * "Broadcast".
+ * A leader and its learners: client.md "Reply order" and "Session expiry", quorum.md "Broadcast".
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,6 @@
-/** Expires sessions, and starts and stops the regular work of a role (client.md "Sessions"). */
+/**
+ * Expires sessions, and starts and stops the regular work of a role (client.md "Session expiry").
+ */
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
 import { expiryMarginMs } from '../sessions/lease-times.ts'

@@ -1,6 +1,4 @@
-/**
- * Random sessions against a member with a disk of random speed: client.md "Ordering guarantees".
- */
+/** Random sessions against a member with a disk of random speed: client.md "Reply order". */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

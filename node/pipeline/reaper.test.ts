@@ -1,4 +1,3 @@
-/** client.md "Container and TTL nodes". */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Alarm, Timers } from '../../lib/base/ports.ts'

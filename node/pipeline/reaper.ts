@@ -11,10 +11,7 @@ const WAKE_UP_MS = 100
 /** The total length of the paths whose deletions are in flight. */
 const IN_FLIGHT_CHARACTERS_MAX = 500_000
 
-/**
- * Deletes containers that became empty and TTL znodes that have expired (client.md "Container and
- * TTL nodes").
- */
+/** Deletes containers that became empty and TTL znodes that have expired. */
 export class Reaper {
   readonly #pipeline: Pipeline
   readonly #timers: Timers
@@ -81,9 +78,8 @@ interface ReapRules {
 }
 
 /**
- * Ids of containers and TTL znodes that are due for deletion (client.md "Container and TTL
- * nodes"). The caller proposes a deleteContainer for each; its preparation checks the state
- * again.
+ * Ids of containers and TTL znodes that are due for deletion. The caller proposes a deleteContainer
+ * for each; its preparation checks the state again.
  */
 export function reapable(tree: DataTree, rules: ReapRules): number[] {
   const due: number[] = []

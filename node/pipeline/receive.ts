@@ -1,7 +1,4 @@
-/**
- * First stage: reads the header of a frame, decides on its admission and routes it (client.md
- * "Admission of a request").
- */
+/** First stage: reads the header of a frame, decides on its admission and routes it. */
 
 import { failInvariant } from '../../lib/base/invariant.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'

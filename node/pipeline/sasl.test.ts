@@ -1,4 +1,4 @@
-/** SASL requests (operation 102): client.md "Enforced authentication" and "SASL". */
+/** SASL requests (operation 102): client.md "SASL". */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'

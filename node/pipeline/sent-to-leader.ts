@@ -129,7 +129,10 @@ export class SentToLeader {
     return { connection, request }
   }
 
-  /** Whether the session was used through another connection. */
+  /**
+   * Whether the session was used through another connection. This one must then close, or its
+   * unread requests would be executed after those of the new connection.
+   */
   isMoved(connection: Connection): boolean {
     return this.#moved.has(connection)
   }

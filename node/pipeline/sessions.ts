@@ -5,7 +5,7 @@ import { firstSessionId } from '../sessions/ids.ts'
 import { SessionTracker } from '../sessions/tracker.ts'
 import type { Connection } from './connection.ts'
 
-/** Apache's standalone member draws its session ids as member 1 (client.md "Session ids"). */
+/** Apache's standalone member draws its session ids as member 1. */
 const STANDALONE_ID = 1
 
 /** The sessions that this member tracks, and their connections. */

@@ -85,8 +85,8 @@ export class WriteChecks {
   }
 
   /**
-   * Whether the session may still ask for anything (client.md "Session check"). A session that
-   * must be global, because it will own the znode, is known here or has ended.
+   * Whether the session may still ask for anything. A session that must be global, because it will
+   * own the znode, is known here or has ended.
    */
   checkSession(requester: Requester, mustBeGlobal: boolean = false): ErrorCode {
     if (requester.isInternal) return ErrorCode.ok
@@ -117,10 +117,7 @@ export class WriteChecks {
     return this.#limits.sessions.ephemeralRefusal(this, sessionId)
   }
 
-  /**
-   * The quota check (client.md "Quota enforcement"). It uses committed usage; only hard limits
-   * refuse.
-   */
+  /** The quota check. It uses committed usage; only hard limits refuse. */
   checkQuota(path: string, countDifference: number, bytesDifference: number): ErrorCode {
     const { quotas } = this.tree
     const subject = quotas.subjectOf(path)

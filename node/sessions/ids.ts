@@ -9,7 +9,7 @@ export const PASSWORD_BYTES = 16
 
 /**
  * The first session id that a member gives out: its server id in the top byte, 40 bits of time
- * below (client.md "Session ids").
+ * below.
  */
 export function firstSessionId(nowMs: number, serverId: PeerId): SessionId {
   const time = BigInt.asUintN(64, BigInt(Math.floor(nowMs)) << 24n) >> 8n
@@ -19,7 +19,7 @@ export function firstSessionId(nowMs: number, serverId: PeerId): SessionId {
 
 /**
  * The password of a session: the first 16 bytes of Java's `Random(id ^ secret)`, so that every
- * member can check the password that another one gave out (client.md "Session password").
+ * member can check the password that another one gave out.
  */
 export function sessionPassword(id: SessionId): Uint8Array {
   const password = new Uint8Array(PASSWORD_BYTES)

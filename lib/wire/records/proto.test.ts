@@ -9,7 +9,7 @@ import * as proto from './proto.ts'
 
 const OPEN = OPEN_ACL.map(({ perms, id }) => ({ perms, ...id }))
 
-/** The examples of client.md "Worked frames", without length and header. */
+/** Frames recorded from Apache 3.9.6, without length and header. */
 const FRAMES: readonly (readonly [string, string, (writer: Writer) => unknown])[] = [
   [
     'ConnectRequest',

@@ -1,7 +1,6 @@
 /**
- * The accepting side of TLS for all ports. It tells TLS from plaintext by the first byte,
- * and hands over sockets that are ready for use (quorum.md "TLS between members",
- * client.md "TLS ports").
+ * The accepting side of TLS for all ports. It tells TLS from plaintext by the first byte, and hands
+ * over sockets that are ready for use (quorum.md "TLS between members").
  */
 import type { Socket } from 'node:net'
 import {

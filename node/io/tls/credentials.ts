@@ -1,6 +1,6 @@
 /**
- * The TLS settings of a member (client.md "TLS options"): its certificates, the authorities that
- * it trusts, versions and cipher suites. It loads renewed certificates while it runs.
+ * The TLS settings of a member: its certificates, the authorities that it trusts, versions and
+ * cipher suites. It loads renewed certificates while it runs.
  */
 import { constants, X509Certificate } from 'node:crypto'
 import { statSync } from 'node:fs'

@@ -1,6 +1,6 @@
 /**
- * Reads key and trust stores as PEM (client.md "TLS options"). The first bytes show the format,
- * not the file name: since Java 9, keytool writes PKCS12 under any name, and Java reads it as JKS.
+ * Reads key and trust stores as PEM. The first bytes show the format, not the file name: since Java
+ * 9, keytool writes PKCS12 under any name, and Java reads it as JKS.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'

@@ -1,4 +1,4 @@
-/** client.md "Limits": requests that come too fast wait, without an effect on other clients. */
+/** Requests that come too fast wait, without an effect on other clients. */
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

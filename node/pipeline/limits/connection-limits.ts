@@ -14,7 +14,7 @@ type Limits = Pick<
   'maxClientConnections' | 'maxConnections' | 'outstandingHandshakes'
 >
 
-/** Counts connections per listener and client address (client.md "Limits on connections"). */
+/** Counts connections per listener and client address. */
 export class ConnectionLimits {
   readonly #limits: Limits
   readonly #memory: MemoryBudget

@@ -1,4 +1,3 @@
-/** client.md "Limits on connections". */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'

@@ -5,8 +5,8 @@ import type { Config } from '../../config/config.ts'
 export type WantedSession = 'global' | 'local' | 'renewed'
 
 /**
- * A token bucket for ConnectRequests, refilled with time (client.md "Limits on connections"). While it is empty, the probability of
- * an early refusal rises, as in the BLUE algorithm for queues.
+ * A token bucket for ConnectRequests, refilled with time. While it is empty, the probability of an
+ * early refusal rises, as in the BLUE algorithm for queues.
  */
 export class ConnectionThrottle {
   readonly #options: Config['throttle']['connections']

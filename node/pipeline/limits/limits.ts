@@ -54,8 +54,8 @@ const LONG_READ_WEIGHT: number = WEIGHT_MAX / 16
 const ASKED_AGAIN_MS = 1000
 
 /**
- * Back-pressure: all limits on connections, requests and replies (client.md "Limits"). It decides
- * what is taken, what waits and what is refused; `release.ts` resumes what waited.
+ * Back-pressure: all limits on connections, requests and replies. It decides what is taken, what
+ * waits and what is refused; `release.ts` resumes what waited.
  */
 export class Limits {
   readonly connections: ConnectionLimits
@@ -212,8 +212,7 @@ export class Limits {
   }
 
   /**
-   * request_throttle_max_requests (client.md "Limits on requests"): while this many requests are in
-   * process, others wait in order.
+   * request_throttle_max_requests: while this many requests are in process, others wait in order.
    */
   mustQueue(): boolean {
     return this.isFull || (this.throttled.size > 0 && this.#throttleMax < Number.POSITIVE_INFINITY)

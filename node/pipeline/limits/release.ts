@@ -1,4 +1,4 @@
-/** Resumes what back-pressure held back (client.md "Limits"), once `Limits` allows it. */
+/** Resumes what back-pressure held back, once `Limits` allows it. */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { intAt } from '../../../lib/wire/reader.ts'

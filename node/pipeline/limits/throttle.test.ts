@@ -1,4 +1,3 @@
-/** client.md "Limits on requests". */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

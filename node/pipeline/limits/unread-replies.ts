@@ -1,4 +1,4 @@
-/** Clients that do not read what they are sent (client.md "Limits"). */
+/** Clients that do not read what they are sent. */
 import type { Connection } from '../connection.ts'
 import { SMALL_OUTPUT_BYTES } from '../memory/policy.ts'
 

@@ -1,5 +1,5 @@
 /**
- * check (13), only inside a multi: client.md "check".
+ * check (13), only inside a multi: client.md "Rules of each operation".
  *
  *   path; int version
  */

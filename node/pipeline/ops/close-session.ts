@@ -1,4 +1,4 @@
-/** closeSession (-11), requested by a client or by expiry: client.md "closeSession". */
+/** closeSession (-11), requested by a client or by expiry: client.md "Rules of each operation". */
 import type { ErrorCode } from '../../../lib/wire/errors.ts'
 import { fromWords, type SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'

@@ -1,5 +1,6 @@
 /**
- * create (1), create2 (15), createContainer (19), createTTL (21): client.md "create operations".
+ * create (1), create2 (15), createContainer (19), createTTL (21): client.md "Rules of each
+ * operation".
  *
  *   path; buffer data; vector<ACL> acl; int flags; [createTTL: long ttl]
  */

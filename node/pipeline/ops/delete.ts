@@ -1,6 +1,6 @@
 /**
- * delete (2): client.md "delete". deleteContainer (20), which the reaper requests: client.md
- * "deleteContainer".
+ * delete (2), and deleteContainer (20), which only the reaper requests: client.md "Rules of each
+ * operation".
  *
  *   path; int version
  */

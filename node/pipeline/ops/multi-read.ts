@@ -1,5 +1,6 @@
 /**
- * multiRead (22): client.md "multiRead". Each operation succeeds or fails alone; no watch is set.
+ * multiRead (22): client.md "Multi operations". Each operation succeeds or fails alone; no watch is
+ * set.
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'

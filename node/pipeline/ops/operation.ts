@@ -75,8 +75,8 @@ type AuditDetails = Pick<AuditEvent, 'znode' | 'znodeType' | 'acl'>
 
 export interface OtherOperation {
   /**
-   * `close`: the connection is closed without a reply (client.md "deleteContainer"). `unknown`:
-   * clients cannot ask for it alone; they get -6, then the connection closes.
+   * `close`: the connection is closed without a reply. `unknown`: clients cannot ask for it alone;
+   * they get -6, then the connection closes.
    */
   readonly route: 'auth' | 'sasl' | 'close' | 'unknown'
   readonly name: string

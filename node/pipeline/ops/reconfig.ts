@@ -1,5 +1,5 @@
 /**
- * reconfig (16): client.md "reconfig", quorum.md "Proposing a reconfiguration".
+ * reconfig (16): client.md "Rules of each operation".
  *
  *   ustring joiningServers; ustring leavingServers; ustring newMembers; long curConfigId
  */

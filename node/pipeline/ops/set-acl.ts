@@ -1,5 +1,5 @@
 /**
- * setACL (7): client.md "getACL and setACL".
+ * setACL (7): client.md "Rules of each operation".
  *
  *   path; vector<ACL> acl; int version
  */

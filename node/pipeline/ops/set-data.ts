@@ -1,5 +1,5 @@
 /**
- * setData (5): client.md "setData".
+ * setData (5): client.md "Rules of each operation".
  *
  *   path; buffer data; int version
  */

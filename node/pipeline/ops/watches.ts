@@ -1,6 +1,6 @@
 /**
- * addWatch (106), checkWatches (17), removeWatches (18): client.md "addWatch, checkWatches and
- * removeWatches". setWatches (101) and setWatches2 (105): client.md "Watches after a reconnect".
+ * addWatch (106), checkWatches (17), removeWatches (18): client.md "Rules of each operation".
+ * setWatches (101) and setWatches2 (105): client.md "Watches after a reconnect".
  */
 
 import { ErrorCode } from '../../../lib/wire/errors.ts'

@@ -105,8 +105,8 @@ function multiParts(random: TestRandom): proto.MultiOp[] {
 }
 
 /**
- * An event precedes every reply that reflects its cause, and zxids never decrease (client.md
- * "Ordering guarantees").
+ * An event precedes every reply that reflects its cause, and zxids never decrease (client.md "Reply
+ * order").
  */
 export function checkMonotonic(received: readonly Received[]): void {
   let newest = 0n

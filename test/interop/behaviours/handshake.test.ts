@@ -180,7 +180,7 @@ suite('maxClientCnxns', { cfg: { maxClientCnxns: 3 } }, item => {
   })
 })
 
-/** The session password in hexadecimal (client.md "Session password"). */
+/** The session password in hexadecimal. */
 function passwordOf(sessionId: bigint): string {
   const mask = (1n << 48n) - 1n
   const seed = BigInt.asUintN(64, sessionId) ^ 0xb3415c00n

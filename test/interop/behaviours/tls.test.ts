@@ -1,4 +1,4 @@
-/** TLS on client ports (client.md "TLS"). */
+/** TLS on client ports. */
 import assert from 'node:assert/strict'
 import type { ConnectionOptions } from 'node:tls'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
