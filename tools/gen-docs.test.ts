@@ -11,5 +11,7 @@ test('docs/reference/configuration.md matches the table of keys; npm run docs re
 test('every key has a row', () => {
   const page = renderConfiguration()
   ok(KEYS.length > 0)
-  for (const { name } of KEYS) ok(page.includes(`| \`${name}\` |`), name)
+  const firstCells = page.match(/^\| [^|]+/gm)?.join('') ?? ''
+  const listed = [...firstCells.matchAll(/`(?:-D)?([^`=]+)[^`]*`/g)].map(([, name]) => name)
+  for (const { name } of KEYS) ok(listed.includes(name), name)
 })

@@ -101,11 +101,7 @@ function renderVariables(): string {
     'Without a path a member reads `$ZOO_CONF_DIR/zoo.cfg` (`/conf`). If that file is missing, the',
     'member writes it from these variables. If it exists, they are ignored with a warning. Variables of',
     'other images have no effect, and a warning names them. Some [stop the start](../troubleshooting/startup.md#a-container-refuses-its-variables).\n',
-    'The official image starts as root and gives its directories to user 1000. This image starts as',
-    'user 1000, so a mounted folder of the host must belong to that user (`chown 1000:1000`).',
-    'In both images `/conf` is lost with the container. After a `reconfig`, a member therefore keeps the',
-    'list of members in the file `membership` of `dataDir`, which overrides an older list in zoo.cfg',
-    '([more](../reference/images.md#members-since-a-reconfig)).\n',
+    '[Container images](images.md) covers file ownership, and the server list after a `reconfig`.\n',
     '| variable | default | key |',
     '|---|---|---|',
     ...rows,
@@ -175,15 +171,21 @@ function renderKey(key: Key, meanings: ReadonlyMap<string, string>): string {
   )
 }
 
+/** Keys with the same reason share a row. */
 function renderUnused(title: string, use: Key['use'], introduction: string): string {
+  const keys = UNUSED_KEYS.filter(key => key.use === use)
+  const setting = ({ name, source, default: value }: (typeof keys)[number]): string =>
+    `\`${source === 'jvm' ? '-D' : ''}${name}${value === '' ? '' : `=${value}`}\``
+  const rows = [...new Set(keys.map(key => key.reason))].map(reason => {
+    const settings = keys.filter(key => key.reason === reason).map(setting)
+    return row(settings.join(', '), reason)
+  })
   return [
     `## ${title}\n`,
     `${introduction}\n`,
-    '| key | where | default | reason |',
-    '|---|---|---|---|',
-    ...UNUSED_KEYS.filter(key => key.use === use).map(({ name, source, default: value, reason }) =>
-      row(`\`${name}\``, WHERE[source], value === '' ? '-' : `\`${value}\``, reason),
-    ),
+    '| keys, with their defaults | reason |',
+    '|---|---|',
+    ...rows,
     '',
   ].join('\n')
 }
