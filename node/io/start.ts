@@ -4,11 +4,13 @@ import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
+import { CpuLimit } from '../../lib/base/io/control-groups.ts'
 import { standsInFor } from '../config/image/layout.ts'
 import { inPackage } from './package-root.ts'
 import { EXIT_INVALID } from './process/exit-codes.ts'
 import { environmentOf, loadMemberConfig, type MemberSettings } from './process/member-config.ts'
 import { prepareFiles, runIfProgram } from './process/run-program.ts'
+import { v8Flags } from './process/v8-flags.ts'
 import { runMember } from './run-member.ts'
 
 /** The command of the npm package starts an ensemble by default, and main.js one member. */
@@ -29,16 +31,7 @@ Whether a member serves, by its configuration or as that of this container (exit
   ${NAME} --health [path/to/zoo.cfg]
 `
 
-// Few objects survive a young collection here. Waking helper threads costs more than they save (7
-// % of the CPU time of a set).
-setFlagsFromString('--no-parallel-scavenge')
-// While the young generation is small, the writes in flight look long-lived to V8. It would then
-// put later ones into the old generation, where they keep their parts alive: young collections
-// would take 20 ms instead of 1.
-setFlagsFromString('--no-allocation-site-pretenuring')
-// Much of the write path runs only once for a batch. V8's default of 3,000 calls optimises that
-// code late, which costs about a tenth of the CPU time of a write in the benchmark.
-setFlagsFromString('--invocation-count-for-turbofan=500')
+for (const flag of v8Flags(new CpuLimit().cores())) setFlagsFromString(flag)
 
 if (!IS_COMMAND && !isStartScript(process.argv.slice(2))) runIfProgram(process.argv.slice(2))
 const { values, positionals } = parseOrExplain()

@@ -21,6 +21,7 @@ export interface Side {
 const DISK_BYTES = 2 ** 31
 /** The timeout of the liveness probe in Bitnami's chart. */
 const PROBE_MS = 5000
+const STARTING_CORES = 1
 
 export function addressOf({ id, port }: Member): string {
   return `${hostOf(id, 1)}:${port}`
@@ -76,15 +77,18 @@ export class Site {
     const kind = program === 'apache' ? 'apache' : this.#side.kind
     const commit = program === 'previous' ? PREVIOUS_RELEASE : this.#side.commit
     const checkout = kind === 'ours' && commit ? await earlierRelease(commit) : undefined
+    using limits = new DisposableStack()
     for (const member of members) {
       await this.ensemble.replace(member, kind, checkout)
       await member.server.launch()
+      // A container has a limit from its start, and our members adapt to that.
+      if (kind === 'ours') limits.defer(limitCpu(member.server.pid, STARTING_CORES))
     }
     await this.roles()
     for (const member of members) this.#inService.set(member, () => {})
   }
 
-  /** Members start and stop without their CPU limit, which would only make Apache's day longer. */
+  /** Members start and stop without the day's limit, which would only make Apache's day longer. */
   applyCpuLimits(): void {
     for (const [member, lift] of this.#inService) {
       lift()
