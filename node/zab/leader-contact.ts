@@ -71,7 +71,11 @@ export class LeaderContact extends Silence {
   isProof(attempt: number, link: LinkId): boolean {
     if (attempt !== this.#attempt) return false
     this.#attempt = -1
-    this.#core.emit({ do: 'close', link, reason: 'a silent leader can be reached' })
+    this.#core.emit({
+      do: 'close',
+      link,
+      reason: 'this second link only checked that the leader is up',
+    })
     return true
   }
 
