@@ -4,7 +4,7 @@ import { type Client, fails, ok } from '../harness/client.ts'
 import { fourLetter } from '../harness/four-letter.ts'
 import { http } from '../harness/http.ts'
 import { ClosedError } from '../harness/raw-client.ts'
-import { pause, until } from '../harness/wait.ts'
+import { pause, poll, until } from '../harness/wait.ts'
 import type { Member } from './ensemble.ts'
 import { type EnsembleScene, ensembleSuite } from './suite.ts'
 
@@ -195,9 +195,12 @@ ensembleSuite('answers for operators', OPTIONS, item => {
     const learner = await fourLetter(follower.port, 'dump')
     assert.match(learner, /^Global Sessions\(\d+\):$/m)
     assert.match(learner, new RegExp(`^${id}\\t7000ms$`, 'm'))
-    const leading = await fourLetter(leader.port, 'dump')
+    // Apache leaves a session out if a ping moves it to a later set while the dump is written.
+    const leading = await poll('the leader lists the session', async () => {
+      const answer = await fourLetter(leader.port, 'dump')
+      return answer.includes(`\n\t${id}\n`) ? answer : undefined
+    })
     assert.match(leading, /^Session Sets \(\d+\)\/\(\d+\):$/m)
-    assert.match(leading, new RegExp(`^\\t${id}$`, 'm'))
     for (const answer of [learner, leading]) {
       assert.match(answer, new RegExp(`^${id}:\\n\\t/dumped$`, 'm'))
     }
