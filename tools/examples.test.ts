@@ -2,7 +2,7 @@
 import { deepEqual, ok } from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { parseAllDocuments } from 'yaml'
+import { parse, parseAllDocuments } from 'yaml'
 import { API_VERSION } from '../lib/kubernetes/zk-cluster.ts'
 import type { Json, JsonObject } from '../operator/api/crd.ts'
 import { isObject } from '../operator/api/defaults.ts'
@@ -13,6 +13,7 @@ import { ZK_NODE } from '../operator/api/zk-node.ts'
 import { ZK_OBSERVERS } from '../operator/api/zk-observers.ts'
 import { ZK_USER } from '../operator/api/zk-user.ts'
 import { inRepository } from './gen-crd.ts'
+import { commandBlocks } from './manual.ts'
 
 function problems(schema: Schema, value: Json, path: string): string[] {
   switch (schema.kind) {
@@ -96,4 +97,36 @@ test('all fields and values of the manifests in the manual are valid', () => {
   }
   ok(seen > 10, 'the check found nothing to check')
   deepEqual(wrong, [])
+})
+
+test('the guides show the files that their commands apply', () => {
+  const shown = {
+    applications: commandBlocks(
+      'kubernetes/authentication.md',
+      '2. Create a user and a subtree',
+      'yaml',
+    ),
+    kafka: commandBlocks('start/applications.md', 'Kafka', 'yaml'),
+    tls: commandBlocks('kubernetes/tls.md', 'Create the certificates', 'yaml'),
+  }
+  for (const [name, [block]] of Object.entries(shown)) {
+    const text = readFileSync(inRepository(`manifests/examples/${name}.yaml`), 'utf8')
+    ok(block !== undefined && text.includes(block), name)
+    ok(!text.includes('kind: ZkCluster'), `${name}.yaml would overwrite the reader's ZkCluster`)
+  }
+})
+
+test('all fields and values of the patches in the manual are valid', () => {
+  const patches = globSync(inRepository('docs/**/*.md')).flatMap(file => [
+    ...readFileSync(file, 'utf8').matchAll(/patch (?:zk|zkcluster) zk --type=merge -p '([^']+)'/g),
+  ])
+  ok(patches.length > 10, 'the check found nothing to check')
+  const wrong = patches.flatMap(([, text = '']) =>
+    problems(ZK_CLUSTER.spec, (parse(text) as JsonObject)['spec'] ?? null, text),
+  )
+  // A patch leaves out the required fields that the ZkCluster already has.
+  deepEqual(
+    wrong.filter(problem => !problem.endsWith(' is missing')),
+    [],
+  )
 })

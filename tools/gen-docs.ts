@@ -81,7 +81,11 @@ export function renderConfiguration(): string {
       'warned',
       'A warning names those that are not at the default.',
     ),
-    renderUnused('Refused keys', 'refused', 'Any value except the default stops the start.'),
+    renderUnused(
+      'Refused keys',
+      'refused',
+      'A member refuses to start unless these have their defaults.',
+    ),
   )
   parts.push(renderMisnomers())
   const count = (use: Key['use']): number => KEYS.filter(key => key.use === use).length
@@ -98,19 +102,19 @@ function renderVariables(): string {
   )
   return [
     '## Variables of the official image\n',
-    'Without a path a member reads `$ZOO_CONF_DIR/zoo.cfg` (`/conf`). If that file is missing, the',
+    'By default, a member reads `$ZOO_CONF_DIR/zoo.cfg` (`/conf`). If that file is missing, the',
     'member writes it from these variables. If it exists, they are ignored with a warning. Variables of',
     'other images have no effect, and a warning names them. Some [stop the start](../troubleshooting/startup.md#a-container-refuses-its-variables).\n',
     '[Container images](images.md) covers file ownership, and the server list after a `reconfig`.\n',
     '| variable | default | key |',
     '|---|---|---|',
     ...rows,
-    '| `ZOO_SERVERS` | `server.1=localhost:2888:3888;2181` | lines between blanks |',
+    '| `ZOO_SERVERS` | `server.1=localhost:2888:3888;2181` | the `server.N` lines, separated by spaces |',
     '| `ZOO_PORT` | `2181` | `clientPort`, unless `ZOO_SERVERS` or `ZOO_CFG_EXTRA` names a port for clients |',
     '| `ZOO_4LW_COMMANDS_WHITELIST` | - | `4lw.commands.whitelist` |',
-    '| `ZOO_CFG_EXTRA` | - | lines between blanks |',
+    '| `ZOO_CFG_EXTRA` | - | any other `key=value` settings, separated by spaces or line breaks |',
     '| `ZOO_MY_ID` | `1` | the file `myid`, unless it exists |',
-    '| `ZK_LOG_LEVEL` | `info` | trace, debug, info, warn or error; not of the image |',
+    '| `ZK_LOG_LEVEL` | `info` | trace, debug, info, warn or error. Only zkcluster has this variable |',
     '',
   ].join('\n')
 }

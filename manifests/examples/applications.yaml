@@ -1,17 +1,6 @@
 # An application with its own user, subtree and quota. Its pods get the connect string from the ConfigMap
 # `orders`, and the log-in from the Secret `orders`. See docs/kubernetes/authentication.md.
-apiVersion: zkcluster.dev/v1alpha1
-kind: ZkCluster
-metadata:
-  name: zk
-spec:
-  auth:
-    required: true
-    closeRoot: true
-  tenants:
-    # ZkUsers and ZkNodes in this namespace may use the cluster too, with paths in /tenants/billing.
-    - namespace: billing
----
+# The ZkCluster `zk` must exist, and have `spec.auth`.
 apiVersion: zkcluster.dev/v1alpha1
 kind: ZkUser
 metadata:

@@ -1,16 +1,6 @@
-# TLS for clients, and between members, with certificates of cert-manager. You provide the Issuer `clients`. Members
-# have their own authority, which is created here, because every program with a certificate from it can join.
-apiVersion: zkcluster.dev/v1alpha1
-kind: ZkCluster
-metadata:
-  name: zk
-spec:
-  tls:
-    clients:
-      secretName: zk-server
-    members:
-      secretName: zk-members
----
+# Certificates from cert-manager 1.15 or newer, for the ZkCluster `zk` in the namespace `default` and for one
+# client (docs/kubernetes/tls.md). Members have their own CA, because every program with a certificate
+# from that CA can join the ensemble.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -18,12 +8,45 @@ metadata:
 spec:
   secretName: zk-server
   commonName: zk
-  # Host names that clients use; `apps` is the namespace.
+  # Host names that clients use. `localhost` is for kubectl port-forward.
   dnsNames:
-    - zk.apps.svc.cluster.local
-    - "*.zk-headless.apps.svc.cluster.local"
+    - zk
+    - zk.default.svc.cluster.local
+    - "*.zk-headless.default.svc.cluster.local"
+    - localhost
   issuerRef:
-    name: clients
+    name: zk-clients
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: orders-tls
+spec:
+  secretName: orders-tls
+  commonName: orders
+  privateKey: {encoding: PKCS8}   # the format that Java reads
+  additionalOutputFormats: [{type: CombinedPEM}]
+  issuerRef: {name: zk-clients}
+---
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: zk-clients
+spec:
+  ca:
+    secretName: zk-clients-authority
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: zk-clients-authority
+spec:
+  secretName: zk-clients-authority
+  commonName: zk-clients
+  isCA: true
+  duration: 87600h
+  issuerRef:
+    name: zk-self-signed
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
@@ -33,7 +56,7 @@ spec:
   secretName: zk-members
   commonName: zk
   dnsNames:
-    - "*.zk-headless.apps.svc.cluster.local"
+    - "*.zk-headless.default.svc.cluster.local"
   # Members are both clients and servers of each other.
   usages:
     - server auth

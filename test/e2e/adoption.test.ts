@@ -35,7 +35,7 @@ const CHANGE_MS: number = 4 * STEP_MS
 
 const PAGE = 'migrate/volumes.md'
 
-const [LABEL, BY_CHART, BY_MANIFEST, CHECK, REMOVE, BACK] = commandBlocks(
+const [LABEL, VALUES, BY_CHART, BY_MANIFEST, CHECK, REMOVE, BACK] = commandBlocks(
   PAGE,
   "From Bitnami's chart",
 )
@@ -205,7 +205,7 @@ void describe('adoption', { concurrency: true }, () => {
     const options = { name: 'zookeeper', namespace: 'bitnami', firstId: 21, hasLogClaim: true }
     return withSite({ layout: 'bitnami', ...options }, async site => {
       await site.startClients()
-      for (const step of [LABEL, BY_CHART, CHECK, REMOVE]) await site.type(step)
+      for (const step of [LABEL, VALUES, BY_CHART, CHECK, REMOVE]) await site.type(step)
       site.say(`no writes for ${await site.clientsWrite()} ms`)
       assert.match(await site.zk('config'), /^server\.23=zookeeper-2\./m)
 

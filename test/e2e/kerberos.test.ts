@@ -62,7 +62,7 @@ void describe('Kerberos', () => {
     process.env['KRB5_CONFIG'] = kdc.configPath
     userKeytab = await kdc.add('alice')
     const [commands = ''] = commandBlocks('kubernetes/authentication.md', 'Kerberos')
-    const ours = commands.replaceAll('zk.apps', `${NAME}.default`).replace('-n apps ', '')
+    const ours = commands.replaceAll('zk.default', `${NAME}.default`)
     await terminal.type(`kadmin() { ${kdc.adminCommand} "$@"; }\n${ours}`)
     await installOperator()
   })

@@ -9,9 +9,10 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { commandBlocks } from '../../tools/manual.ts'
-import { KEYS } from '../interop/backups/s3-server.ts'
+import { KEYS, type S3Server } from '../interop/backups/s3-server.ts'
 import { until } from '../interop/harness/wait.ts'
-import { clustersIn, isArchiving, startStore } from './backups.ts'
+import { clustersIn, has, isArchiving, startStore } from './backups.ts'
+import { issueCertificates } from './cert-manager.ts'
 import { apply, awaitSettled, isReady, kubectl, pods } from './kube.ts'
 import { STEP_MS, zkIn } from './members.ts'
 import { assertUnnoticed, installOperator, OPERATOR_NAMESPACE, underLoad } from './scene.ts'
@@ -21,6 +22,8 @@ const LIFE = 'kubernetes/scale.md'
 const BACKUP = 'kubernetes/backup-restore.md'
 const DRAIN = 'kubernetes/maintenance.md'
 const APPLICATIONS = 'kubernetes/authentication.md'
+const TLS = 'kubernetes/tls.md'
+const SLOW = 'troubleshooting/slow-requests.md'
 const MEMBERS = 'zkcluster.dev/cluster=zk'
 const VOTERS = `${MEMBERS},zkcluster.dev/role=voter`
 const CHANGE_MS = 5 * STEP_MS
@@ -58,6 +61,22 @@ async function unnoticed(name: string, work: () => Promise<void>): Promise<void>
 async function removeEnsemble(): Promise<void> {
   await kubectl('delete', 'zkcluster', 'zk', '--ignore-not-found', '--cascade=foreground')
   await kubectl('delete', 'pvc', '-l', MEMBERS, '--timeout=2m')
+}
+
+/** Runs `zk` in a member's pod, with the super user's login. */
+function asAdministrator(words: string): Promise<string> {
+  const [command] = commandBlocks(APPLICATIONS, 'Log in as an administrator')
+  return terminal.type(command?.replace('zk ls /', `zk ${words}`))
+}
+
+/** Deletes a znode, and expects that the commands for /app bring it back. */
+async function undoDeletion(path: string, commands: string): Promise<void> {
+  await awaitStatus('zk', isArchiving)
+  await asAdministrator(`create ${path} saved sasl:orders:cdrwa`)
+  await asAdministrator(`delete ${path}`)
+  await terminal.type(commands.replace('undo /app', `undo ${path}`).replace(' -it ', ' '))
+  await asAdministrator(`sync ${path}`)
+  assert.match(await asAdministrator(`get ${path}`), /^saved$/m)
 }
 
 void describe('the manual', () => {
@@ -133,7 +152,7 @@ void describe('the manual', () => {
   void test('enlarges the volumes', async () => {
     await terminal.follow('kubernetes/storage.md', 'Larger volumes')
     const sizes = '-o=jsonpath={.items[*].status.capacity.storage}'
-    assert.equal(await kubectl('get', 'pvc', '-l', VOTERS, sizes), '20Gi 20Gi 20Gi')
+    assert.equal(await kubectl('get', 'pvc', '-l', VOTERS, sizes), '30Gi 30Gi 30Gi')
   })
 
   void test('takes a volume snapshot and a snapshot file', async t => {
@@ -143,6 +162,27 @@ void describe('the manual', () => {
     await kubectl('wait', 'volumesnapshot/zk-nightly', isUsable, '--timeout=2m')
     await terminal.follow(BACKUP, 'A snapshot file')
     assert.match(readFileSync(join(terminal.folder, 'zk.snapshot'), 'latin1'), /^ZKSN.*\/kept/s)
+  })
+
+  void test('copies the data of a running server, as before a migration', async () => {
+    const blocks = [
+      commandBlocks('migrate/live.md', 'Before you begin')[0],
+      commandBlocks('migrate/volumes.md', 'Before you begin')[0],
+      commandBlocks('migrate/image.md', '2. Check your setup')[0],
+    ]
+    for (const block of blocks) {
+      await terminal.type(block?.replace(/\S+:\/bitnami\/zookeeper/, 'zk-0:'))
+      const restored = await terminal.type(`zk restore backup rehearsal
+        zk snapshot --export --path /kept rehearsal/version-2
+        rm -r backup rehearsal`)
+      assert.match(restored, /"value"/)
+    }
+  })
+
+  void test('accepts the patch for Kerberos in a dry run', async () => {
+    const command = commandBlocks(APPLICATIONS, 'Kerberos')[1]
+    const dry = command?.replace('--type', '--dry-run=server -o yaml --type')
+    assert.match(await terminal.type(dry), /secretName: zk-keytab/)
   })
 
   void test('takes a backup, which outlives the preparation of a restore', async t => {
@@ -175,30 +215,101 @@ void describe('the manual', () => {
     assert.equal(await kubectl('get', 'pvc', '-l', VOTERS, names), 'data-zk-0 data-zk-1 data-zk-2')
   })
 
-  void test('creates the ensemble of the production checklist', async t => {
-    const s3 = await startStore()
-    t.after(async () => {
+  void describe('the ensemble of the production checklist', () => {
+    const [, inArchiver = '', onOwnMachine = ''] = commandBlocks('operate/undo.md', 'Connect')
+    const [logIn] = inArchiver.split('\n')
+    const secrets = ['s3-keys']
+    let s3: S3Server
+
+    before(async () => {
+      s3 = await startStore()
+    })
+
+    after(async () => {
+      await kubectl('delete', 'zkusers,zknodes', 'orders', 'kafka-zk', '--ignore-not-found')
       await removeEnsemble()
-      await kubectl('delete', 'secret/s3-keys')
+      await kubectl('delete', 'secret', ...secrets, '--ignore-not-found')
       await s3.stop()
     })
-    const file = 'manifests/examples/production.yaml'
-    const [commands = ''] = commandBlocks('kubernetes/production.md', '3. Create the ensemble')
-    const keys = Object.entries(KEYS).map(pair => pair.join('='))
-    // The nodes share one small machine.
-    await terminal.type(`${keys.join(' ')}
-      sed 's|region: .*|endpoint: ${s3.endpoint}|; s|cpu: "1"|cpu: 100m|' ${file} > adapted.yaml
-      ${commands.replace(file, 'adapted.yaml')}`)
-    await awaitStatus('zk', isArchiving)
-  })
 
-  void test('gives an application its user and subtree', async t => {
-    t.after(async () => {
-      await kubectl('delete', 'zkuser/orders', 'zknode/orders')
-      await removeEnsemble()
+    void test('is created', async () => {
+      const file = 'manifests/examples/production.yaml'
+      const [commands = ''] = commandBlocks('kubernetes/production.md', '3. Create the ensemble')
+      const keys = Object.entries(KEYS).map(pair => pair.join('='))
+      // The nodes share one small machine.
+      await terminal.type(`${keys.join(' ')}
+        sed 's|region: .*|endpoint: ${s3.endpoint}|; s|cpu: "1"|cpu: 100m|' ${file} > adapted.yaml
+        ${commands.replace(file, 'adapted.yaml')}`)
+      await awaitStatus('zk', isArchiving)
+      await patch({ update: { canarySeconds: null, minReadySeconds: 1 } })
     })
-    await terminal.follow(APPLICATIONS, 'Create a user and a subtree')
-    assert.match(await terminal.follow(APPLICATIONS, 'Log in as an administrator'), /\borders\b/)
+
+    void test('shows its load, and the pod with an address', async () => {
+      const address = await kubectl('get', 'pod/zk-1', '-o=jsonpath={.status.podIP}')
+      const [commands = ''] = commandBlocks(SLOW, 'Top')
+      const once = commands.replace('-it zk-0 -- zk top', 'zk-0 -- zk top --once')
+      const said = await terminal.type(once.replace('10.0.4.9', address))
+      assert.match(said, /\bleader\b.*^default +zk-1 /ms)
+    })
+
+    void test('gets session limits, users and subtrees', async () => {
+      // Both changes share a rolling restart.
+      await terminal.follow(SLOW, 'Limits')
+      await terminal.follow(APPLICATIONS, '1. Enable logins')
+      await awaitStatus('zk', status => has(status, 'ConfigurationApplied', 'Applied'))
+      await terminal.follow(APPLICATIONS, '2. Create a user and a subtree')
+      await kubectl('apply', '-f', 'manifests/examples/kafka.yaml')
+      await terminal.follow(APPLICATIONS, '4. Require a login')
+      await terminal.follow(APPLICATIONS, 'Keep applications apart')
+      await kubectl(
+        'wait',
+        '--for=condition=Ready',
+        'zkuser/orders',
+        'zknode/kafka-zk',
+        '--timeout=3m',
+      )
+      assert.match(await terminal.follow(APPLICATIONS, 'Log in as an administrator'), /\borders\b/)
+      assert.match(await asAdministrator('getAcl /kafka'), /'sasl,'kafka$/m)
+    })
+
+    void test('admits zk only with the login of the super user', async () => {
+      await assert.rejects(terminal.type('kubectl exec zk-0 -- zk create /solr'), /ZK_AUTH/)
+      assert.match(await asAdministrator('create /solr'), /Created \/solr/)
+      const report = await terminal.follow('kubernetes/production.md', '4. Before you go live')
+      assert.doesNotMatch(report, /may not read/)
+      await undoDeletion('/app', inArchiver)
+    })
+
+    void test('serves a client with a certificate', async () => {
+      const [commands = ''] = commandBlocks(TLS, 'Create the certificates')
+      secrets.push(...(await issueCertificates(/-f (\S+)/.exec(commands)?.[1] ?? '')))
+      const [open, connect] = commandBlocks(TLS, 'Clients')
+      await terminal.type(open)
+      assert.match(await terminal.type(`${logIn}\n${connect}`), /x509: CN=orders/)
+    })
+
+    void test('undoes a deletion while it requires TLS', async () => {
+      await terminal.follow(TLS, 'Clients', 2)
+      await ready()
+      const variables = Object.entries(s3.env).map(([name, value]) => `${name}='${value}'`)
+      await undoDeletion('/other', `export ${variables.join(' ')}\n${logIn}\n${onOwnMachine}`)
+    })
+
+    void test('keeps its own settings through all patches', async () => {
+      await terminal.follow('kubernetes/connect.md', 'Restrict who can connect')
+      await terminal.follow('kubernetes/connect.md', 'Outside Kubernetes')
+      await terminal.follow('kubernetes/observers.md', 'Add observers on demand')
+      await awaitSettled('zk', 3, CHANGE_MS)
+      assert.match(await kubectl('get', 'service/zk', 'zkobservers/zk'), /LoadBalancer.*Pinned/s)
+      assert.match(await kubectl('get', 'networkpolicy/zk', '-o=yaml'), /analytics/)
+      const fields = [
+        'backup.destination.url',
+        'resources.limits.memory',
+        'placement.separateNodes',
+      ]
+      const path = `-o=jsonpath=${fields.map(field => `{.spec.${field}}`).join(' ')}`
+      assert.equal(await kubectl('get', 'zk/zk', path), 's3://backups/apps/zk 2Gi Required')
+    })
   })
 
   void test('installs the chart with a user', async t => {
@@ -219,7 +330,9 @@ void describe('the manual', () => {
       commands.replace('oci://registry.example/team/', '').replace('zk-system', OPERATOR_NAMESPACE),
     )
     const namespaces = '-o=jsonpath={.items[*].metadata.namespace}'
-    const found = await kubectl('get', 'podmonitors', '-A', namespaces)
+    const selected = ['-A', '-l', 'release=kube-prometheus-stack', namespaces]
+    assert.equal(await kubectl('get', 'prometheusrules', ...selected), 'default')
+    const found = await kubectl('get', 'podmonitors', ...selected)
     assert.equal(found, `default ${OPERATOR_NAMESPACE}`)
   })
 
@@ -237,5 +350,17 @@ void describe('the manual', () => {
     await terminal.follow('migrate/live.md', '1. Check')
     await awaitStatus('zk', ({ migration }) => migration?.obstacles?.[0]?.name === 'NoAnswer')
     assert.deepEqual(await pods(MEMBERS), [])
+  })
+
+  // Later scenarios need the operator and its CRDs.
+  void test('uninstalls the operator in a dry run', async () => {
+    const [release, rest] = commandBlocks('kubernetes/install.md', 'Uninstall')
+    const said = await terminal.type(
+      `${release}${rest}`
+        .replaceAll('zk-system', OPERATOR_NAMESPACE)
+        .replace('uninstall', 'uninstall --dry-run')
+        .replaceAll('delete', 'delete --dry-run=server'),
+    )
+    assert.equal(said.match(/\.zkcluster\.dev" deleted/g)?.length, 5)
   })
 })

@@ -7,7 +7,7 @@ import { commandBlocks } from '../../tools/manual.ts'
 import { outputOf } from './members.ts'
 import { NAME } from './scene.ts'
 
-/** A shell with a current namespace, in a folder that has the charts and manifests. */
+/** A shell with a current namespace and `zk`, in a folder that has the charts and manifests. */
 export class Terminal implements Disposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'terminal-'))
   readonly #namespace: string
@@ -22,6 +22,7 @@ export class Terminal implements Disposable {
     assert.ok(commands !== undefined, 'the manual has these commands')
     const setUp = `cd ${this.folder}; export HELM_NAMESPACE=${this.#namespace}
       shopt -s expand_aliases; alias kubectl='kubectl -n ${this.#namespace}'
+      zk() { ${resolve('node_modules/.bin/node')} ${resolve('cli/io/zk.ts')} "$@"; }
       trap 'for job in $(jobs -pr); do kill $job; done' EXIT`
     return outputOf('bash', '-ec', `${setUp}\n${commands}`)
   }

@@ -209,7 +209,7 @@ void describe('TLS', () => {
 
   void test('only the operator is still served in plaintext', async () => {
     assert.match(await write('/plain', undefined, 2181), /^ip:/)
-    await follow('kubernetes/tls.md', 'Clients', 1)
+    await follow('kubernetes/tls.md', 'Clients', 2)
     await awaitSettled(NAME, 3, ROUNDS_MS)
     assert.equal(await write('/plain-again', undefined, 2181), '')
     assert.match(await write('/by-tls', '{ key, cert }'), /x509:CN=alice/)

@@ -63,6 +63,12 @@ void test('the commands of the manual set an ensemble up', async t => {
     return until(`member ${id} answers "${text}"`, hasText, START_MS)
   }
   const serves = (id: number, mode: string = ''): Promise<void> => answers(id, `Mode: ${mode}`)
+  /** A follower may answer a write before its own log has it. */
+  const logs = (id: number, change: string): Promise<void> => {
+    const hasChange = async (): Promise<boolean> =>
+      (await shell.capture(`zk log zk${id}/data/version-2`)).stdout.includes(change)
+    return until(`member ${id} logs "${change}"`, hasChange, START_MS)
+  }
 
   await t.test('three members elect a leader', async () => {
     for (const id of [1, 2, 3]) {
@@ -96,9 +102,35 @@ void test('the commands of the manual set an ensemble up', async t => {
     const said = await shell.run(connectWithTls, { 'zk1:2281': `localhost:${portOf(3, 2281)}` })
     assert.match(said, /x509: CN=alice/)
   })
+  await t.test('the connection test for Kubernetes works with the same certificates', async () => {
+    const secret =
+      'kubectl() { case $* in *combined*) base64 alice.pem;; *crt*) base64 ca.pem;; esac; }'
+    const commands = `${secret}\n${commandBlocks('kubernetes/tls.md', 'Clients')[1]}`
+    assert.match(await shell.run(commands, { 2281: portOf(3, 2281) }), /x509: CN=alice/)
+  })
+  await t.test('the backup before a migration has the data', async () => {
+    await shell.run('zk -server zk2:2181 create /kept value')
+    await logs(2, '/kept')
+    await on(2, commandBlocks('migrate/server-by-server.md', '1. Prepare')[1])
+    assert.match(
+      await shell.run('zk snapshot --export --path /kept rehearsal/version-2'),
+      /"value"/,
+    )
+  })
   await t.test('a client logs in with a password, and is rejected without one', async () => {
     assert.match(await shell.run(logIn), /sasl: bob/)
-    assert.equal((await shell.capture('zk ls /')).code, 1)
+    const { code, stderr } = await shell.capture('zk create /solr')
+    assert.equal(code, 1)
+    assert.match(stderr, /ZK_AUTH/)
+  })
+  await t.test('the super user undoes the deletion of a protected znode', async () => {
+    const [connect] = commandBlocks('operate/undo.md', 'Connect')
+    const asSuper = (commands: string): Promise<string> => on(1, `(set -e; ${connect}${commands})`)
+    await asSuper('zk create /app saved sasl:bob:cdrwa; zk delete /app')
+    await logs(1, 'delete /app')
+    await asSuper('zk -waitforconnection undo /app --from /var/lib/zookeeper')
+    assert.equal(await asSuper('zk get /app'), 'saved')
+    assert.match(await asSuper('zk getAcl /app'), /^'sasl,'bob$/m)
   })
   await t.test('the leader hands over', async () => {
     const [handOver] = commandBlocks(SYSTEMD, 'Stopping and restarting')
