@@ -76,7 +76,7 @@ class Site {
 
   async #until(what: string, holds: (cluster: Cluster) => boolean): Promise<void> {
     const check = async (): Promise<true | undefined> =>
-      holds(await read<Cluster>('-n', this.old.namespace, 'zkcluster', this.#name)) || undefined
+      holds(await read<Cluster>('-n', this.old.namespace, 'zk', this.#name)) || undefined
     await poll(what, check, CHANGE_MS, 2000)
   }
 

@@ -104,7 +104,7 @@ void describe('a copy in another namespace', () => {
     // Clients write, so each disk is copied in another state.
     await startLoad('original')
     for (const pod of PODS) await copyClaim(`data-${pod}`)
-    for (const kinds of ['secret,configmap,serviceaccount', 'pod', 'statefulset']) {
+    for (const kinds of ['secret,configmap,serviceaccount', 'pod,statefulset']) {
       const { items } = await read<{ readonly items: readonly Live[] }>(kinds, '-l', VOTERS)
       for (const object of items) await restore(object)
     }

@@ -138,6 +138,7 @@ void describe('one ensemble', () => {
           'the next pod restarts',
           async () => ((await kept(old)) <= left ? true : undefined),
           STEP_MS,
+          100,
         )
         await killOperator()
       }

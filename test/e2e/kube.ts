@@ -1,7 +1,11 @@
 /** kubectl and helm for the tests. */
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { promisify } from 'node:util'
+import { parseArgs, promisify } from 'node:util'
+import { findAccount } from '../../lib/kubernetes/io/account.ts'
+import { ApiServer } from '../../lib/kubernetes/io/api-server.ts'
+import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
+import { TIMEOUTS } from '../../operator/io/kube-client.ts'
 import { poll, within } from '../interop/harness/wait.ts'
 
 const run = promisify(execFile)
@@ -27,8 +31,40 @@ export async function kubectl(...args: readonly string[]): Promise<string> {
   return command('kubectl', ...args)
 }
 
+/** The kinds that tests poll. A kubectl process for each poll would take CPU from the members. */
+const POLLED: Readonly<Record<string, readonly [api: string, plural: string]>> = {
+  zk: [`/apis/${API_VERSION}`, 'zkclusters'],
+  zkobservers: [`/apis/${API_VERSION}`, 'zkobservers'],
+  pod: ['/api/v1', 'pods'],
+  pods: ['/api/v1', 'pods'],
+  pvc: ['/api/v1', 'persistentvolumeclaims'],
+  events: ['/api/v1', 'events'],
+}
+
+const READ_OPTIONS = {
+  namespace: { type: 'string', short: 'n', default: 'default' },
+  'all-namespaces': { type: 'boolean', default: false },
+  selector: { type: 'string', short: 'l', default: '' },
+  'field-selector': { type: 'string', default: '' },
+} as const
+
+let server: ApiServer | undefined
+
+/** Like `kubectl get KIND [NAME] -o json`, except that the items of a list may lack their kind. */
 export async function read<T>(...args: readonly string[]): Promise<T> {
-  return JSON.parse(await kubectl('get', ...args, '-o', 'json')) as T
+  const { values, positionals } = parseArgs({ args, options: READ_OPTIONS, allowPositionals: true })
+  const [kind = '', name] = positionals
+  const [api, plural] = POLLED[kind] ?? []
+  if (api === undefined || values['all-namespaces']) {
+    return JSON.parse(await kubectl('get', ...args, '-o', 'json')) as T
+  }
+  const query = new URLSearchParams({
+    labelSelector: values.selector,
+    fieldSelector: values['field-selector'],
+  })
+  const which = name === undefined ? `?${query.toString()}` : `/${name}`
+  server ??= new ApiServer(await findAccount(process.env, Date.now), TIMEOUTS)
+  return (await server.get(`${api}/namespaces/${values.namespace}/${plural}${which}`)) as T
 }
 
 export async function apply(manifest: object): Promise<void> {
@@ -85,6 +121,7 @@ export interface Pod {
   readonly metadata: {
     readonly name: string
     readonly uid: string
+    readonly annotations?: Readonly<Record<string, string>>
     readonly deletionTimestamp?: string
   }
   readonly spec: { readonly nodeName?: string }

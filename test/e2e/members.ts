@@ -44,16 +44,17 @@ export async function readyVoters(): Promise<readonly string[]> {
   return (await pods(VOTERS)).filter(isReady).map(pod => pod.metadata.name)
 }
 
+interface Events {
+  readonly items: readonly { metadata: { creationTimestamp: string }; message: string }[]
+}
+
 /** The messages of the operator's events with this reason, oldest first. */
 export async function eventMessages(reason: string): Promise<readonly string[]> {
   const about = `involvedObject.kind=ZkCluster,involvedObject.name=${NAME},reason=${reason}`
-  const { items } = await read<{ readonly items: readonly { readonly message: string }[] }>(
-    'events',
-    '--field-selector',
-    about,
-    '--sort-by=.metadata.creationTimestamp',
-  )
-  return items.map(({ message }) => message)
+  const { items } = await read<Events>('events', '--field-selector', about)
+  return items
+    .toSorted((a, b) => a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp))
+    .map(({ message }) => message)
 }
 
 /** Waits until another member leads. */

@@ -42,7 +42,7 @@ for file in test/e2e/*.test.ts; do
   fi
 done
 [ ${#TESTS[@]} -gt 0 ] || [ -n "${ONLY_UP:-}" ] || { echo "nothing to run of test/e2e/*.test.ts: $*" >&2; exit 2; }
-RUN=(node --import tsx --test --test-concurrency=1 --test-timeout=1800000 "${TESTS[@]}")
+RUN=(node --test --test-concurrency=1 --test-timeout=1800000 "${TESTS[@]}")
 
 case "${E2E_HELM:=4}" in
 3) ;;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { Authority } from '../../tools/certificates.ts'
 import { poll } from '../interop/harness/wait.ts'
-import { apply, awaitSettled, IMAGES, kubectl, read } from './kube.ts'
+import { apply, awaitSettled, IMAGES, kubectl } from './kube.ts'
 import { awaitCondition, eventMessages, removeEnsemble, uids } from './members.ts'
 import {
   assertUnnoticed,
@@ -107,16 +107,10 @@ async function write(path: string, own: string | undefined, port: number = 2281)
     process.exit()`)
 }
 
-interface Annotated {
-  readonly metadata: { readonly annotations?: Readonly<Record<string, string>> }
-}
-
 /** Waits until all members use this stage of the switch to TLS, and the cluster is ready. */
 async function speaking(stage: string | undefined): Promise<void> {
   const isDone = async (): Promise<true | undefined> => {
-    const pods = await Promise.all(
-      (await members()).map(({ metadata }) => read<Annotated>('pod', metadata.name)),
-    )
+    const pods = await members()
     const stages = pods.map(pod => pod.metadata.annotations?.['zkcluster.dev/member-tls'])
     return stages.every(each => each === stage) ? true : undefined
   }
