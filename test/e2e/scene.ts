@@ -159,6 +159,8 @@ export async function startLoad(name: string, options: LoadOptions = {}): Promis
           name: 'load',
           image: IMAGES.load,
           imagePullPolicy: 'IfNotPresent',
+          // Without a request, the clients would get almost no CPU on a busy machine.
+          resources: { requests: { cpu: '200m' } },
           args: servers.split(/:(?=\d+$)/),
           env: Object.entries(env).map(([key, value]) => ({ name: key, value: String(value) })),
         },
