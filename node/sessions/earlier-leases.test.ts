@@ -10,9 +10,9 @@ const LEASE_MS = 11_000
 const LONGEST_MS = 61_000
 const VOTERS = [1, 2, 3]
 
-/** Epoch 8 begins at the time 0, and members 1, 2 and so on join at once with these notes. */
-function waitMs(...introductions: PingNotes[]): number {
-  const earlier = new EarlierLeases({
+/** Epoch 8 begins at the time 0. */
+function begin(): EarlierLeases {
+  return new EarlierLeases({
     epoch: 8,
     nowMs: 0,
     listed: VOTERS,
@@ -20,6 +20,11 @@ function waitMs(...introductions: PingNotes[]): number {
     leaseMs: LEASE_MS,
     longestMs: LONGEST_MS,
   })
+}
+
+/** Members 1, 2 and so on join at once with these notes. */
+function waitMs(...introductions: PingNotes[]): number {
+  const earlier = begin()
   for (const [i, notes] of introductions.entries()) earlier.joined(i + 1, notes, 0)
   return earlier.endMs
 }
@@ -63,6 +68,14 @@ test('only the holders that the previous leader names are awaited', () => {
   assert.equal(waitMs(informed(7), formerLeader(7, [1, 3])), 9000)
   assert.equal(waitMs(informed(7), formerLeader(7, undefined)), 9000)
   assert.equal(waitMs(informed(7), formerLeader(6, [1])), LEASE_MS)
+})
+
+test('a leader that was cut off has held its own lease until it joins', () => {
+  const earlier = begin()
+  earlier.joined(1, informed(7), 0)
+  earlier.joined(2, informed(7), 0)
+  earlier.joined(3, formerLeader(7, [1, 2]), 4000)
+  assert.equal(earlier.endMs, 4000)
 })
 
 test('a lost lease ends when all its holders have been seen after the loss', () => {

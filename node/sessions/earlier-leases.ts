@@ -80,7 +80,8 @@ export class EarlierLeases {
       }
     }
     const namedEndMs = this.#named === undefined ? FOR_EVER : this.#endOf(this.#named)
-    this.#endMs = Math.min(this.#endMs, namedEndMs, this.#endByStatements())
+    // The joining member may have served its clients until now, even if it was the leader itself.
+    this.#endMs = Math.max(nowMs, Math.min(this.#endMs, namedEndMs, this.#endByStatements()))
   }
 
   #endByStatements(): number {
