@@ -23,7 +23,7 @@ npm run faults -- --leases [options]
   --only NAME,...     only these scenes; an unknown name prints the list
   --peer KIND,...     ours, apache (ours,apache)
   --plays N           a scene passes if it is no worse than Apache in the majority of N plays (3)
-  --jobs N            how many scenes run at a time (6)
+  --jobs N            how many scenes run at a time (4)
   --sessions          prints the table of sessions also for a scene that passes
   --code FOLDER       runs the members of another checkout
 npm run faults -- --wrong-disks [options]
@@ -43,7 +43,7 @@ const options = readOptions(HELP, {
   'wrong-disks': false,
   leases: false,
   plays: 3,
-  jobs: 6,
+  jobs: 4,
   sessions: false,
   only: '',
   peer: 'ours,apache',
