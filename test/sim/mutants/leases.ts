@@ -44,6 +44,13 @@ export const LEASES: readonly Mutant[] = [
     scene: 'an unlisted observer misses a hand-over',
   },
   {
+    name: 'a new leader forgets the lease of its returning predecessor',
+    file: 'node/sessions/earlier-leases.ts',
+    find: 'Math.max(nowMs, Math.min(',
+    replace: 'Math.max(NEVER, Math.min(',
+    scene: 'a leader returns before its lease ends',
+  },
+  {
     name: 'a leader does not wait for the lease of a lost learner',
     file: 'node/sessions/leader-leases.ts',
     find: 'lostLeases.some(',

@@ -40,6 +40,35 @@ async function cutOffWithClients(ensemble: Ensemble): Promise<void> {
   await ensemble.rest()
 }
 
+/** The cut ends while the former leader still serves under its lease. */
+async function leaderReturnsEarly(ensemble: Ensemble): Promise<void> {
+  for (const ticks of [1, 1.5, 2, 2.5, 3]) {
+    await calmDown(ensemble)
+    for (const { socket } of ensemble.clients) socket?.loseClose()
+    const former = leaderOf(ensemble)
+    cutOff(ensemble, [former])
+    await anotherLeads(ensemble, former)
+    await ensemble.run(ticks * TICK_MS)
+    ensemble.heal()
+    await ensemble.run(2 * SYNC_LIMIT_MS)
+  }
+}
+
+/** The same for any two members, which may also miss a hand-over. */
+async function membersReturnEarly(ensemble: Ensemble): Promise<void> {
+  const { clients, machines, world } = ensemble
+  for (const machine of machines) {
+    await calmDown(ensemble)
+    for (const { socket } of clients) socket?.loseClose()
+    const leader = leaderOf(ensemble)
+    cutOff(ensemble, [machine, world.random.pick(machines)])
+    if (world.random.oneIn(2)) leader.server?.ensemble?.handOver(undefined)
+    await ensemble.run(world.random.between(2 * TICK_MS, SYNC_LIMIT_MS + TICK_MS))
+    ensemble.heal()
+    await ensemble.run(2 * SYNC_LIMIT_MS)
+  }
+}
+
 /** Members count silence in their own ticks, so these two keep their roles after the pause. */
 async function minorityWakesUp(ensemble: Ensemble): Promise<void> {
   const leader = leaderOf(ensemble)
@@ -294,6 +323,14 @@ export const LEASES: readonly Scene[] = [
     seeds: 2,
   }),
   withLocks('observers and their masters are cut off with their clients', cutOffWithClients, {
+    size: size(3, 2, true),
+    settings: MASTERS,
+    seeds: 2,
+  }),
+  withLocks('a leader returns before its lease ends', leaderReturnsEarly, {
+    size: size(3, 0, true),
+  }),
+  withLocks('members return before their leases end', membersReturnEarly, {
     size: size(3, 2, true),
     settings: MASTERS,
     seeds: 2,
