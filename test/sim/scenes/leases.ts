@@ -62,7 +62,7 @@ async function membersReturnEarly(ensemble: Ensemble): Promise<void> {
     for (const { socket } of clients) socket?.loseClose()
     const leader = leaderOf(ensemble)
     cutOff(ensemble, [machine, world.random.pick(machines)])
-    if (world.random.oneIn(2)) leader.server?.ensemble?.handOver(undefined)
+    if (world.random.int(2) === 0) leader.server?.ensemble?.handOver(undefined)
     await ensemble.run(world.random.between(2 * TICK_MS, SYNC_LIMIT_MS + TICK_MS))
     ensemble.heal()
     await ensemble.run(2 * SYNC_LIMIT_MS)
