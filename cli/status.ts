@@ -76,6 +76,11 @@ export interface MemberStatus {
   /** What the member refuses for lack of memory. */
   readonly memory?: Shortage | undefined
   readonly unchecked?: Unchecked | undefined
+  /**
+   * Set for an observer without a server line, whose `server` is only an IP address. `admin` is
+   * null if its AdminServer has not answered: it is connected, and nothing more is known.
+   */
+  readonly unlisted?: { readonly admin: string | null }
 }
 
 export interface EnsembleStatus {
@@ -237,6 +242,7 @@ export function statusText(status: EnsembleStatus): string {
     ...lines,
     '',
     ...new Set([...refusals, ...diskLines, ...shortages, ...uncheckedText(members)]),
+    ...observerGaps(members).map(text => `Not checked: ${shownName(text)}`),
     quorumText(status),
   ].join('\n')
 }
@@ -247,6 +253,20 @@ function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
     const admins = new Set(all.filter(each => each.what === what).map(({ admin }) => admin))
     return `Not checked: ${what}. No AdminServer answered in time at ${shownName([...admins].join(', '))}; see --admin-port.`
   })
+}
+
+/** What is unknown about observers without a server line. */
+export function observerGaps(members: readonly MemberStatus[]): readonly string[] {
+  const isFound = members.some(({ unlisted }) => unlisted !== undefined)
+  if (!isFound && members.some(({ role, unchecked }) => role === 'leader' && unchecked)) {
+    return ["observers without a server line, because the leader's AdminServer lists them."]
+  }
+  return members
+    .filter(({ unlisted }) => unlisted?.admin === null)
+    .map(
+      ({ id, server }) =>
+        `observer ${id}. It is connected from ${server}, but its AdminServer does not answer there; see --admin-port.`,
+    )
 }
 
 function memberText({ admin, id }: ReportSource): string {

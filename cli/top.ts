@@ -2,7 +2,7 @@
 
 import { shownName } from '../lib/base/shown.ts'
 import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
-import type { Member, Role } from '../lib/wire/live.ts'
+import { type Member, NO_ADMIN_SERVER, type Role } from '../lib/wire/live.ts'
 import { countsOf, memberOf, silentMember } from '../lib/wire/live-member.ts'
 import { srvrField } from '../lib/wire/srvr.ts'
 import { reportedRole, zxidFrom } from './admin-answers.ts'
@@ -41,6 +41,8 @@ export interface Sample {
   readonly failure: string | undefined
   /** Answers of the AdminServer; undefined if it cannot be reached. */
   readonly words: AdminAnswers | undefined
+  /** An observer without a server line, which a voter reports as connected. */
+  readonly isUnlisted?: boolean
 }
 
 const ROLES: Readonly<Record<Role, string>> = {
@@ -73,7 +75,7 @@ export function loadsOf(
   before: readonly Sample[],
 ): readonly MemberLoad[] {
   const pastOf = (now: Sample): Sample | undefined =>
-    before.find(each => each.server === now.server)
+    before.find(each => each.id === now.id && each.server === now.server)
   return withLag(samples.map(now => loadOfSample(now, pastOf(now))))
 }
 
@@ -100,6 +102,9 @@ function loadOf(member: Member, role: string): MemberLoad {
 function loadOfSample(now: Sample, past: Sample | undefined): MemberLoad {
   const { id = 0, server, srvr, words, atMs } = now
   const known = { id, isVoter: true, address: server, admin: null }
+  if (now.isUnlisted === true && words === undefined) {
+    return loadOf(silentMember(known, 'observing', NO_ADMIN_SERVER), ROLES.observing)
+  }
   const before = past?.words && countsOf(past.words.monitor, past.atMs)
   const load =
     words === undefined

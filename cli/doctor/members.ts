@@ -3,7 +3,13 @@
 import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
 import { imbalanceText } from '../../lib/base/rebalance.ts'
 import type { Answer } from '../../lib/wire/admin-answers.ts'
-import { type EnsembleStatus, type MemberStatus, shortageText, UNLOCATED } from '../status.ts'
+import {
+  type EnsembleStatus,
+  type MemberStatus,
+  observerGaps,
+  shortageText,
+  UNLOCATED,
+} from '../status.ts'
 import { type Check, type Finding, levelIn, type Report } from './report.ts'
 import type { Servers } from './znodes.ts'
 
@@ -109,7 +115,8 @@ export function checkEnsemble({
       'The ensemble has two voters. Unless it has an oracle, writes stop if either fails.'
     findings.push({ level: 'warning', check: 'quorum', text, remedy: 'Add a third voter.' })
   }
-  return { findings, unchecked: gap === undefined ? [] : [`the list of members; ${gap}.`] }
+  const gaps = gap === undefined ? [] : [`the list of members; ${gap}.`]
+  return { findings, unchecked: [...gaps, ...observerGaps(members)] }
 }
 
 function diskFindings(status: MemberStatus): Finding[] {
@@ -155,11 +162,11 @@ function shortageFindings(members: readonly MemberStatus[]): Finding[] {
 /** Whether some members have far more clients than others. */
 export function checkBalance({ members, hasQuorum, split }: EnsembleStatus): Report {
   const text = imbalanceText(
-    members.flatMap(({ id, connections }) =>
-      // `srvr` counts the connection that asks.
+    members.flatMap(({ id, connections, unlisted }) =>
+      // `srvr` counts the connection that asks. Unlisted observers are not asked that way.
       id === undefined || connections === undefined
         ? []
-        : [{ id, connections: Math.max(0, connections - 1) }],
+        : [{ id, connections: Math.max(0, connections - (unlisted ? 0 : 1)) }],
     ),
   )
   if (text === undefined || !hasQuorum || split !== undefined)

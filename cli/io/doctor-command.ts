@@ -24,6 +24,7 @@ import { checkQuotas, checkRoot, checkTree, type Servers, unlessDenied } from '.
 import { type MemberStatus, UNLOCATED } from '../status.ts'
 import { adminPortOf, ensembleStatus, portFor, tlsOf } from './members.ts'
 import type { ToolWorld } from './tool.ts'
+import { withUnlisted } from './unlisted-observers.ts'
 
 /** A failing member may be slow, and so is the first answer of Apache's AdminServer. */
 const ANSWER_MS = 5000
@@ -35,17 +36,23 @@ export async function doctor(
 ): Promise<Result> {
   const { settings } = world
   const tls = tlsOf(settings.options)
-  const status = await ensembleStatus(settings, zooCfg, adminPorts)
+  const listed = await ensembleStatus(settings, zooCfg, adminPorts)
   const ports = adminPorts ?? [adminPortOf(zooCfg)]
+  const status = await withUnlisted(listed, ports)
   const configText = zooCfg === undefined ? undefined : readText(zooCfg)
   const members = await Promise.all(
-    status.members.map((member, i) => examine(member, portFor(ports, i), tls, configText)),
+    status.members.flatMap((member, i) => {
+      if (member.unlisted === undefined)
+        return [examineListed(member, portFor(ports, i), tls, configText)]
+      const { admin } = member.unlisted
+      return admin === null ? [] : [examine(member, admin, undefined)]
+    }),
   )
   const servers = serversOf(members, settings.options.requestMaxBytes)
   // The file says where the members are, unless the user has named servers too.
   const isFromFile = zooCfg !== undefined && settings.isNamed !== true
   const addresses = isFromFile
-    ? status.members.flatMap(({ server, isServing }) => (isServing ? [server] : [])).join()
+    ? listed.members.flatMap(({ server, isServing }) => (isServing ? [server] : [])).join()
     : undefined
   const report = merged([
     checkEnsemble(status),
@@ -86,7 +93,7 @@ async function checkZnodes(
   return reports
 }
 
-async function examine(
+async function examineListed(
   status: MemberStatus,
   adminPort: number,
   tls: TlsOptions | undefined,
@@ -94,14 +101,24 @@ async function examine(
 ): Promise<Examined> {
   const place = parseAddresses(status.server).servers[0]!
   const admin = printHostPort({ host: place.host, port: adminPort })
+  const [examined, certificate] = await Promise.all([
+    examine(status, admin, configText),
+    status.role === UNLOCATED ? undefined : tls && shownCertificate(place, tls),
+  ])
+  return { ...examined, certificate }
+}
+
+/** Uses only the AdminServer. */
+async function examine(
+  status: MemberStatus,
+  admin: string,
+  configText: string | undefined,
+): Promise<Examined> {
   const ask = async (command: string): Promise<Answer | undefined> => {
     const answer = await askAdmin(admin, command, ANSWER_MS)
     return answer?.['error'] === null ? answer : undefined
   }
-  const [configuration, certificate] = await Promise.all([
-    ask('configuration'),
-    status.role === UNLOCATED ? undefined : tls && shownCertificate(place, tls),
-  ])
+  const configuration = await ask('configuration')
   // On a machine with several members, this may be the AdminServer of another one.
   const isOwn =
     configuration !== undefined &&
@@ -110,7 +127,7 @@ async function examine(
   const [monitor, properties, outlook, initial] = isOwn ? await Promise.all(commands.map(ask)) : []
   const text = initial?.['initial_configuration'] ?? configText
   const isPurging = outlook === undefined ? isPurgingIn(text) : outlook['purging'] === true
-  return { status, admin, monitor, properties, outlook, isPurging, certificate }
+  return { status, admin, monitor, properties, outlook, isPurging, certificate: undefined }
 }
 
 /** Undefined without the text of a zoo.cfg. */

@@ -39,6 +39,10 @@ void test('without an AdminServer, status asks mntr and says what it has not che
   const mntr = `${'zk_other\t0\n'.repeat(20_000)}zk_memory_used_bytes\t9\nzk_memory_refusal_bytes\t9\n`
   assert.match(await printed('status', { srvr, mntr }), /is short of memory: the tree needs 9 B/)
   assert.match(await printed('status', { srvr }), /^Not checked: disk and memory\. /m)
+  const ofObservers = /^Not checked: observers without a server line/m
+  assert.doesNotMatch(await printed('status', { srvr }), ofObservers)
+  const leader = srvr.replace(/Mode: \w+/, 'Mode: leader')
+  assert.match(await printed('status', { srvr: leader }), ofObservers)
   const apache = await printed('status', { srvr: srvr.replace('zkcluster', 'abc') })
   assert.match(apache, /standalone.*\n\nQuorum/)
 })

@@ -2,7 +2,7 @@
 import { askWord, type TlsOptions } from '../../client/io/sockets.ts'
 import { shownBytes } from '../../lib/base/amounts.ts'
 import { ADMIN_MS, askAdmin } from '../../lib/base/io/ask.ts'
-import { readDisks, readZabState } from '../../lib/wire/admin-answers.ts'
+import { readDisks, readZabState, type ZabState } from '../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../lib/wire/srvr.ts'
 import type { MemberAnswer } from '../status.ts'
@@ -30,20 +30,28 @@ export async function reportsOf(
   }
   const state = readZabState(answer)
   const id = state.id ?? (isOut ? await idOfMember(admin) : undefined)
-  const shortage = shortened(state.memoryProblem)
-  const memory = shortage === undefined ? {} : { memory: { admin, id, reason: shortage } }
-  if (srvr === '') return memory
+  const problems = problemsOf(state, admin, id)
+  if (srvr === '') return { memory: problems.memory }
   const reason = shortened(state.refusal ?? state.decision)
-  const trouble = shortened(state.diskProblem)
-  const { setAside } = state
   const split = shortened(state.split)
   return {
     ...(split === undefined ? {} : { split: { admin, id, reason: split } }),
     ...(isOut && reason !== undefined ? { refusal: { admin, id, reason } } : {}),
+    ...problems,
+  }
+}
+
+export function problemsOf(
+  { setAside, diskProblem, memoryProblem }: ZabState,
+  admin: string,
+  id: number | undefined,
+): Pick<Reports, 'disk' | 'memory'> {
+  const [trouble, shortage] = [shortened(diskProblem), shortened(memoryProblem)]
+  return {
     ...(setAside.length > 0 || trouble !== undefined
       ? { disk: { admin, id, setAside, trouble } }
       : {}),
-    ...memory,
+    ...(shortage === undefined ? {} : { memory: { admin, id, reason: shortage } }),
   }
 }
 

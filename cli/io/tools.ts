@@ -53,8 +53,11 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     run: async (given, { settings }) => {
       const cluster = given.values.get('cluster')
       if (cluster !== undefined) return await statusOfCluster(cluster, given)
-      const { ensembleStatus } = await import('./members.ts')
-      const status = await ensembleStatus(settings, given.words[0], adminPortsOf(given))
+      const { adminPortOf, ensembleStatus } = await import('./members.ts')
+      const { withUnlisted } = await import('./unlisted-observers.ts')
+      const [zooCfg, ports] = [given.words[0], adminPortsOf(given)]
+      const listed = await ensembleStatus(settings, zooCfg, ports)
+      const status = await withUnlisted(listed, ports ?? [adminPortOf(zooCfg)])
       return { text: statusText(status), json: status, exitCode: exitCodeOf(status) }
     },
   },

@@ -1,7 +1,7 @@
 /** The data sources of `zk top`: members that it can reach, or a ZkCluster. */
 
 import { askAdmin } from '../../lib/base/io/ask.ts'
-import { readZabState } from '../../lib/wire/admin-answers.ts'
+import { type Answer, readZabState } from '../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import type { Member } from '../../lib/wire/live.ts'
 import { type Figure, type Top, topOf } from '../../lib/wire/top.ts'
@@ -18,6 +18,7 @@ import {
   tlsOf,
 } from './members.ts'
 import type { Settings } from './settings.ts'
+import { askState, findUnlisted, type UnlistedObserver } from './unlisted-observers.ts'
 
 export interface TopSource {
   /** The present loads. The first ones have no rates. */
@@ -53,11 +54,23 @@ export async function serverSource(
     return members?.every(isMeasured) === true ? members : undefined
   }
   const portOf = (i: number): number => portFor(adminPorts ?? [ensemble.adminPort], i)
+  const adminOf = ({ place: { host } }: MemberAddress, i: number): string =>
+    printHostPort({ host, port: portOf(i) })
+  let finding: Promise<readonly UnlistedObserver[]> | undefined
+  /** Searches once for each frame, so that a removed observer is not shown as a failure. */
+  const unlisted = (): Promise<readonly UnlistedObserver[]> => {
+    const { members, adminPort } = ensemble
+    const voters = members.flatMap((each, i) => (each.isVoter ? [adminOf(each, i)] : []))
+    finding ??= findUnlisted(voters, members, adminPorts ?? [adminPort]).finally(() => {
+      finding = undefined
+    })
+    return finding
+  }
   const query = sampled(async () => {
     const tls = tlsOf(settings.options)
-    return await Promise.all(
-      ensemble.members.map((member, i) => queryMember(member, portOf(i), tls)),
-    )
+    const listed = ensemble.members.map((member, i) => queryMember(member, portOf(i), tls))
+    const observers = unlisted().then(all => Promise.all(all.map(queryUnlisted)))
+    return (await Promise.all([...listed, observers])).flat()
   })
   return {
     loads: async () => {
@@ -70,9 +83,8 @@ export async function serverSource(
     ranking: async (by, count) => {
       const reported = live() === undefined ? undefined : await feed?.top(by, count)
       if (reported !== undefined) return reported
-      const answers = ensemble.members.map(async ({ id = 0, place: { host } }, i) => {
-        return [id, await askAdmin(printHostPort({ host, port: portOf(i) }), 'top')] as const
-      })
+      const answers = ensemble.members.map((each, i) => askTop(each.id ?? 0, adminOf(each, i)))
+      for (const { id, admin } of await unlisted()) answers.push(askTop(id, admin))
       return topOf(await Promise.all(answers), by, count)
     },
     search: async signal => {
@@ -80,10 +92,7 @@ export async function serverSource(
       const options = { ...settings.options, signal }
       ensemble = await find({ ...settings, options })
       if (feed?.members !== undefined) return
-      const admins = ensemble.members.map(({ place: { host } }, i) => {
-        return printHostPort({ host, port: portOf(i) })
-      })
-      feed = await LiveFeed.open(admins)
+      feed = await LiveFeed.open(ensemble.members.map(adminOf))
     },
   }
 }
@@ -121,6 +130,19 @@ async function queryMember(
     failure: text === '' ? reason.replace(`${server}: `, '') : undefined,
     words: isOwn && monitor !== undefined ? { monitor, zabState } : undefined,
   }
+}
+
+async function queryUnlisted({ id, host, admin }: UnlistedObserver): Promise<Sample> {
+  const words = await askState(admin)
+  const atMs = performance.now()
+  return { atMs, id, server: host, srvr: '', failure: undefined, words, isUnlisted: true }
+}
+
+async function askTop(
+  id: number,
+  admin: string | undefined,
+): Promise<readonly [number, Answer | undefined]> {
+  return [id, admin === undefined ? undefined : await askAdmin(admin, 'top')]
 }
 
 export async function clusterSource(

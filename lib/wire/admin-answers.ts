@@ -150,6 +150,16 @@ export function readObservers(answer: Answer): readonly ConnectedObserver[] {
   })
 }
 
+/** The observers without a server line, by id. Archivers have negative ids, and are no members. */
+export function unlistedObservers(
+  connected: readonly ConnectedObserver[],
+  listed: readonly { readonly id: PeerId | undefined }[],
+): readonly ConnectedObserver[] {
+  return [...new Map(connected.map(each => [each.id, each])).values()]
+    .filter(({ id }) => id >= 0 && !listed.some(member => member.id === id))
+    .sort((a, b) => a.id - b.id)
+}
+
 /** Numbers may arrive as text, even as `NaN`. */
 export function asNumber(value: unknown): number | undefined {
   const number = asText(value) === undefined ? value : Number(value)

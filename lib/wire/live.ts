@@ -18,7 +18,7 @@ export interface Member {
   readonly id: number
   readonly role: Role
   readonly isVoter: boolean
-  /** `host:port` for clients. */
+  /** `host:port` for clients. Only the IP address for an observer without a server line. */
   readonly address: string | null
   /** Address of its AdminServer: `http://host:port`. */
   readonly admin: string | null

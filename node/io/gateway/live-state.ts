@@ -121,19 +121,23 @@ export class LiveState {
       // The last page may have disconnected by now.
       if (this.#viewers.size > 0) this.#update(state)
     })
+    this.#dropRemoved()
   }
 
   #compareEnsemble(): void {
     const quorum = this.#options.view.quorum()
     if (quorum?.phase !== 'broadcast') return
-    const { members, peerId } = quorum
     const before = this.#ensemble ?? quorum
     this.#ensemble = quorum
     for (const event of ensembleEvents(before, quorum, this.#options.clock.wallMs())) {
       this.#sendEvent(event)
     }
-    const isListed = (id: number): boolean => id === peerId || members.some(each => each.id === id)
-    const removed = [...this.#members.keys()].filter(id => !isListed(id))
+  }
+
+  #dropRemoved(): void {
+    const { probe, view } = this.#options
+    const [self, present] = [view.quorum()?.peerId ?? 0, probe.adminUrls()]
+    const removed = [...this.#members.keys()].filter(id => id !== self && !present.has(id))
     for (const id of removed) this.#members.delete(id)
     if (removed.length > 0) this.#sendAll(this.#state())
   }

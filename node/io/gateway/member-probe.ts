@@ -5,7 +5,14 @@
 
 import { askJson, askPlainWord } from '../../../lib/base/io/ask.ts'
 import { hostAndPort } from '../../../lib/base/java-format.ts'
-import { type AdminAnswers, type Answer, readZabState } from '../../../lib/wire/admin-answers.ts'
+import {
+  type AdminAnswers,
+  type Answer,
+  type ConnectedObserver,
+  readObservers,
+  readZabState,
+  unlistedObservers,
+} from '../../../lib/wire/admin-answers.ts'
 import { ANY_HOST, isAnyHost } from '../../../lib/wire/config-string.ts'
 import { type Member, NO_ADMIN_SERVER, type Role } from '../../../lib/wire/live.ts'
 import {
@@ -21,18 +28,22 @@ import { runCommand } from '../../admin/commands.ts'
 import type { AdminView, HostAndPort, MemberView } from '../../admin/view.ts'
 import type { AdminConfig } from '../../config/config.ts'
 import { systemClock } from '../clock.ts'
+import { ObserverReports } from './observer-reports.ts'
 
 const ANSWER_MS = 900
 /** The counts that give a rate are at least this far apart, since few requests are no measure. */
 const RATE_MIN_MS = 500
 const RATE_MAX_MS = 10_000
+/** An unlisted observer that stops falls silent before its leader reports that it has left. */
+const LEAVING_MS = 3000
 
 export class MemberProbe {
   readonly #view: AdminView
   readonly #config: AdminConfig
   readonly #urls: ReadonlyMap<number, string>
-  /** The last two counts of each member, older first. */
   readonly #links: ReadonlyMap<number, string>
+  readonly #observers = new ObserverReports(systemClock)
+  /** The last two counts of each member, older first. */
   readonly #counts = new Map<number, readonly Counts[]>()
   /**
    * Members whose answer is outstanding, and whether to ask again then, because it may be outdated.
@@ -52,34 +63,42 @@ export class MemberProbe {
   self(): Member {
     const quorum = this.#view.quorum()
     const own = quorum?.members.find(({ id }) => id === quorum.peerId)
+    const address = this.#unlisted().find(({ id }) => id === quorum?.peerId)?.host ?? null
     const known: KnownMember =
       quorum === undefined || own === undefined
-        ? { id: quorum?.peerId ?? 0, isVoter: quorum === undefined, address: null, admin: null }
+        ? { id: quorum?.peerId ?? 0, isVoter: quorum === undefined, address, admin: null }
         : this.#known(own)
-    const answer = (command: string): Answer =>
-      JSON.parse([...runCommand(command, this.#view, new Map())].join('')) as Answer
     return this.#stateOf(known, {
-      monitor: answer('monitor'),
-      zabState: answer('zabstate'),
-      disk: answer('disk'),
+      monitor: this.#ownAnswer('monitor'),
+      zabState: this.#ownAnswer('zabstate'),
+      disk: this.#ownAnswer('disk'),
     })
   }
 
   /** Queries every other member. `onState` is called with each state as it arrives. */
   others(onState: (state: Member) => void): void {
-    const { members = [], peerId } = this.#view.quorum() ?? {}
-    for (const { id } of members) if (id !== peerId) this.#query(id, onState)
+    const peerId = this.#view.quorum()?.peerId
+    if (peerId === undefined) return
+    this.#observers.set(peerId, readObservers(this.#ownAnswer('observers')))
+    for (const id of this.adminUrls().keys()) if (id !== peerId) this.#query(id, onState)
   }
 
-  /** The AdminServers of all members. */
+  /** The AdminServers of all members, including connected observers without a server line. */
   adminUrls(): ReadonlyMap<number, string> {
     const members = this.#view.quorum()?.members ?? []
-    return new Map(members.map(member => [member.id, this.#known(member).admin ?? '']))
+    return new Map([
+      ...members.map(member => [member.id, this.#known(member).admin ?? ''] as const),
+      ...this.#unlisted().map(({ id, host }) => [id, this.#adminUrl(id, host)] as const),
+    ])
   }
 
-  /** The same AdminServers as a browser reaches them. */
+  /**
+   * The AdminServers as a browser reaches them. Users type passwords into the page, so it never
+   * leads them to the address of an unlisted observer.
+   */
   pageUrls(): readonly string[] {
-    return [...this.adminUrls()].map(([id, url]) => this.#links.get(id) ?? url)
+    const members = this.#view.quorum()?.members ?? []
+    return members.map(member => this.#links.get(member.id) ?? this.#known(member).admin ?? '')
   }
 
   /** Where this member's commands are, as those of all others. */
@@ -87,49 +106,91 @@ export class MemberProbe {
     return this.#config.commandUrl
   }
 
+  #ownAnswer(command: string): Answer {
+    return JSON.parse([...runCommand(command, this.#view, new Map())].join('')) as Answer
+  }
+
+  #unlisted(): readonly ConnectedObserver[] {
+    return unlistedObservers(this.#observers.all(), this.#view.quorum()?.members ?? [])
+  }
+
+  #find(id: number): MemberView | ConnectedObserver | undefined {
+    const listed = this.#view.quorum()?.members.find(each => each.id === id)
+    return listed ?? this.#unlisted().find(each => each.id === id)
+  }
+
   #query(id: number, onState: (state: Member) => void): void {
-    const member = this.#view.quorum()?.members.find(each => each.id === id)
+    const member = this.#find(id)
     if (member === undefined) return
     if (this.#asking.has(id)) {
       this.#asking.set(id, true)
       return
     }
     this.#asking.set(id, false)
-    void this.#ask(member).then(state => {
+    const before = new Set(this.#unlisted().map(each => each.id))
+    const asked = 'host' in member ? this.#askUnlisted(member) : this.#ask(member)
+    void asked.then(state => {
       const isOutdated = this.#asking.get(id)
       this.#asking.delete(id)
-      if (state !== undefined) onState(state)
+      if (state !== undefined && this.#find(id) !== undefined) onState(state)
       if (isOutdated === true) this.#query(id, onState)
+      // Otherwise a new page would lack the observers until the next poll.
+      const found = this.#unlisted().filter(each => !before.has(each.id))
+      for (const each of found) if (!this.#asking.has(each.id)) this.#query(each.id, onState)
     })
   }
 
   /** The AdminServer is expected at the same port as that of this member. */
+  #adminUrl(id: number, host: string): string {
+    const scheme = this.#config.forceHttps ? 'https' : 'http'
+    return this.#urls.get(id) ?? `${scheme}://${hostAndPort(host, this.#config.address.port)}`
+  }
+
   #known(member: MemberView): KnownMember {
     const { id, isParticipant: isVoter, quorumAddresses } = member
     const client = this.#clientAddressOf(member)
-    const host = quorumAddresses[0]?.host ?? 'localhost'
-    const scheme = this.#config.forceHttps ? 'https' : 'http'
-    const admin =
-      this.#urls.get(id) ?? `${scheme}://${hostAndPort(host, this.#config.address.port)}`
+    const admin = this.#adminUrl(id, quorumAddresses[0]?.host ?? 'localhost')
     return { id, isVoter, address: client ? hostAndPort(client.host, client.port) : null, admin }
   }
 
-  /** Undefined after a single time-out, which a busy member causes too. */
-  async #ask(member: MemberView): Promise<Member | undefined> {
-    const known = this.#known(member)
-    const askedAtMs = systemClock.monotonicMs()
+  /** Also notes the observers of a voter. Undefined unless the expected member answers. */
+  async #answersOf(known: KnownMember): Promise<AdminAnswers | undefined> {
     const url = `${known.admin}${this.#config.commandUrl}`
-    const [monitor, zabState, disk] = await Promise.all(
-      ['monitor', 'zabstate', 'disk'].map(command => askJson(`${url}/${command}`, ANSWER_MS)),
+    const commands = ['monitor', 'zabstate', 'disk', ...(known.isVoter ? ['observers'] : [])]
+    const [monitor, zabState, disk, observers] = await Promise.all(
+      commands.map(command => askJson(`${url}/${command}`, ANSWER_MS)),
     )
     // With several members on one machine, another one may listen there. Without a leader, only
     // `disk` tells its id.
     const isOwn = [readZabState(zabState ?? {}).id, disk?.['server_id']].every(
       id => id === undefined || id === known.id,
     )
+    if (!isOwn) return undefined
+    if (observers !== undefined) this.#observers.set(known.id, readObservers(observers))
+    return monitor && zabState && disk && { monitor, zabState, disk }
+  }
+
+  /** The observer is connected to a voter, so it is neither down nor looking for a leader. */
+  async #askUnlisted({ id, host }: ConnectedObserver): Promise<Member | undefined> {
+    const known = { id, isVoter: false, address: host, admin: this.#adminUrl(id, host) }
+    const answers = await this.#answersOf(known)
+    const state =
+      answers === undefined
+        ? silentMember(known, 'observing', `${NO_ADMIN_SERVER} at ${known.admin}`)
+        : this.#stateOf(known, answers)
+    const servedAtMs = this.#counts.get(id)?.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY
+    const isServing = answers !== undefined && state.role !== 'looking'
+    if (!isServing && systemClock.monotonicMs() - servedAtMs < LEAVING_MS) return undefined
+    return { ...state, role: 'observing', admin: null }
+  }
+
+  /** Undefined after a single time-out, which a busy member causes too. */
+  async #ask(member: MemberView): Promise<Member | undefined> {
+    const known = this.#known(member)
+    const askedAtMs = systemClock.monotonicMs()
+    const answers = await this.#answersOf(known)
     const wasLate = this.#late.delete(known.id)
-    if (monitor && zabState && disk && isOwn)
-      return this.#stateOf(known, { monitor, zabState, disk })
+    if (answers !== undefined) return this.#stateOf(known, answers)
     if (systemClock.monotonicMs() - askedAtMs >= ANSWER_MS / 2) {
       this.#late.add(known.id)
       if (!wasLate && this.#counts.has(known.id)) return undefined
