@@ -116,7 +116,11 @@ function MemberCard({ member, isSelf }: CardProps): JSX.Element {
         {id > 0 && <b>{id}</b>} {id > 0 ? title : 'Standalone server'}
         {isVoter || role === 'observing' ? '' : ' (observer)'}
       </h2>
-      {address !== null && <p class="address">{shownName(address)}</p>}
+      {address !== null && (
+        <p class="address" title={shownName(address)}>
+          {shownName(address)}
+        </p>
+      )}
       {role !== 'down' && <Figures member={member} />}
       {member.memory && <MemoryMeters memory={member.memory} />}
       {isSelf && <p class="whose">serves this page</p>}
@@ -136,6 +140,14 @@ function Figures({ member }: { readonly member: Member }): JSX.Element {
       <dd>{shownFigure(member.connections, '')}</dd>
       <dt>Requests</dt>
       <dd>{shownFigure(requestsOf(member), '/s')}</dd>
+      {member.utilizationPercent !== undefined && (
+        <>
+          <dt>Utilization</dt>
+          <dd title="The share of its available CPU that the member uses">
+            {shownFigure(member.utilizationPercent, '%')}
+          </dd>
+        </>
+      )}
       <dt>Latency, p99</dt>
       <dd title="99 % of requests are faster">{shownFigure(member.latencyMs.p99, 'ms')}</dd>
       <dt>Up</dt>

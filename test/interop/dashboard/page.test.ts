@@ -16,6 +16,7 @@ import { checkDiskSupport } from '../faults/small-disk.ts'
 import { pause, until } from '../harness/wait.ts'
 import { startProxy } from './proxy.ts'
 import { Scene } from './scene.ts'
+import { takeScreenshot } from './screenshot.ts'
 
 const HOSTILE = '<img src=x onerror=alert(1)>'
 const noDisks = checkDiskSupport()
@@ -70,6 +71,7 @@ void describe('the dashboard in a browser', () => {
     equal((await fetch(url, { method: 'POST', headers })).status, 200)
     await page.getByText(`the lead was handed over to member ${next.id}`).waitFor()
     await allRun()
+    if (isUpdating()) await takeScreenshot(page, scene.ensemble.members)
   })
 
   void test('an edit is saved, and another window shows the difference', async () => {
@@ -313,6 +315,27 @@ void describe('the dashboard in a browser', () => {
     await stuck.getByText(`Member 3 is short of memory: ${HOSTILE}.`).waitFor()
   })
 
+  void test('a card shows the utilization, and a long host name on one line', async t => {
+    for (const count of [5, 9]) {
+      const members = Array.from({ length: count }, (_, i) =>
+        fakeMember(i + 1, i === 0 ? 'leading' : i < 3 ? 'following' : 'observing', {
+          ...(i < 3 && { address: `zk-${i}.zk-headless.production.svc.cluster.local:2181` }),
+          utilizationPercent: 60 + i,
+        }),
+      )
+      const pods = await scene.browser.newPage()
+      t.after(() => pods.close())
+      await pods.routeWebSocket(/live$/, socket => {
+        socket.send(JSON.stringify({ type: 'state', self: 1, members, events: [] }))
+      })
+      await pods.goto(`${scene.urlOf(own)}/dashboard/`)
+      await pods.getByRole('article', { name: 'Member 2' }).getByText('61%').waitFor()
+      const long = await pods.getByTitle(members[1]!.address!).boundingBox()
+      const short = await pods.getByTitle(members[3]!.address!).boundingBox()
+      equal(Math.round(long!.height), Math.round(short!.height))
+    }
+  })
+
   void test('a page of another origin is refused', async () => {
     const script = `
       const to = decodeURIComponent(location.hash.slice(1))
@@ -355,11 +378,6 @@ void describe('the dashboard in a browser', () => {
     await page.getByText(`Member ${leader.id} is down.`).waitFor()
     t.diagnostic(`seen after ${Math.round(performance.now() - killedAtMs)} ms`)
     await page.getByText(/was elected and leads/).waitFor()
-    if (isUpdating()) {
-      await page.getByRole('article', { name: 'Member 4' }).getByText('Observer').waitFor()
-      await page.setViewportSize({ width: 1280, height: 835 })
-      await page.screenshot({ path: 'docs/dashboard.png' })
-    }
     await leader.server.launch()
     await page.getByText(`member ${leader.id} is back`).waitFor()
     await allRun()
