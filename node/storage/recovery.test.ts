@@ -359,6 +359,16 @@ test('what a killed process wrote and did not sync is durable after the next sta
   assert.equal((await recover(recoveryOptions(disk))).lastZxid, 0x100000023n)
 })
 
+test('a snapshot that a killed process has just renamed is durable after the next start', async () => {
+  const disk = new MemoryDisk()
+  const path = `${DIR}/snapshot.0`
+  await disk.writeFile(`${path}.tmp`, diskOf('00-ok').peek(path), { sync: true })
+  await disk.rename(`${path}.tmp`, path)
+  await recover(recoveryOptions(disk))
+  disk.crash()
+  assert.deepEqual(await disk.list(DIR), ['snapshot.0'])
+})
+
 test('a replay returns the memory of deleted znodes before it creates larger ones', async () => {
   const txns = []
   const create = (path: string, sizeBytes: number) =>

@@ -117,6 +117,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
   }
   await refuseRemains(options)
   await removeEmptyLog(options, logs.emptyLastFile)
+  await syncLastChanges(options)
   return startEmpty(options, marked)
 }
 
@@ -225,7 +226,7 @@ export async function replay(
     throw error
   })
   await removeEmptyLog(options, result.emptyLastFile)
-  if (notAfter === null) await syncNewestLog(options)
+  if (notAfter === null) await syncLastChanges(options)
   if (result.torn !== null) {
     const { file, offset } = result.torn
     log.warn('incomplete last record is ignored', { file: file.path, offset })
@@ -236,16 +237,16 @@ export async function replay(
 }
 
 /**
- * A killed process may leave records that it has written and not synced. From now on the member
- * counts them as its own, so they must survive a power loss. All earlier files are synced.
+ * A killed process may have written records, or renamed a snapshot or an epoch file, without
+ * syncing that. From now on the member counts them as its own, so they must survive a power loss.
+ * Only the newest log can have such records.
  */
-async function syncNewestLog({ disk, dirs }: RecoveryOptions): Promise<void> {
+async function syncLastChanges({ disk, dirs }: RecoveryOptions): Promise<void> {
   const newest = (await listLogs(disk, dirs.logs)).at(-1)
   const size = newest === undefined ? undefined : await disk.size(newest.path)
-  if (newest === undefined || size === undefined) return
   // The length stays, and everything becomes durable.
-  await disk.truncate(newest.path, size)
-  await disk.syncDir(dirs.logs)
+  if (newest !== undefined && size !== undefined) await disk.truncate(newest.path, size)
+  for (const dir of new Set([dirs.snapshots, dirs.logs])) await disk.syncDir(dir)
 }
 
 class Replay {
