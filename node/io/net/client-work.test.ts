@@ -60,12 +60,12 @@ test('a member with time to spare defers nothing, and needs no further round', (
   }
 })
 
-test('new connections and busy clients each get half of the time, and clients take turns', () => {
+test('beside new connections, busy clients get a quarter of the time and take turns', () => {
   const loop = new Loop()
   loop.addReaders(200)
   loop.backlog = 1000
   while (loop.backlog > 0) loop.round()
-  assert.ok(Math.abs(loop.served.length - 1000) <= BREAK_MAX_MS, `${loop.served.length} requests`)
+  assert.ok(Math.abs(loop.served.length - 333) <= BREAK_MAX_MS, `${loop.served.length} requests`)
   assert.ok(loop.served.every((client, i) => client === `${i % 200}`))
   const before = loop.served.length
   loop.round()
@@ -82,7 +82,7 @@ test('rounds with many TLS handshakes starve neither connected clients nor new o
     servedBefore = loop.served.length
   }
   const facts = `${loop.served.length} requests in ${loop.nowMs} ms`
-  assert.ok(loop.served.length > 0.45 * loop.nowMs && loop.nowMs < 12_000, facts)
+  assert.ok(loop.served.length > 0.22 * loop.nowMs && loop.nowMs < 8000, facts)
 })
 
 test('the first chunk never waits, and later ones are served together and before later work', () => {

@@ -11,6 +11,11 @@ import { Ring } from '../../../lib/base/ring.ts'
 
 /** Long enough that the cost of a round, and of its write to the log, hardly matters. */
 export const SLICE_MS = 10
+/**
+ * While connections wait, connected clients keep a quarter of the time. They are only slowed down,
+ * whereas a client in the backlog may lose its session, and a probe behind it may time out.
+ */
+const SLICE_PER_BREAK: number = 1 / 3
 /** A slice makes up for a long break, but not for a pause of the whole process. */
 const SLICE_MAX_MS = 500
 /** The break between two slices ends when no connection waits, or at one of these limits. */
@@ -99,7 +104,7 @@ export class ClientWork {
     // The first round handles all that has arrived during the slice, and could use up the break.
     if (this.#breakRounds++ === 0) this.#breakEndMs = nowMs + BREAK_MAX_MS
     if (hasAccepted && this.#breakRounds < BREAK_MAX_ROUNDS && nowMs < this.#breakEndMs) return
-    // A longer slice follows a long break, so that connected clients keep half of the time.
-    this.#beginSlice(Math.max(SLICE_MS, Math.min(nowMs - this.#breakBeganMs, SLICE_MAX_MS)))
+    const earnedMs = (nowMs - this.#breakBeganMs) * SLICE_PER_BREAK
+    this.#beginSlice(Math.max(SLICE_MS, Math.min(earnedMs, SLICE_MAX_MS)))
   }
 }
