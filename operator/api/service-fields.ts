@@ -5,7 +5,7 @@ const IP_FAMILIES: Readonly<Record<string, Field>> = {
     kind: 'string',
     enum: ['SingleStack', 'PreferDualStack', 'RequireDualStack'],
     description:
-      'Whether the Service has addresses of both IP families. By default, it uses one ' + 'family.',
+      'Whether the Service has addresses of both IP families. By default, it uses one family.',
   },
   ipFamilies: {
     kind: 'list',
