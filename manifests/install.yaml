@@ -30,7 +30,6 @@ spec:
           port: 8080
         - protocol: TCP
           port: 8081
-
 ---
 # Source: zk-operator/templates/rbac.yaml
 apiVersion: v1
@@ -4861,7 +4860,6 @@ spec:
     storage: true
     subresources:
       status: {}
-
 ---
 # Source: zk-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -5012,7 +5010,6 @@ rules:
   - apiGroups: [zkcluster.dev]
     resources: [zkclusters/scale, zkobservers/scale]
     verbs: [update, patch]
-
 ---
 # Source: zk-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -5092,7 +5089,6 @@ subjects:
   - kind: ServiceAccount
     name: zk-operator
     namespace: zk-system
-
 ---
 # Source: zk-operator/templates/service.yaml
 apiVersion: v1
@@ -5114,7 +5110,6 @@ spec:
     - name: metrics
       port: 8080
       targetPort: metrics
-
 ---
 # Source: zk-operator/templates/deployment.yaml
 apiVersion: apps/v1

@@ -16,7 +16,7 @@ const NAMESPACE =
 const KUBE_VERSION = '1.33.0'
 
 function template(helm: string, ...more: readonly string[]): string {
-  return execFileSync(
+  const text = execFileSync(
     helm,
     [
       'template',
@@ -30,6 +30,8 @@ function template(helm: string, ...more: readonly string[]): string {
     ],
     { encoding: 'utf8', maxBuffer: 16 * 1024 * 1024 },
   )
+  // Helm 4 keeps the empty lines at the end of a document, and Helm 3 removes them.
+  return text.replaceAll(/\n+(?=---\n|$)/g, '\n')
 }
 
 /** Path and text of both files. */
