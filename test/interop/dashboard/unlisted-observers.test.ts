@@ -80,8 +80,8 @@ void describe('observers without a server line', () => {
   before(async () => {
     const ask = async (id: number, command: string) =>
       (await askAdmin(`${hostOf(id)}:${admin}`, command)) ?? {}
-    for (const server of servers.values()) await server.launch()
     await buildDashboard()
+    for (const server of servers.values()) await server.launch()
     browser = await openBrowser()
     page = await browser.newPage()
     for (const id of ALL) {
