@@ -123,9 +123,12 @@ export class Site {
     return candidates.find(member => roles.get(member) === role) ?? candidates[0]!
   }
 
-  /** Sends a liveness probe to each member in service, and returns how many failed. */
+  /**
+   * Sends a liveness probe to each member in service, and returns how many failed. During a
+   * migration, the remaining Apache members don't count against zkcluster.
+   */
   async probe(): Promise<number> {
-    const members = [...this.#inService.keys()]
+    const members = [...this.#inService.keys()].filter(({ kind }) => kind === this.#side.kind)
     const fails = async (member: Member): Promise<boolean> =>
       (await answerOf(member, 'ruok')) !== 'imok' && this.#inService.has(member)
     return (await Promise.all(members.map(fails))).filter(Boolean).length
