@@ -26,11 +26,16 @@ export const systemTimers: Timers = {
   nextRound: callback => void setImmediate(() => CLIENT_WORK.run(callback)),
 }
 
+function cpuMs(): number {
+  const { user, system } = process.cpuUsage()
+  return (user + system) / 1000
+}
+
 /** One for the process, because all ports share the event loop. */
-export const CLIENT_WORK: ClientWork = new ClientWork(systemClock, {
-  soon,
-  afterNextPoll: callback => void setImmediate(callback),
-})
+export const CLIENT_WORK: ClientWork = new ClientWork(
+  { ...systemClock, cpuMs },
+  { soon, afterNextPoll: callback => void setImmediate(callback) },
+)
 
 const forRoundEnd: (() => void)[] = []
 

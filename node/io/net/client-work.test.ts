@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
-import { BREAK_MAX_MS, ClientWork, SLICE_MS } from './client-work.ts'
+import { BREAK_MAX_CPU_MS, BREAK_MAX_MS, ClientWork, SLICE_MS } from './client-work.ts'
 import { SocketInput, WAITING_MAX_BYTES } from './socket-input.ts'
 
 /** An event loop that, like libuv, accepts one connection per round. Every step takes 1 ms. */
 class Loop {
   nowMs = 0
+  /** The time on the clock, which passes faster than `nowMs` if the process has to wait. */
+  elapsedMs = () => this.nowMs
   backlog = 0
   due: (() => void)[] = []
   readonly served: string[] = []
   readonly work = new ClientWork(
-    { monotonicMs: () => this.nowMs },
+    { monotonicMs: () => this.elapsedMs(), cpuMs: () => this.nowMs },
     { soon: end => void this.due.push(end), afterNextPoll: end => void this.due.push(end) },
   )
   readonly #readable: (() => void)[] = []
@@ -65,11 +67,34 @@ test('beside new connections, busy clients get a quarter of the time and take tu
   loop.addReaders(200)
   loop.backlog = 1000
   while (loop.backlog > 0) loop.round()
-  assert.ok(Math.abs(loop.served.length - 333) <= BREAK_MAX_MS, `${loop.served.length} requests`)
+  assert.ok(
+    Math.abs(loop.served.length - 333) <= BREAK_MAX_CPU_MS,
+    `${loop.served.length} requests`,
+  )
   assert.ok(loop.served.every((client, i) => client === `${i % 200}`))
   const before = loop.served.length
   loop.round()
   assert.ok(loop.served.length >= before + SLICE_MS, 'the break ends with the backlog')
+})
+
+test('with a fifth of a core, new connections still get most of the CPU time', () => {
+  const loop = new Loop()
+  // After 20 ms of work, the kernel stops the container for 80 ms.
+  loop.elapsedMs = () => loop.nowMs + 80 * Math.floor(loop.nowMs / 20)
+  loop.addReaders(200)
+  loop.backlog = 1000
+  while (loop.backlog > 0) loop.round()
+  const served = loop.served.length
+  assert.ok(served >= 150 && served <= 350, `${served} requests`)
+})
+
+test('a break ends in time if its rounds wait for the disk and use little CPU time', () => {
+  const loop = new Loop()
+  loop.addReaders(200)
+  loop.backlog = 1000
+  loop.elapsedMs = () => loop.nowMs + (1000 - loop.backlog) * BREAK_MAX_MS
+  for (let i = 0; i < 3; i++) loop.round()
+  assert.equal(loop.served.length, 2 * SLICE_MS)
 })
 
 test('rounds with many TLS handshakes starve neither connected clients nor new ones', () => {

@@ -16,11 +16,19 @@ export const SLICE_MS = 10
  * whereas a client in the backlog may lose its session, and a probe behind it may time out.
  */
 const SLICE_PER_BREAK: number = 1 / 3
-/** A slice makes up for a long break, but not for a pause of the whole process. */
+/** A slice makes up for a long break, but new connections wait no longer than this for it. */
 const SLICE_MAX_MS = 500
 /** The break between two slices ends when no connection waits, or at one of these limits. */
-const BREAK_MAX_ROUNDS = 64
-export const BREAK_MAX_MS = 50
+export const BREAK_MAX_CPU_MS = 50
+export const BREAK_MAX_MS = 250
+
+interface Clocks extends Pick<Clock, 'monotonicMs'> {
+  /**
+   * The CPU time of the process. A container with a small CPU limit stands still most of the time,
+   * and a break that counted this time would end after a few connections.
+   */
+  readonly cpuMs: () => number
+}
 
 interface Rounds {
   /** Calls back at the end of this round. */
@@ -32,18 +40,19 @@ interface Rounds {
 export class ClientWork {
   /** The memory of the requests that wait, which `SocketInput` counts and limits. */
   waitingBytes = 0
-  readonly #clock: Pick<Clock, 'monotonicMs'>
+  readonly #clock: Clocks
   readonly #rounds: Rounds
   readonly #waiting = new Ring<() => void>()
   /** Unless idle, `#endRound` is scheduled. */
   #state: 'idle' | 'slice' | 'break' = 'idle'
   #sliceEndMs = 0
-  #breakBeganMs = 0
+  #breakBeganCpuMs = 0
+  #breakEndCpuMs = 0
   #breakEndMs = 0
   #breakRounds = 0
   #hasAccepted = false
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>, rounds: Rounds) {
+  constructor(clock: Clocks, rounds: Rounds) {
     this.#clock = clock
     this.#rounds = rounds
   }
@@ -93,7 +102,7 @@ export class ClientWork {
     while (this.#waiting.length > 0 && this.#hasTimeLeft()) this.#waiting.shift()?.()
     if (this.#state === 'slice' && !this.#hasTimeLeft()) {
       this.#state = 'break'
-      this.#breakBeganMs = this.#clock.monotonicMs()
+      this.#breakBeganCpuMs = this.#clock.cpuMs()
       this.#breakRounds = 0
     }
     this.#rounds.afterNextPoll(this.#endRound)
@@ -101,10 +110,14 @@ export class ClientWork {
 
   #endBreakIfDue(hasAccepted: boolean): void {
     const nowMs = this.#clock.monotonicMs()
+    const cpuMs = this.#clock.cpuMs()
     // The first round handles all that has arrived during the slice, and could use up the break.
-    if (this.#breakRounds++ === 0) this.#breakEndMs = nowMs + BREAK_MAX_MS
-    if (hasAccepted && this.#breakRounds < BREAK_MAX_ROUNDS && nowMs < this.#breakEndMs) return
-    const earnedMs = (nowMs - this.#breakBeganMs) * SLICE_PER_BREAK
+    if (this.#breakRounds++ === 0) {
+      this.#breakEndMs = nowMs + BREAK_MAX_MS
+      this.#breakEndCpuMs = cpuMs + BREAK_MAX_CPU_MS
+    }
+    if (hasAccepted && cpuMs < this.#breakEndCpuMs && nowMs < this.#breakEndMs) return
+    const earnedMs = (cpuMs - this.#breakBeganCpuMs) * SLICE_PER_BREAK
     this.#beginSlice(Math.max(SLICE_MS, Math.min(earnedMs, SLICE_MAX_MS)))
   }
 }
