@@ -2,7 +2,7 @@
 import type { Command } from '../command.ts'
 import { COMMANDS } from '../commands.ts'
 import type { Form } from '../help.ts'
-import { PAST_TOOLS } from './backup-tools.ts'
+import { PAST_TOOLS } from './backups/backup-tools.ts'
 import { START_OPTIONS } from './settings.ts'
 import { TOOLS } from './tools.ts'
 

@@ -15,7 +15,7 @@ import { type Server, startServer } from '../../test/interop/harness/server.ts'
 import { AUTHORITY, pemStores } from '../../test/interop/harness/tls-files.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { parseWords } from './arguments.ts'
-import { namedMembers } from './members.ts'
+import { namedMembers } from './members/members.ts'
 import { START_OPTIONS, settingsOf } from './settings.ts'
 import { type Printed, typed } from './testing/run.ts'
 

@@ -36,7 +36,7 @@ async function surveySnapshot(
   top: string,
   { terminal }: ToolWorld,
 ): Promise<{ readonly survey: Survey; readonly isWhole: boolean }> {
-  const { readNewest } = await import('./snapshot-command.ts')
+  const { readNewest } = await import('./disk/snapshot-command.ts')
   const { file, database, problem, znodes } = await readNewest(fileOrFolder, terminal)
   const { tree } = database
   // A tree that has loaded nothing still has the built-in znodes.

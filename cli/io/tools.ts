@@ -7,7 +7,7 @@ import type { Given, Result } from '../command.ts'
 import { integerOf } from '../given.ts'
 import { choice, flag, valued } from '../options.ts'
 import { statusText } from '../status.ts'
-import { BACKUP_TOOLS } from './backup-tools.ts'
+import { BACKUP_TOOLS } from './backups/backup-tools.ts'
 import type { Tool } from './tool.ts'
 
 /** One port for all members, or one for each. */
@@ -38,7 +38,7 @@ function exitCodeOf(status: { readonly hasQuorum: boolean; readonly split?: stri
 }
 
 async function statusOfCluster(name: string, given: Given): Promise<Result> {
-  const { Cluster } = await import('./cluster.ts')
+  const { Cluster } = await import('./members/cluster.ts')
   const status = await (await Cluster.open(name, namespaceOf(given), process.env)).status()
   return { text: clusterText(status), json: status, exitCode: exitCodeOf(status) }
 }
@@ -53,8 +53,8 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     run: async (given, { settings }) => {
       const cluster = given.values.get('cluster')
       if (cluster !== undefined) return await statusOfCluster(cluster, given)
-      const { adminPortOf, ensembleStatus } = await import('./members.ts')
-      const { withUnlisted } = await import('./unlisted-observers.ts')
+      const { adminPortOf, ensembleStatus } = await import('./members/members.ts')
+      const { withUnlisted } = await import('./members/unlisted-observers.ts')
       const [zooCfg, ports] = [given.words[0], adminPortsOf(given)]
       const listed = await ensembleStatus(settings, zooCfg, ports)
       const status = await withUnlisted(listed, ports ?? [adminPortOf(zooCfg)])
@@ -77,7 +77,10 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     },
     words: [0, 1],
     run: async (given, world) => {
-      const [{ top }, sources] = await Promise.all([import('./top.ts'), import('./top-sources.ts')])
+      const [{ top }, sources] = await Promise.all([
+        import('./members/top.ts'),
+        import('./members/top-sources.ts'),
+      ])
       const { words, values } = given
       const cluster = values.get('cluster')
       const source =
@@ -107,7 +110,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     options: { quick: flag('does not read every znode'), 'admin-port': ADMIN_PORTS },
     words: [0, 1],
     run: async (given, world) => {
-      const { doctor } = await import('./doctor-command.ts')
+      const { doctor } = await import('./members/doctor-command.ts')
       return await doctor(given, world, adminPortsOf(given))
     },
   },
@@ -120,7 +123,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     },
     words: [0, 0],
     run: async (given, world) => {
-      const { checkMigration } = await import('./migrate-command.ts')
+      const { checkMigration } = await import('./members/migrate-command.ts')
       return await checkMigration(given, world, adminPortsOf(given)?.[0])
     },
   },
@@ -128,7 +131,8 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     usage: '[zoo.cfg]',
     does: 'checks whether the members of -server serve, else the one on this machine or in this container',
     words: [0, 1],
-    run: async (given, world) => await (await import('./member-commands.ts')).health(given, world),
+    run: async (given, world) =>
+      await (await import('./members/member-commands.ts')).health(given, world),
   },
   'hand-over': {
     usage: '[--to id] [--admin-port port,port] [host:port,host:port]',
@@ -136,7 +140,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     options: { to: valued('id', 'the voter that becomes the leader'), 'admin-port': ADMIN_PORTS },
     words: [0, 1],
     run: async (given, world) => {
-      const { handOverCommand } = await import('./member-commands.ts')
+      const { handOverCommand } = await import('./members/member-commands.ts')
       return await handOverCommand(given, world, adminPortsOf(given))
     },
   },
@@ -153,7 +157,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     },
     words: [0, 1],
     run: async (given, world) => {
-      const { rebalanceClients } = await import('./rebalance-command.ts')
+      const { rebalanceClients } = await import('./members/rebalance-command.ts')
       return await rebalanceClients(given, world, adminPortsOf(given))
     },
   },
@@ -170,7 +174,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     },
     words: [0, 1],
     run: async (given, world) => {
-      const { recover } = await import('./recover-command.ts')
+      const { recover } = await import('./members/recover-command.ts')
       return await recover(given, world, adminPortsOf(given))
     },
   },
@@ -183,7 +187,8 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       compare: flag('says which transactions both have, and whether they contradict'),
     },
     words: [1, Number.POSITIVE_INFINITY],
-    run: async (given, world) => await (await import('./log-command.ts')).readLogs(given, world),
+    run: async (given, world) =>
+      await (await import('./disk/log-command.ts')).readLogs(given, world),
   },
   snapshot: {
     usage: '[--check] [--path path] [--export] file… | --compare [--path path] file file',
@@ -196,7 +201,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     },
     words: [1, Number.POSITIVE_INFINITY],
     run: async (given, world) => {
-      return await (await import('./snapshot-command.ts')).readSnapshots(given, world)
+      return await (await import('./disk/snapshot-command.ts')).readSnapshots(given, world)
     },
   },
 }

@@ -8,8 +8,8 @@ import { inPackage } from '../../node/io/package-root.ts'
 import { environmentOf } from '../../node/io/process/member-config.ts'
 import { replaceProcess } from '../../node/io/process/run-program.ts'
 import { CommandError } from '../errors.ts'
+import { serverStatus } from './members/server-status.ts'
 import { runProgram } from './program.ts'
-import { serverStatus } from './server-status.ts'
 
 const USAGE = 'zkServer.sh [--config folder] start-foreground|status [zoo.cfg]'
 

@@ -1,0 +1,91 @@
+/** `zk archive`: runs the archiver until a signal ends it. */
+import { Archiver } from '../../../archive/io/archiver.ts'
+import { parseSchedule, type Schedule } from '../../../archive/io/maintenance.ts'
+import { type Members, membersAt, membersOf } from '../../../archive/io/members.ts'
+import { openStore } from '../../../archive/io/open-store.ts'
+import { serveStatus } from '../../../archive/io/status-server.ts'
+import { keyOf, parseKey } from '../../../archive/names.ts'
+import { LineLog } from '../../../lib/base/line-log.ts'
+import type { Log } from '../../../lib/base/ports.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import { type HostPort, parseHostPort } from '../../../lib/wire/config-string.ts'
+import { lineWriter, standardOutput } from '../../../node/io/log/log-output.ts'
+import type { Given, Result } from '../../command.ts'
+import { CommandError } from '../../errors.ts'
+import { integerOf } from '../../given.ts'
+import type { ToolWorld } from '../tool.ts'
+import { archiveOwner, durationOf } from './history-source.ts'
+
+const DEFAULTS = { schedule: '0 0 * * *', retention: '7d', interval: '5s', buffer: '64' } as const
+const CHECK_MS = 60_000
+const INTERVAL_MS = { min: 100, max: 3_600_000 } as const
+
+export async function archive({ words, values }: Given, world: ToolWorld): Promise<Result> {
+  if (world.isShell) throw new CommandError('archive runs until it is stopped', 'run `zk archive`')
+  const [location = '', where = ''] = words
+  const option = (name: keyof typeof DEFAULTS): string => values.get(name) ?? DEFAULTS[name]
+  const intervalMs = durationOf('--interval', option('interval'))
+  if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max) {
+    throw new CommandError(`--interval is ${option('interval')}`, 'expected 0.1s to 1h')
+  }
+  const settings = {
+    owner: archiveOwner(),
+    takeOver: timelineOf(values.get('take-over')),
+    checkMs: CHECK_MS,
+    intervalMs,
+    schedule: scheduleOf(option('schedule')),
+    retentionMs: durationOf('--retention', option('retention')),
+    bufferBytes: integerOf('--buffer', option('buffer'), 0, 1 << 20) * 2 ** 20,
+  }
+  const write = lineWriter(standardOutput(), () => {})
+  const isTerminal = process.stdout.isTTY && !world.wantsJson
+  const log = new LineLog({ level: 'info', isTerminal, write, wallMs: Date.now, facts: {} })
+  const store = await openStore(location, process.env)
+  const ensemble = await membersIn(where, log)
+  const archiver = new Archiver({ ...settings, store, ensemble, onMembers: ensemble.learn, log })
+  const listen = values.get('listen')
+  if (listen !== undefined) {
+    await serveStatus(archiver, addressOf('--listen', listen), process.env['ZK_ARCHIVE_TOKEN'])
+  }
+  const ending = new AbortController()
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => ending.abort())
+  log.info('archiver', { archive: store.location })
+  const isComplete = await archiver.run(ending.signal).catch((error: unknown) => {
+    const stack = error instanceof Error ? error.stack : String(error)
+    log.error('the archiver stops because of an internal error', { error: stack })
+    return false
+  })
+  if (!isComplete) log.error('the store lacks the last transactions')
+  // Requests to a store that hangs would keep the process alive.
+  return process.exit(isComplete ? 0 : 1)
+}
+
+async function membersIn(where: string, log: Log): Promise<Members> {
+  if (!/:\d+$/.test(where)) return await membersOf(where, process.env, log)
+  return membersAt(where.split(',').map(each => addressOf('A quorum port', each)))
+}
+
+function addressOf(what: string, text: string): HostPort {
+  const address = parseHostPort(text)
+  if (address !== undefined) return address
+  throw new CommandError(`${what} is ${shownName(text)}`, 'expected host:port')
+}
+
+function timelineOf(text: string | undefined): string | undefined {
+  if (text === undefined || parseKey(keyOf({ kind: 'owner', timeline: text }))) return text
+  throw new CommandError(
+    `--take-over is ${shownName(text)}`,
+    'expected the timeline that the refusal names, such as 20261125T140500Z-1f3a9c07',
+  )
+}
+
+function scheduleOf(text: string): Schedule {
+  try {
+    return parseSchedule(text)
+  } catch (error) {
+    throw new CommandError(
+      `--schedule is ${shownName(text)}: ${(error as Error).message}`,
+      'expected minute, hour, day, month and weekday, such as "0 */6 * * *"',
+    )
+  }
+}

@@ -1,0 +1,143 @@
+/** `zk backups` shows what an archive can restore, and fails if that is not its newest state. */
+import { type Catalog, CLOCK_SKEW_MS, type Timeline, windowText } from '../../../archive/catalog.ts'
+import { type Choice, newestOf, ownerText, timelinesOf } from '../../../archive/choice.ts'
+import { headsOf, replacementOf, succeeds } from '../../../archive/descent.ts'
+import { ArchiveError, isDamage } from '../../../archive/errors.ts'
+import { verifyChain } from '../../../archive/io/archive-history.ts'
+import { ChainCheck, listedFault } from '../../../archive/io/chain-check.ts'
+import { readHeader } from '../../../archive/io/objects.ts'
+import { openStore } from '../../../archive/io/open-store.ts'
+import { readCatalog } from '../../../archive/io/read-catalog.ts'
+import { dataOf, keyOf, type Named } from '../../../archive/names.ts'
+import { lostBeginning } from '../../../archive/retention.ts'
+import type { Store } from '../../../archive/store.ts'
+import { timeText } from '../../../archive/target.ts'
+import { shownDuration } from '../../../lib/base/amounts.ts'
+import { shownName, shownText } from '../../../lib/base/shown.ts'
+import { hex } from '../../../lib/wire/ids.ts'
+import type { Given, Result } from '../../command.ts'
+import { choiceOf, durationOf, locationOf } from './history-source.ts'
+
+export async function backups(given: Given): Promise<Result> {
+  const [maxAge, verifies] = [given.values.get('max-age'), given.flags.has('verify')]
+  const sinceMs = maxAge === undefined ? 0 : Date.now() - durationOf('--max-age', maxAge)
+  const store = await openStore(given.words[0] ?? locationOf(given), process.env)
+  const [catalog, choice] = [await readCatalog(store), choiceOf(given)]
+  const lines: string[] = []
+  const timelines = []
+  for (const timeline of timelinesOf(catalog, { timeline: choice.timeline })) {
+    const problems = await problemsOf(store, catalog, timeline, verifies)
+    timelines.push({ ...jsonOf(timeline), problems })
+    lines.push(...linesOf(catalog, timeline), ...problems.map(problem => `  DAMAGED ${problem}`))
+  }
+  const { strays } = catalog
+  const isDamaged = timelines.some(({ problems }) => problems.length > 0)
+  lines.push(...strays.map(key => `no part of the archive: ${shownName(key)}`))
+  if (verifies && !isDamaged) lines.push('Every chain gives the right digests')
+  const newest = await checkNewest(store, catalog, choice, sinceMs)
+  return {
+    text: shownText([...lines, newest.message].join('\n')),
+    json: { timelines, strays, newest },
+    exitCode: isDamaged || !newest.healthy ? 1 : 0,
+  }
+}
+
+async function checkNewest(
+  store: Store,
+  catalog: Catalog,
+  choice: Choice,
+  sinceMs: number,
+): Promise<{ readonly healthy: boolean; readonly message: string }> {
+  try {
+    const head = newestOf(catalog, choice)
+    const { owner = head.header?.owner } = choice
+    if (choice.timeline === undefined && owner !== (head.header?.owner ?? owner)) {
+      throw new ArchiveError('target', `the archive belongs to ${ownerText(head)}, not to ${owner}`)
+    }
+    const { timeline, untilMs: namedMs } = await new ChainCheck(store).run(catalog, head)
+    // A leader whose clock was ahead must not hide that the uploads have stopped.
+    const writtenMs = head.writtenMs || namedMs
+    const untilMs = namedMs > writtenMs + CLOCK_SKEW_MS ? writtenMs : namedMs
+    const state = `newest state is that of ${timeText(untilMs)}, in timeline ${timeline}`
+    if (untilMs >= sinceMs) return { healthy: true, message: `The ${state}` }
+    return {
+      healthy: false,
+      message: `TOO OLD: the ${state}; expected ${timeText(sinceMs)} or later`,
+    }
+  } catch (error) {
+    if (!(error instanceof ArchiveError) || error.kind === 'store') throw error
+    return { healthy: false, message: `NOT HEALTHY: ${error.message}` }
+  }
+}
+
+function jsonOf({ name, header, windows, bytes }: Timeline): object {
+  return {
+    ...header,
+    kind: header && 'timeline',
+    timeline: name,
+    bytes,
+    windows: windows.map(({ copies, segments, last, fromMs, untilMs }) => ({
+      from: timeText(fromMs),
+      until: timeText(untilMs),
+      fromZxid: hex(copies[0].zxid),
+      untilZxid: hex(last),
+      copies: copies.map(({ zxid, timeMs }) => ({ zxid: hex(zxid), time: timeText(timeMs) })),
+      segments: segments.length,
+    })),
+  }
+}
+
+function linesOf(catalog: Catalog, timeline: Timeline): readonly string[] {
+  const { name, header, windows, objects, bytes } = timeline
+  const cold = objects.filter(each => isCold(catalog, each)).length
+  const replacement = replacementOf(catalog.timelines, name)
+  const ending = replacement && !succeeds(replacement, timeline) ? ', until a take-over' : ''
+  const retention = header?.retentionMs ? `; retention ${shownDuration(header.retentionMs)}` : ''
+  return [
+    `timeline ${name}${originText(timeline)}`,
+    ...windows.map(
+      each =>
+        `  ${windowText(each)}: ${each.copies.length} full copies, ${each.segments.length} segments`,
+    ),
+    `  ${bytes} bytes from ${ownerText(timeline)}${ending}${retention}`,
+    ...(cold > 0 ? [`  ${cold} objects are in a cold storage class`] : []),
+  ]
+}
+
+function isCold({ listed }: Catalog, named: Named): boolean {
+  return listed.get(keyOf(named))?.isCold === true
+}
+
+function originText({ header, follows }: Timeline): string {
+  if (header?.parent === undefined) return ''
+  const { cause, parent, began, firstZxid = parent.zxid } = header
+  if (cause === 'gap') return `, after a GAP from ${parent.time} (${parent.zxid}) to ${began}`
+  if (!follows.has(parent.timeline)) return `, of another history than ${parent.timeline}`
+  const isBack = BigInt(firstZxid) < BigInt(parent.zxid)
+  const dropped = isBack ? `; the ensemble WENT BACK from ${parent.zxid} to ${firstZxid}` : ''
+  return `, the successor of ${parent.timeline}${dropped}`
+}
+
+async function problemsOf(
+  store: Store,
+  catalog: Catalog,
+  timeline: Timeline,
+  verifies: boolean,
+): Promise<readonly string[]> {
+  const { name, header, windows, holes, objects } = timeline
+  const faults = [...objects, ...windows.flatMap(({ copies }) => copies.map(dataOf))].flatMap(
+    each => (isCold(catalog, each) ? [] : (listedFault(catalog, each)?.message ?? [])),
+  )
+  const problems = new Set([...holes, ...faults])
+  const loss = lostBeginning(timeline, header, Date.now())
+  if (loss !== undefined && headsOf(catalog.timelines).includes(timeline)) problems.add(loss)
+  const note = (error: unknown): void => {
+    if (!isDamage(error)) throw error
+    problems.add(error.message)
+  }
+  if (header === undefined) await readHeader(store, { kind: 'header', timeline: name }).catch(note)
+  for (const window of verifies ? windows : []) {
+    for (const copy of window.copies) await verifyChain(store, window, copy).catch(note)
+  }
+  return [...problems]
+}

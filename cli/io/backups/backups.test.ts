@@ -1,0 +1,34 @@
+/** `zk backups` as a cron job runs it. */
+import { equal, match } from 'node:assert/strict'
+import { cpSync, globSync, renameSync, rmSync } from 'node:fs'
+import { test } from 'node:test'
+import { Stage } from '../../../archive/io/testing/stage.ts'
+import { typed } from '../testing/run.ts'
+
+test('backups fails if the newest state is too old, or its chain lacks an object', async () => {
+  await using stage = new Stage()
+  cpSync('archive/io/testdata/format-1', stage.folder, { recursive: true })
+  const expect = async (options: string, code: number, text: RegExp): Promise<void> => {
+    const { out, exitCode } = await typed('127.0.0.1:1', [`backups ${options} ${stage.folder}`])
+    match(out, text)
+    equal(exitCode, code)
+  }
+  await expect('--max-age 36500d', 0, /The newest state is that of 2026-12-26T12:06:26/)
+  await expect('--max-age 1h', 1, /TOO OLD/)
+  rmSync(globSync(`${stage.folder}/**/*.snapshot.gz`).sort().at(-1)!)
+  await expect('', 1, /NOT HEALTHY: .*snapshot.gz: is missing/)
+})
+
+test('a window that has vanished stays visible after the new copy', async () => {
+  await using stage = new Stage()
+  const running = stage.archive(await stage.serve())
+  await running.reaches(0n)
+  renameSync(`${stage.folder}/timelines`, `${stage.folder}/away`)
+  const lost = /lost before they expired/
+  equal((await running.until(each => lost.test(each.message))).reason, 'VerificationFailed')
+  await running.copy()
+  match((await running.reaches(0n)).message, lost)
+  const { out, exitCode } = await typed('127.0.0.1:1', [`backups ${stage.folder}`])
+  match(out, lost)
+  equal(exitCode, 1)
+})

@@ -1,0 +1,53 @@
+/** Signs that a state of the past is not from the ensemble that a client is connected to. */
+import { CLOCK_SKEW_MS } from '../../../archive/catalog.ts'
+import type { State } from '../../../archive/history.ts'
+import type { ZkClient } from '../../../client/client.ts'
+import { unless } from '../../../client/persist.ts'
+import { atTop } from '../../../client/subtree/export-file.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import { isAnyHost, parseMembership, printHostPort } from '../../../lib/wire/config-string.ts'
+import { parentOf } from '../../../lib/wire/paths.ts'
+import type { Paths } from './past-state.ts'
+
+/** No refusal: members can move, and a user may want the data of another ensemble. */
+export async function foreignWarning(
+  zk: ZkClient,
+  state: State,
+  paths: Paths,
+): Promise<string | undefined> {
+  const sign = (await otherCreation(zk, state, paths)) ?? (await otherMembers(zk, state))
+  return sign && shownName(`WARNING: this may be the history of ANOTHER ensemble: ${sign}`)
+}
+
+/** A live znode that is older than the state must be in it, with the same creation. */
+async function otherCreation(
+  zk: ZkClient,
+  { database: { tree, lastZxid }, timeMs }: State,
+  { path, chroot }: Paths,
+): Promise<string | undefined> {
+  for (let each = path; ; each = parentOf(each) || '/') {
+    const live = await unless('noAuth', zk.exists(each))
+    if (live !== undefined && (live.czxid <= lastZxid || live.ctime < timeMs - CLOCK_SKEW_MS)) {
+      const id = tree.find(atTop(chroot, each))
+      if (id < 0 || tree.stat(id).ctime !== live.ctime)
+        return `it lacks the creation of the present ${each}`
+    }
+    if (each === '/') return undefined
+  }
+}
+
+async function otherMembers(zk: ZkClient, { origin }: State): Promise<string | undefined> {
+  if (origin === undefined || origin.members.length === 0) return undefined
+  // A standalone server has no server lines, and an ACL may hide them.
+  const live = await quorumPorts(zk).catch(() => [])
+  if (live.length === 0 || live.some(each => origin.members.includes(each))) return undefined
+  return `it names none of the members ${live.join()}`
+}
+
+async function quorumPorts(zk: ZkClient): Promise<readonly string[]> {
+  const { members } = parseMembership((await zk.getConfig()).text, true)
+  return members
+    .flatMap(({ addresses }) => addresses)
+    .filter(({ host }) => !isAnyHost(host))
+    .map(({ host, quorumPort }) => printHostPort({ host, port: quorumPort }))
+}

@@ -1,0 +1,95 @@
+/** The past that a command names: where it is kept, and which moment. */
+import { existsSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Choice } from '../../../archive/choice.ts'
+import { DirectoryHistory } from '../../../archive/directory-history.ts'
+import type { History, State } from '../../../archive/history.ts'
+import { ArchiveHistory } from '../../../archive/io/archive-history.ts'
+import { isUrl, openStore } from '../../../archive/io/open-store.ts'
+import { ROOT } from '../../../archive/names.ts'
+import { parseDuration, parseTarget, type Target } from '../../../archive/target.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import { zlibCompression } from '../../../node/io/disk/gzip.ts'
+import type { Given } from '../../command.ts'
+import { CommandError } from '../../errors.ts'
+import { DISK, sizeOf } from '../disk/disk-files.ts'
+
+/** `--from`, else ZK_ARCHIVE. */
+export function locationOf({ values }: Given): string {
+  const location = values.get('from') ?? process.env['ZK_ARCHIVE']
+  if (location) return location
+  throw new CommandError(
+    'The past is in an archive or in a data directory',
+    'name one with --from, or with the variable ZK_ARCHIVE',
+  )
+}
+
+export function sourceText(location: string, { origin }: State): string {
+  return shownName(origin === undefined ? location : `${location}, ${origin.text}`)
+}
+
+/** The name of this line of ensembles. The operator sets it. */
+export function archiveOwner(): string | undefined {
+  return process.env['ZK_ARCHIVE_OWNER'] || undefined
+}
+
+export function choiceOf({ values }: Pick<Given, 'values'>): Choice {
+  return { timeline: values.get('timeline'), owner: archiveOwner() }
+}
+
+export function durationOf(what: string, text: string): number {
+  const ms = parseDuration(text)
+  if (ms !== undefined && ms > 0) return ms
+  throw new CommandError(`${what} is ${shownName(text)}`, 'expected a time such as 5s, 12h or 7d')
+}
+
+/** An archive, or a data directory with or without `version-2` in its name. */
+export async function openHistory(
+  location: string,
+  { values }: Given,
+  warn: (line: string) => void,
+): Promise<History> {
+  const snapshots = isUrl(location) ? undefined : dataIn(location)
+  if (snapshots === undefined || existsSync(join(location, ROOT))) {
+    if (snapshots !== undefined)
+      warn(`${location} is read as an archive, without the files of a member in ${snapshots}`)
+    return new ArchiveHistory(await openStore(location, process.env), choiceOf({ values }), warn)
+  }
+  const apart = values.get('logs')
+  const logs = apart === undefined ? snapshots : (dataIn(apart) ?? apart)
+  return new DirectoryHistory({ disk: DISK, compression: zlibCompression, snapshots, logs, warn })
+}
+
+function dataIn(folder: string): string | undefined {
+  if (sizeOf(folder) !== undefined) {
+    throw new CommandError(
+      `${shownName(folder)} is a file`,
+      'expected an archive or a data directory',
+    )
+  }
+  const inner = join(folder, 'version-2')
+  const hasFiles = (path: string): boolean =>
+    readdirSync(path).some(name => /^(log|snapshot)\./.test(name))
+  const hasLog = (path: string): boolean =>
+    existsSync(path) && readdirSync(path).some(name => /^log\.[0-9a-f]+$/.test(name))
+  const copies = [folder, inner, join(inner, 'version-2')].filter(hasLog)
+  if (copies.length > 1) {
+    throw new CommandError(
+      `Several folders hold a log: ${shownName(copies.join(', '))}`,
+      'move the files that you mean into a folder of their own',
+    )
+  }
+  if (existsSync(inner)) return inner
+  return hasFiles(folder) ? folder : undefined
+}
+
+/** The moment of `--at`, `--to` or `--before`. Undefined if there is none. */
+export function targetOf({ values }: Given): Target | undefined {
+  const [name, other] = ['at', 'to', 'before'].filter(each => values.has(each))
+  if (name === undefined) return undefined
+  if (other !== undefined) throw new CommandError(`--${name} cannot be combined with --${other}`)
+  const target = parseTarget(values.get(name) ?? '', Date.now())
+  if (name !== 'before' || target.kind === 'newest') return target
+  if (target.kind === 'time') return { kind: 'time', timeMs: target.timeMs - 1 }
+  return { kind: 'before', zxid: target.zxid }
+}

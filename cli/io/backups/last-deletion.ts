@@ -1,0 +1,131 @@
+/** The moment to which `zk undo` goes back if the user names none. When unsure, it asks. */
+import { RESTORED_EPOCH_MIN } from '../../../archive/descent.ts'
+import type { History, State } from '../../../archive/history.ts'
+import { type Target, timeText } from '../../../archive/target.ts'
+import type { ZkClient } from '../../../client/client.ts'
+import { unless } from '../../../client/persist.ts'
+import { belowTop } from '../../../client/subtree/export-file.ts'
+import type { Job } from '../../../client/subtree/job.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import { counterOf, epochOf, hex, zxid } from '../../../lib/wire/ids.ts'
+import { parentOf } from '../../../lib/wire/paths.ts'
+import { type Deletion, findDeletions, SERIES_PAUSE_MS, type Write } from '../../disk/deletions.ts'
+import { CommandError } from '../../errors.ts'
+import { isNumbered } from '../../transfer.ts'
+import { isThere, missingParents } from '../../transfer-plan.ts'
+import { type Paths, waitForEnd } from './past-state.ts'
+
+export interface Choice {
+  readonly target: Target
+  readonly hints: readonly string[]
+  /** Throws CommandError if the state at `target` shows that the user must choose. */
+  readonly check?: (state: State) => void
+}
+
+const LISTED_MAX = 10
+
+/** The last lines of a list. */
+function lastLines(lines: readonly string[]): readonly string[] {
+  const more =
+    lines.length > LISTED_MAX
+      ? [`  ${lines.length - LISTED_MAX} earlier ones, which \`blame\` shows`]
+      : []
+  return [...more, ...lines.slice(-LISTED_MAX)]
+}
+
+function writesText(writes: readonly Write[], chroot: string): readonly string[] {
+  if (writes.length === 0) return []
+  const lastOfEach = new Map(writes.map(each => [belowTop(each.path, chroot), each.zxid]))
+  const lines = Array.from(lastOfEach, ([path, last]) => `  ${hex(last)}  ${shownName(path)}`)
+  const title =
+    'These writes came while the deletion ran, and do NOT return. `get --at` has their data:'
+  return [[title, ...lastLines(lines)].join('\n')]
+}
+
+/** The moment before the last deletion of the subtree began. */
+export async function lastDeletion(
+  { zk, note }: Job,
+  history: History,
+  { path, full, chroot }: Paths,
+  waitMs: number,
+  command: (...words: readonly string[]) => string,
+): Promise<Choice> {
+  const needed = await lastPossibleDeletion(zk, path)
+  const end = await waitForEnd(history, each => each.zxid >= needed, waitMs, note)
+  const found = await findDeletions(history, full, Date.now())
+  const { ofTop, before, since, deletedSince, writes, gaps } = found
+  const undoing = ({ first }: Deletion): string => command('--before', hex(first), path)
+  const line = ({ firstMs, first, count, path: last }: Deletion): string => {
+    const others = count === 1 ? '' : ` and ${count - 1} more`
+    return `  ${timeText(firstMs)}  ${hex(first)}  ${shownName(belowTop(last, chroot))}${others}`
+  }
+  const listed = (title: string, series: readonly Deletion[]): readonly string[] => {
+    const [oldest] = series
+    if (oldest === undefined) return []
+    const lines = lastLines(series.map(line))
+    const cost =
+      'That is the state before the first one, without znodes and values written since. To undo a later one, name its zxid.'
+    return [[title, ...lines, `To undo all of them: ${undoing(oldest)}`, cost].join('\n')]
+  }
+  const known = ofTop && `To undo the one of ${timeText(ofTop.firstMs)}: ${undoing(ofTop)}`
+  if (end.zxid < needed) {
+    throw new CommandError(
+      `The history ends at ${hex(end.zxid)}, before ${hex(needed)}: it may lack the last deletion of ${shownName(path)}`,
+      `check that the archiver of this ensemble runs, or raise --wait${known ? `. ${known}` : ''}`,
+    )
+  }
+  const later = listed('Znodes below it were deleted:', since)
+  const gap = gaps.findLast(each => each < needed)
+  if (gap !== undefined) {
+    const beforeGap = `For the last state before it, which a restore may have discarded: ${command('--at', hex(gap), path)}`
+    throw new CommandError(
+      `The history has a gap or a restore after ${hex(gap)}: it may lack the last deletion of ${shownName(path)}`,
+      [beforeGap, ...(known ? [known] : []), ...later].join('\n'),
+    )
+  }
+  const hasRestore = gaps.length > 0 || epochOf(end.zxid) > RESTORED_EPOCH_MIN
+  if (hasRestore && ofTop !== undefined && ofTop.first > needed) {
+    throw new CommandError(
+      `The last deletion of ${shownName(path)} is in a part of the history that this ensemble lacks since a restore`,
+      `${known}\n\`blame\` shows earlier ones`,
+    )
+  }
+  if (ofTop === undefined) {
+    const advice = later[0] ?? '--at or --before names a moment that `blame` shows'
+    throw new CommandError(`The history shows no deletion of ${shownName(full)}`, advice)
+  }
+  const question = (when: string): CommandError =>
+    new CommandError(
+      `${shownName(path)} was deleted at ${timeText(ofTop.firstMs)}, and znodes below it ${when}`,
+      [`To undo the deletion of ${shownName(path)}: ${undoing(ofTop)}`, ...later].join('\n'),
+    )
+  if ((since[0]?.firstMs ?? 0) - ofTop.lastMs >= SERIES_PAUSE_MS) throw question('much later')
+  const check = (state: State): void => {
+    if ([...deletedSince].some(each => wouldReturn(state, each))) throw question('again since then')
+  }
+  const hints = [
+    ...listed('These deletions came just before, and are NOT undone:', before),
+    ...listed('These deletions came later, and are NOT undone:', since),
+    ...writesText(writes, chroot),
+  ]
+  const target = { kind: 'before', zxid: ofTop.first, history: ofTop.history } as const
+  return { target, hints, check }
+}
+
+/** A sequential znode of a new parent shares only its name with an earlier one. */
+function wouldReturn({ database: { tree } }: State, path: string): boolean {
+  const id = tree.find(path)
+  return id >= 0 && tree.owner(id) === 0n && !isNumbered(path)
+}
+
+/** No znode of the subtree was deleted after this transaction. */
+async function lastPossibleDeletion(zk: ZkClient, path: string): Promise<bigint> {
+  await zk.sync('/')
+  const [highest = path] = await missingParents(zk, path)
+  const isGone = !(await isThere(zk, path))
+  const stat = await unless('noAuth', zk.exists(isGone ? parentOf(highest) || '/' : path))
+  // The zxid with which an epoch begins is in no history.
+  if (counterOf(zxid(zk.lastZxid)) === 0) return stat?.pzxid ?? 0n
+  const isKnown = stat !== undefined && (isGone || stat.numChildren === 0)
+  return isKnown ? stat.pzxid : zk.lastZxid
+}

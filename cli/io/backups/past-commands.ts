@@ -1,0 +1,117 @@
+/** Commands that read the past of a subtree: `blame`, `get --at` and `export --at`. */
+import { createReadStream } from 'node:fs'
+import { createInterface } from 'node:readline'
+import type { State } from '../../../archive/history.ts'
+import type { Scope } from '../../../archive/scope.ts'
+import { isBeyond, NEWEST, parseTarget } from '../../../archive/target.ts'
+import { askWord } from '../../../client/io/sockets.ts'
+import { printExport } from '../../../client/subtree/export-file.ts'
+import { shownJson, shownName } from '../../../lib/base/shown.ts'
+import { printHostPort } from '../../../lib/wire/config-string.ts'
+import { hex } from '../../../lib/wire/ids.ts'
+import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
+import type { Given, Result } from '../../command.ts'
+import { changesAt, clientIn } from '../../disk/blame.ts'
+import { txnJson, txnText } from '../../disk/txn-text.ts'
+import { CommandError } from '../../errors.ts'
+import { dataResult } from '../../znode-commands.ts'
+import { writeNew } from '../files.ts'
+import { findEnsemble, tlsOf } from '../members/members.ts'
+import { scopeOf } from '../memory-guard.ts'
+import { dateText } from '../terminal.ts'
+import type { ToolWorld } from '../tool.ts'
+import { targetOf } from './history-source.ts'
+import { find, historyOf, momentText, pathsOf, stateAt, waitMsOf, znodesOf } from './past-state.ts'
+
+async function stateOf(given: Given, world: ToolWorld, scope: Scope): Promise<State> {
+  const [target = NEWEST, waitMs] = [targetOf(given), waitMsOf(given)]
+  const note = (line: string): void => world.terminal.printError(line)
+  return await stateAt(await historyOf(given, world), target, scope, waitMs, note)
+}
+
+export async function getAt(given: Given, world: ToolWorld): Promise<Result> {
+  const { path, full } = pathsOf(given, world)
+  // The Stat counts the children.
+  const depth = given.flags.has('s') || world.wantsJson ? 'children' : 'znode'
+  const state = await stateOf(given, world, scopeOf(full, depth))
+  const id = find(state, full)
+  const [data, stat] = [state.database.tree.data(id), state.database.tree.stat(id)]
+  const text = data === null ? '' : decodeUtf8(data, 0, data.length)
+  return dataResult(path, { data, text, stat }, given, { isClassic: false, dateText })
+}
+
+export async function exportAt(given: Given, world: ToolWorld): Promise<Result> {
+  const { path, full, chroot } = pathsOf(given, world)
+  const scope = scopeOf(full)
+  const state = await stateOf(given, world, scope)
+  find(state, full)
+  const text = printExport(path, znodesOf(state, scope, full, chroot))
+  const [, file] = given.words
+  if (file === undefined) {
+    await world.terminal.writeAll(text)
+    return { isPrinted: true }
+  }
+  await writeNew(file, text)
+  const json = { file, zxid: hex(state.database.lastZxid) }
+  return { text: `${shownName(path)} at ${momentText(state)} is in ${shownName(file)}`, json }
+}
+
+export async function blame(given: Given, world: ToolWorld): Promise<Result> {
+  const { terminal, wantsJson } = world
+  const { full } = pathsOf(given, world)
+  const history = await historyOf(given, world)
+  const since = parseTarget(given.values.get('since') ?? '0x0', Date.now())
+  const sinceMs = since.kind === 'time' ? since.timeMs : 0
+  const sinceZxid = since.kind === 'zxid' ? since.zxid : 0n
+  const until = targetOf(given) ?? NEWEST
+  const clients = await clientsOf(given, world)
+  let [count, stretches] = [0, 0]
+  await history.read(
+    {
+      begin: after => {
+        const gap =
+          stretches++ === 0 ? 'The history begins' : 'After a gap or a restore, it continues'
+        terminal.printError(`${gap} after ${hex(after)}`)
+      },
+      take: txn => {
+        const { zxid, timeMs } = txn
+        if (timeMs < sinceMs || zxid < sinceZxid || isBeyond(until, zxid, timeMs)) return
+        for (const change of changesAt(txn, full, given.flags.has('exact'))) {
+          const json = txnJson(change)
+          const client = clients.get(json.session)
+          const session =
+            client === undefined ? json.session : `${json.session} ${shownName(client)}`
+          terminal.print(
+            wantsJson ? shownJson({ ...json, client }, 0) : txnText({ ...json, session }),
+          )
+          count++
+        }
+      },
+    },
+    sinceMs,
+  )
+  if (stretches === 0 && sinceMs === 0) {
+    throw new CommandError('There is no transaction log', '--logs names the dataLogDir')
+  }
+  if (count === 0) terminal.printError(`The history shows no change of ${shownName(full)}`)
+  return { isPrinted: true }
+}
+
+/** From audit logs, and from the members of -server for sessions that still exist. */
+async function clientsOf({ values }: Given, { settings }: ToolWorld): Promise<Map<string, string>> {
+  const clients = new Map<string, string>()
+  const take = (line: string): void => {
+    const found = clientIn(line)
+    if (found !== undefined) clients.set(...found)
+  }
+  const members = settings.isNamed === true ? (await findEnsemble(settings, undefined)).members : []
+  for (const { place } of members) {
+    const server = { ...place, address: place.host, name: printHostPort(place) }
+    const { text } = await askWord(server, 'cons', tlsOf(settings.options))
+    for (const line of text.split('\n')) take(line)
+  }
+  for (const file of values.get('audit')?.split(',') ?? []) {
+    for await (const line of createInterface(createReadStream(file))) take(line)
+  }
+  return clients
+}

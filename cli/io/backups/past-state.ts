@@ -1,0 +1,126 @@
+/** The state of a subtree at an earlier moment, for the commands that read the past. */
+import { setTimeout as pause } from 'node:timers/promises'
+import { ArchiveError } from '../../../archive/errors.ts'
+import type { End, History, State } from '../../../archive/history.ts'
+import type { Scope } from '../../../archive/scope.ts'
+import { parseDuration, type Target, timeText } from '../../../archive/target.ts'
+import { parseAddresses } from '../../../client/addresses.ts'
+import { atTop, belowTop, type Znode } from '../../../client/subtree/export-file.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import { hex } from '../../../lib/wire/ids.ts'
+import { pathFault } from '../../../lib/wire/paths.ts'
+import type { Given } from '../../command.ts'
+import { exportOf } from '../../disk/snapshot-znodes.ts'
+import { CommandError } from '../../errors.ts'
+import type { ToolWorld } from '../tool.ts'
+import { locationOf, openHistory } from './history-source.ts'
+
+export interface Paths {
+  /** As the user names it. */
+  readonly path: string
+  /** As transactions name it: with the chroot of -server. */
+  readonly full: string
+  readonly chroot: string
+}
+
+export function pathsOf({ words: [path = ''] }: Given, { settings }: ToolWorld): Paths {
+  const fault = pathFault(path)
+  if (fault !== undefined) throw new CommandError(`${shownName(path)}: ${fault}`)
+  const chroot = parseAddresses(settings.server).chroot || '/'
+  return { path, full: atTop(chroot, path), chroot }
+}
+
+export function historyOf(given: Given, { terminal }: ToolWorld): Promise<History> {
+  return openHistory(locationOf(given), given, line => terminal.printError(shownName(line)))
+}
+
+/** How long a command waits for the archiver's next uploads. */
+export function waitMsOf({ values }: Given): number {
+  const text = values.get('wait') ?? '30s'
+  const waitMs = parseDuration(text)
+  if (waitMs !== undefined) return waitMs
+  throw new CommandError(`--wait is ${shownName(text)}`, 'expected a time such as 30s')
+}
+
+const POLL_MS = 500
+
+/** The end of the history as soon as it is far enough, or after `waitMs`. */
+export async function waitForEnd(
+  history: History,
+  isEnough: (end: End) => boolean,
+  waitMs: number,
+  note: (line: string) => void,
+): Promise<End> {
+  const untilMs = performance.now() + waitMs
+  for (let isFirst = true; ; isFirst = false) {
+    const end = await history.end()
+    if (isEnough(end) || performance.now() >= untilMs) return end
+    if (isFirst) note(`Waiting for the history, which ends at ${hex(end.zxid)}`)
+    await pause(POLL_MS)
+  }
+}
+
+/** Waits for a moment that a running archiver has not uploaded yet. */
+export async function stateAt(
+  history: History,
+  target: Target,
+  scope: Scope,
+  waitMs: number,
+  note: (line: string) => void,
+): Promise<State> {
+  const startMs = Date.now()
+  try {
+    return await history.stateAt(target, scope)
+  } catch (error) {
+    if (!(error instanceof ArchiveError) || error.kind !== 'target') throw error
+    if (target.kind === 'newest' || (target.kind === 'time' && target.timeMs > startMs)) throw error
+    const isEnough = ({ zxid, untilMs }: End): boolean =>
+      target.kind === 'time' ? untilMs >= target.timeMs : zxid >= target.zxid
+    const end = await history.end().catch(() => undefined)
+    if (end === undefined) throw error
+    // The upload may also have arrived since the first attempt.
+    if (!isEnough(end)) {
+      if (end.untilMs < startMs - waitMs) throw error
+      await waitForEnd(history, isEnough, waitMs, note)
+    }
+    return await history.stateAt(target, scope)
+  }
+}
+
+export function momentText({ database, timeMs }: State): string {
+  return `${hex(database.lastZxid)}${timeMs === 0 ? '' : ` (${timeText(timeMs)})`}`
+}
+
+/** The id of the znode in that state. Throws CommandError. */
+export function find(state: State, full: string): number {
+  const id = state.database.tree.find(full)
+  if (id >= 0) return id
+  const advice = `it did not exist at ${momentText(state)}; \`blame\` shows when it did`
+  throw new CommandError(`Node does not exist: ${shownName(full)}`, advice)
+}
+
+const BATCH = 200
+const BATCH_BYTES: number = 1 << 20
+
+/** The subtree `top`, by the paths that a client with this chroot uses. */
+export function* znodesOf(
+  { database }: State,
+  scope: Scope,
+  top: string,
+  chroot: string,
+): Generator<readonly Znode[]> {
+  let batch: Znode[] = []
+  let bytes = 0
+  for (const znodes of exportOf(database, top)) {
+    for (const znode of znodes) {
+      batch.push({ ...znode, path: belowTop(znode.path, chroot) })
+      bytes += znode.data?.length ?? 0
+    }
+    if (batch.length < BATCH && bytes < BATCH_BYTES) continue
+    scope.checkMemory()
+    yield batch
+    batch = []
+    bytes = 0
+  }
+  yield batch
+}

@@ -1,0 +1,108 @@
+/** `zk restore` writes a data directory. */
+import { statSync, writeFileSync } from 'node:fs'
+import { basename, dirname, resolve } from 'node:path'
+import type { State } from '../../../archive/history.ts'
+import { ArchiveHistory } from '../../../archive/io/archive-history.ts'
+import {
+  earlierRestore,
+  hasData,
+  isInsideDataDir,
+  type Restored,
+  writeDataDirectory,
+} from '../../../archive/io/data-directory.ts'
+import { isUrl, openStore } from '../../../archive/io/open-store.ts'
+import { readCatalog } from '../../../archive/io/read-catalog.ts'
+import { readSnapshotObject } from '../../../archive/io/snapshot-object.ts'
+import { newDatabase } from '../../../archive/replay.ts'
+import { NEWEST } from '../../../archive/target.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import type { Given, Result } from '../../command.ts'
+import { CommandError } from '../../errors.ts'
+import { integerOf } from '../../given.ts'
+import { scopeOf } from '../memory-guard.ts'
+import type { ToolWorld } from '../tool.ts'
+import { archiveOwner, openHistory, sourceText, targetOf } from './history-source.ts'
+
+const MOVE_AWAY = 'name a new directory, or move its version-2 away, and that of dataLogDir'
+const INSIDE_ARCHIVE = /\/timelines(\/\d{8}T\d{6}Z-.*|\/)?$/
+
+export async function restore(given: Given, { terminal }: ToolWorld): Promise<Result> {
+  const { words, flags, values } = given
+  const [location = '', dataDir = ''] = words
+  const id = values.get('myid')
+  const myid = id === undefined ? undefined : integerOf('--myid', id, 0)
+  if (isInsideDataDir(dataDir)) {
+    throw new CommandError(
+      `${shownName(dataDir)} is no data directory: a restore creates version-2 itself`,
+      `name the dataDir of zoo.cfg: ${shownName(dirname(resolve(dataDir)))}`,
+    )
+  }
+  if (await hasData(dataDir)) return await keep(dataDir, given)
+  const warn = (line: string): void => terminal.printError(shownName(line))
+  const state = await stateOf(location, given, warn)
+  const [wanted, found] = [archiveOwner(), state.origin?.owner]
+  if (wanted !== undefined && found !== undefined && wanted !== found) {
+    warn(`This is a backup of ${found}, but ZK_ARCHIVE_OWNER is ${wanted}`)
+  }
+  const keepsSessions = flags.has('keep-sessions')
+  const restored = await writeDataDirectory(dataDir, state, { keepsSessions, myid })
+  return reported(given, restored, [
+    `${shownName(dataDir)} holds ${stateText(restored)}`,
+    `It is from ${sourceText(location, state)}.`,
+    `${restored.closedSessions} sessions are closed. The new ensemble continues from epoch ${restored.epoch}.`,
+    'Copy this version-2 to every voter before any of them starts.',
+  ])
+}
+
+async function keep(dataDir: string, given: Given): Promise<Result> {
+  const name = shownName(dataDir)
+  if (!given.flags.has('if-missing')) {
+    throw new CommandError(`${name} holds data already, which stays as it is`, MOVE_AWAY)
+  }
+  const restored = await earlierRestore(dataDir)
+  if (restored === undefined) {
+    throw new CommandError(`${name} holds data that no restore has written`, MOVE_AWAY)
+  }
+  return reported(given, restored, [
+    `Nothing was written. An earlier restore gave ${name} the state ${stateText(restored)}`,
+  ])
+}
+
+function stateText({ zxid, time, znodes, digest }: Restored): string {
+  return `${zxid}${time ? ` of ${time}` : ''}: ${znodes} znodes, digest ${digest}`
+}
+
+function reported({ values }: Given, restored: Restored, lines: readonly string[]): Result {
+  const report = values.get('report')
+  if (report !== undefined) writeFileSync(report, JSON.stringify(restored))
+  return { text: lines.join('\n'), json: restored }
+}
+
+async function stateOf(
+  location: string,
+  given: Given,
+  warn: (line: string) => void,
+): Promise<State> {
+  const target = targetOf(given)
+  const isFile = !isUrl(location) && statSync(location).isFile()
+  const snapshot = isFile ? basename(location) : given.values.get('snapshot')
+  if (snapshot !== undefined) {
+    if (target !== undefined) throw new CommandError('A snapshot holds only one moment')
+    const store = await openStore(isFile ? dirname(location) : location, process.env)
+    return await readSnapshotObject(store, snapshot, warn, scopeOf())
+  }
+  const history = await openHistory(location, given, warn)
+  const isNamed = target !== undefined || given.values.has('timeline')
+  if (given.flags.has('or-empty') && !isNamed && history instanceof ArchiveHistory) {
+    const catalog = await readCatalog(await openStore(location, process.env))
+    if (catalog.timelines.length === 0 && catalog.strays.length === 0) {
+      if (INSIDE_ARCHIVE.test(catalog.location)) {
+        const advice = 'name the folder above timelines/, and a timeline with --timeline'
+        throw new CommandError(`${shownName(location)} is a part of an archive`, advice)
+      }
+      warn(`${catalog.location} holds no backup yet: the new ensemble is empty`)
+      return { database: newDatabase(), timeMs: 0, timeline: undefined }
+    }
+  }
+  return await history.stateAt(target ?? NEWEST, scopeOf())
+}

@@ -1,0 +1,157 @@
+/**
+ * Reads a ZkCluster from Kubernetes, and queries its members through the API server, because this
+ * machine may not reach pods directly.
+ */
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { shownName } from '../../../lib/base/shown.ts'
+import { hasReason, KubeError, unless } from '../../../lib/kubernetes/errors.ts'
+import { findAccount, POD_ACCOUNT } from '../../../lib/kubernetes/io/account.ts'
+import { ApiServer } from '../../../lib/kubernetes/io/api-server.ts'
+import { API_VERSION, PORTS } from '../../../lib/kubernetes/zk-cluster.ts'
+import type { AdminAnswers, Answer } from '../../../lib/wire/admin-answers.ts'
+import { type ClusterReport, type ClusterStatus, clusterStatus } from '../../cluster-status.ts'
+import { CommandError } from '../../errors.ts'
+
+/** A user waits, so calls are not repeated for as long as the operator does. */
+const TIMEOUTS = { callMs: 5000, retryForMs: 5000 }
+/** The library that reads a kubeconfig fails on older releases. */
+const LIBRARY_NODE = 22
+const NAME = /^[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?$/
+const POLICY_ADVICE = 'if the pod runs, add the API server to spec.networkPolicy.adminFrom'
+
+type Environment = Readonly<Record<string, string | undefined>>
+
+/** A ZkCluster of a Kubernetes. All methods reject with CommandError. */
+export class Cluster {
+  readonly #kube: ApiServer
+  readonly #namespace: string
+  readonly #name: string
+
+  private constructor(kube: ApiServer, namespace: string, name: string) {
+    this.#kube = kube
+    this.#namespace = namespace
+    this.#name = name
+  }
+
+  /** `namespace`: absent, that of the current context counts. */
+  static async open(
+    name: string,
+    namespace: string | undefined,
+    env: Environment,
+  ): Promise<Cluster> {
+    for (const text of [name, namespace ?? 'default']) {
+      if (!NAME.test(text))
+        throw new CommandError(`${shownName(text)} is not a valid Kubernetes name`)
+    }
+    const { node } = process.versions
+    if (!isInPod(env) && Number.parseInt(node, 10) < LIBRARY_NODE) {
+      throw new CommandError(`--cluster needs Node.js ${LIBRARY_NODE} or newer, this is ${node}`)
+    }
+    try {
+      const space = namespace ?? (await currentNamespace(env))
+      const account = await findAccount(env, () => performance.now())
+      return new Cluster(new ApiServer(account, TIMEOUTS), space, name)
+    } catch (error) {
+      throw explained(error)
+    }
+  }
+
+  /** The status that the operator has written. */
+  async report(): Promise<ClusterReport> {
+    const [kube, namespace, name] = [this.#kube, this.#namespace, this.#name]
+    try {
+      const found = await unless('NotFound', kube.get(`${clustersPath(namespace)}/${name}`))
+      if (found === undefined) throw await missing(kube, name, namespace)
+      const { status = {} } = found as { readonly status?: ClusterReport }
+      return status
+    } catch (error) {
+      throw explained(error)
+    }
+  }
+
+  /** The member's own answers, or why it cannot be queried. */
+  async ask(pod: string): Promise<AdminAnswers | string> {
+    const ask = (command: string): Promise<Answer> => this.#command(pod, command)
+    try {
+      const [monitor, zabState] = await Promise.all([ask('monitor'), ask('zabstate')])
+      return { monitor, zabState }
+    } catch (error) {
+      // Accounts that may read the ZkCluster often may not reach pods.
+      const { message } = error as Error
+      return hasReason(error, 'Unavailable') ? `${message}; ${POLICY_ADVICE}` : message
+    }
+  }
+
+  /** The member's clients and paths; undefined if it cannot be queried. */
+  async top(pod: string): Promise<Answer | undefined> {
+    return await this.#command(pod, 'top').catch(() => undefined)
+  }
+
+  async #command(pod: string, command: string): Promise<Answer> {
+    const proxy = `/api/v1/namespaces/${this.#namespace}/pods/http:${pod}:${PORTS.admin}/proxy`
+    return ((await this.#kube.get(`${proxy}/commands/${command}`)) ?? {}) as Answer
+  }
+
+  async status(): Promise<ClusterStatus> {
+    const report = await this.report()
+    const words = new Map<string, AdminAnswers>()
+    let gap: string | null = null
+    await Promise.all(
+      (report.members ?? []).map(async ({ pod }) => {
+        const answer = await this.ask(pod)
+        if (typeof answer === 'string') gap = `${pod}: ${answer}`
+        else words.set(pod, answer)
+      }),
+    )
+    return clusterStatus(report, words, gap)
+  }
+}
+
+function clustersPath(namespace: string): string {
+  return `/apis/${API_VERSION}/namespaces/${namespace}/zkclusters`
+}
+
+async function missing(kube: ApiServer, name: string, namespace: string): Promise<CommandError> {
+  const { items = [] } = (await kube.get(clustersPath(namespace))) as {
+    readonly items?: readonly { readonly metadata: { readonly name: string } }[]
+  }
+  const names = items.map(({ metadata }) => metadata.name)
+  const others =
+    names.length === 0
+      ? 'this namespace has no ZkClusters; choose another with -n'
+      : `it has ${names.join(', ')}`
+  return new CommandError(`There is no ZkCluster ${name} in the namespace ${namespace}`, others)
+}
+
+/** Whether this is a pod with an account. Members' pods have none. */
+function isInPod(env: Environment): boolean {
+  const isPod = !env['KUBECONFIG'] && env['KUBERNETES_SERVICE_HOST'] !== undefined
+  return isPod && existsSync(join(POD_ACCOUNT, 'token'))
+}
+
+/** Chooses the configuration like kubectl. */
+async function currentNamespace(env: Environment): Promise<string> {
+  if (isInPod(env)) return readFileSync(join(POD_ACCOUNT, 'namespace'), 'utf8').trim()
+  const { KubeConfig } = await import('@kubernetes/client-node')
+  const config = new KubeConfig()
+  config.loadFromDefault()
+  return config.getContextObject(config.getCurrentContext())?.namespace ?? 'default'
+}
+
+function explained(error: unknown): unknown {
+  if ((error as Partial<NodeJS.ErrnoException>).code === 'ERR_MODULE_NOT_FOUND') {
+    const advice =
+      'install it beside zkcluster (npm install, with -g if that is global); the images do not include it'
+    return new CommandError('--cluster needs the package @kubernetes/client-node', advice)
+  }
+  if (!(error instanceof KubeError)) return error
+  const advice = {
+    Forbidden: 'your account needs `get` and `list` for zkclusters.zkcluster.dev',
+    NotFound: 'is the operator installed? its Helm chart installs the ZkCluster CRD',
+    Unavailable: '`kubectl config current-context` shows which Kubernetes cluster zk connects to',
+    Conflict: undefined,
+    Invalid: undefined,
+  }[error.reason]
+  return new CommandError(shownName(error.message), advice)
+}

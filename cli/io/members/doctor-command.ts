@@ -1,0 +1,174 @@
+/** `zk doctor`: asks the members and reads the znodes. `cli/doctor/` judges what it finds. */
+import { X509Certificate } from 'node:crypto'
+import type { TLSSocket } from 'node:tls'
+import { parseAddresses } from '../../../client/addresses.ts'
+import { ZkError } from '../../../client/errors.ts'
+import { openSocket, type TlsOptions } from '../../../client/io/sockets.ts'
+import { askAdmin } from '../../../lib/base/io/ask.ts'
+import type { Answer } from '../../../lib/wire/admin-answers.ts'
+import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
+import { parseProperties } from '../../../node/config/properties.ts'
+import { readText } from '../../../node/io/disk/text-file.ts'
+import type { Given, Result } from '../../command.ts'
+import {
+  checkBalance,
+  checkCertificate,
+  checkEnsemble,
+  checkMembers,
+  type Examined,
+  serversOf,
+  type Validity,
+} from '../../doctor/members.ts'
+import { merged, type Report, reportText } from '../../doctor/report.ts'
+import {
+  checkQuotas,
+  checkRoot,
+  checkTree,
+  type Servers,
+  unlessDenied,
+} from '../../doctor/znodes.ts'
+import { type MemberStatus, UNLOCATED } from '../../status.ts'
+import type { ToolWorld } from '../tool.ts'
+import { adminPortOf, ensembleStatus, portFor, tlsOf } from './members.ts'
+import { withUnlisted } from './unlisted-observers.ts'
+
+/** A failing member may be slow, and so is the first answer of Apache's AdminServer. */
+const ANSWER_MS = 5000
+
+export async function doctor(
+  { words: [zooCfg], flags }: Given,
+  world: ToolWorld,
+  adminPorts: readonly number[] | undefined,
+): Promise<Result> {
+  const { settings } = world
+  const tls = tlsOf(settings.options)
+  const listed = await ensembleStatus(settings, zooCfg, adminPorts)
+  const ports = adminPorts ?? [adminPortOf(zooCfg)]
+  const status = await withUnlisted(listed, ports)
+  const configText = zooCfg === undefined ? undefined : readText(zooCfg)
+  const members = await Promise.all(
+    status.members.flatMap((member, i) => {
+      if (member.unlisted === undefined)
+        return [examineListed(member, portFor(ports, i), tls, configText)]
+      const { admin } = member.unlisted
+      return admin === null ? [] : [examine(member, admin, undefined)]
+    }),
+  )
+  const servers = serversOf(members, settings.options.requestMaxBytes)
+  // The file says where the members are, unless the user has named servers too.
+  const isFromFile = zooCfg !== undefined && settings.isNamed !== true
+  const addresses = isFromFile
+    ? listed.members.flatMap(({ server, isServing }) => (isServing ? [server] : [])).join()
+    : undefined
+  const report = merged([
+    checkEnsemble(status),
+    checkMembers(members, Date.now()),
+    checkBalance(status),
+    checkOwnCertificate(tls),
+    ...(status.members.some(({ isServing }) => isServing)
+      ? await checkZnodes(world, addresses, servers, flags.has('quick'))
+      : [{ findings: [], unchecked: ['znodes, because no member serves.'] }]),
+  ])
+  const hasProblem = report.findings.some(({ level }) => level === 'problem')
+  return { text: reportText(report), json: report, exitCode: hasProblem ? 1 : 0 }
+}
+
+async function checkZnodes(
+  world: ToolWorld,
+  addresses: string | undefined,
+  servers: Servers,
+  isQuick: boolean,
+): Promise<readonly Report[]> {
+  const reports: Report[] = []
+  const sizes = 'child lists, values and counters'
+  try {
+    const job = await world.job(addresses)
+    reports.push(await unlessDenied('the ACL of /', checkRoot(job.zk)))
+    reports.push(await unlessDenied('quotas', checkQuotas(job.zk, servers)))
+    if (isQuick) reports.push({ findings: [], unchecked: [`${sizes}, because of --quick.`] })
+    else reports.push(await unlessDenied(sizes, checkTree(job, servers, Date.now())))
+  } catch (error) {
+    if (!(error instanceof ZkError)) throw error
+    const text = `The znodes cannot be read: ${error.message}.`
+    const remedy = 'Check -server, the credentials and the settings for TLS.'
+    reports.push({
+      findings: [{ level: 'problem', check: 'session', text, remedy }],
+      unchecked: [],
+    })
+  }
+  return reports
+}
+
+async function examineListed(
+  status: MemberStatus,
+  adminPort: number,
+  tls: TlsOptions | undefined,
+  configText: string | undefined,
+): Promise<Examined> {
+  const place = parseAddresses(status.server).servers[0]!
+  const admin = printHostPort({ host: place.host, port: adminPort })
+  const [examined, certificate] = await Promise.all([
+    examine(status, admin, configText),
+    status.role === UNLOCATED ? undefined : tls && shownCertificate(place, tls),
+  ])
+  return { ...examined, certificate }
+}
+
+/** Uses only the AdminServer. */
+async function examine(
+  status: MemberStatus,
+  admin: string,
+  configText: string | undefined,
+): Promise<Examined> {
+  const ask = async (command: string): Promise<Answer | undefined> => {
+    const answer = await askAdmin(admin, command, ANSWER_MS)
+    return answer?.['error'] === null ? answer : undefined
+  }
+  const configuration = await ask('configuration')
+  // On a machine with several members, this may be the AdminServer of another one.
+  const isOwn =
+    configuration !== undefined &&
+    (status.id ?? configuration['server_id']) === configuration['server_id']
+  const commands = ['monitor', 'system_properties', 'outlook', 'initial_configuration']
+  const [monitor, properties, outlook, initial] = isOwn ? await Promise.all(commands.map(ask)) : []
+  const text = initial?.['initial_configuration'] ?? configText
+  const isPurging = outlook === undefined ? isPurgingIn(text) : outlook['purging'] === true
+  return { status, admin, monitor, properties, outlook, isPurging, certificate: undefined }
+}
+
+/** Undefined without the text of a zoo.cfg. */
+function isPurgingIn(text: unknown): boolean | undefined {
+  if (typeof text !== 'string') return undefined
+  return Number(parseProperties(text).entries.get('autopurge.purgeInterval')) > 0
+}
+
+/** Sends nothing, so it need not trust the certificate: an expired one is what it looks for. */
+function shownCertificate(place: HostPort, tls: TlsOptions): Promise<Validity | undefined> {
+  const server = { ...place, address: place.host, name: printHostPort(place) }
+  return new Promise(resolve => {
+    const options = { ...tls, objectionTo: undefined, rejectUnauthorized: false }
+    const socket = openSocket(server, options, {
+      opened: opened => {
+        const certificate = (opened as TLSSocket).getPeerX509Certificate()
+        resolve(certificate && validityOf(certificate))
+        opened.end()
+      },
+      received: () => {},
+      closed: () => {
+        clearTimeout(limit)
+        resolve(undefined)
+      },
+    })
+    const limit = setTimeout(() => socket.destroy(), ANSWER_MS)
+  })
+}
+
+function checkOwnCertificate(tls: TlsOptions | undefined): Report {
+  const own = typeof tls?.cert === 'string' ? validityOf(new X509Certificate(tls.cert)) : undefined
+  const finding = own && checkCertificate('The certificate of this client', own, Date.now())
+  return { findings: finding === undefined ? [] : [finding], unchecked: [] }
+}
+
+function validityOf({ validFrom, validTo }: X509Certificate): Validity {
+  return { fromMs: Date.parse(validFrom), untilMs: Date.parse(validTo) }
+}

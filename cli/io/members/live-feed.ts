@@ -1,0 +1,91 @@
+/**
+ * The state of all members from `/live` of one of them: one connection instead of several requests
+ * to each member.
+ */
+import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
+import type { Figure, Top } from '../../../lib/wire/top.ts'
+
+const FIRST_MESSAGE_MS = 2000
+/** A member reports once a second. */
+const SILENCE_MS = 3000
+
+export class LiveFeed {
+  readonly #socket: WebSocket
+  readonly #members = new Map<number, Member>()
+  #heardAtMs = 0
+  #lastId = 0
+  #onAnswer: (top: Top | undefined) => void = () => {}
+
+  private constructor(socket: WebSocket) {
+    this.#socket = socket
+    socket.addEventListener('message', ({ data }) => {
+      this.#heardAtMs = performance.now()
+      try {
+        this.#take(JSON.parse(String(data)) as LiveMessage)
+      } catch {
+        // Another program has this port.
+        socket.close()
+      }
+    })
+  }
+
+  /**
+   * Tries these AdminServers in turn, `host:port`. Undefined: none has the stream, as with Apache's
+   * members and where the dashboard is disabled, or Node.js is older than 22.
+   */
+  static async open(admins: readonly string[]): Promise<LiveFeed | undefined> {
+    if (!('WebSocket' in globalThis)) return undefined
+    for (const admin of admins) {
+      const socket = new WebSocket(`ws://${admin}/live`)
+      const feed = new LiveFeed(socket)
+      if (await isReporting(socket)) return feed
+    }
+    return undefined
+  }
+
+  /** Undefined: the member does not report any more. */
+  get members(): readonly Member[] | undefined {
+    const isSilent = performance.now() - this.#heardAtMs > SILENCE_MS
+    if (isSilent) this.close()
+    if (this.#socket.readyState !== WebSocket.OPEN) return undefined
+    return [...this.#members.values()].sort((a, b) => a.id - b.id)
+  }
+
+  /** One query at a time. Undefined: the member has no such query, or does not answer. */
+  top(by: Figure, count: number): Promise<Top | undefined> {
+    return new Promise(resolve => {
+      const limit = setTimeout(() => resolve(undefined), SILENCE_MS)
+      this.#onAnswer = top => {
+        clearTimeout(limit)
+        resolve(top)
+      }
+      this.#socket.send(JSON.stringify({ ask: 'top', id: ++this.#lastId, by, count }))
+    })
+  }
+
+  close(): void {
+    this.#socket.close()
+  }
+
+  #take(message: LiveMessage): void {
+    if (message.type === 'answer' && (message.id ?? this.#lastId) === this.#lastId) {
+      this.#onAnswer('clients' in message ? message : undefined)
+    }
+    if (message.type === 'state') this.#members.clear()
+    if (message.type !== 'state' && message.type !== 'members') return
+    for (const member of message.members) this.#members.set(member.id, member)
+  }
+}
+
+/** Resolves with the first message, or when there is none. */
+function isReporting(socket: WebSocket): Promise<boolean> {
+  return new Promise(resolve => {
+    const limit = setTimeout(() => socket.close(), FIRST_MESSAGE_MS)
+    const end = (isOpen: boolean): void => {
+      clearTimeout(limit)
+      resolve(isOpen)
+    }
+    socket.addEventListener('message', () => end(true), { once: true })
+    socket.addEventListener('close', () => end(false), { once: true })
+  })
+}

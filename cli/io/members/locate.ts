@@ -1,0 +1,114 @@
+/**
+ * Finds the client address of members whose server lines do not tell it. Members on one machine
+ * have different ports, so the answer at a guessed address may come from another member.
+ */
+import { parseAddresses } from '../../../client/addresses.ts'
+import { connect } from '../../../client/io/index.ts'
+import { probe } from '../../../client/io/sockets.ts'
+import { askAdmin } from '../../../lib/base/io/ask.ts'
+import { type HostPort, isSameHostPort, printHostPort } from '../../../lib/wire/config-string.ts'
+import type { Settings } from '../settings.ts'
+
+/** A member, and where its clients connect. */
+export interface MemberAddress {
+  readonly id: number | undefined
+  readonly place: HostPort
+  readonly isVoter: boolean
+  /** Its server line has no client port. */
+  readonly isGuessed?: boolean
+  /** An answer from `place` says nothing about this member. */
+  readonly isUnlocated?: boolean
+}
+
+const ADMIN_MS = 500
+const CONNECT_MS = 3000
+/** A session id has only this part of the id of its member. */
+const ID_MASK = 0xff
+
+interface Candidate {
+  readonly place: HostPort
+  readonly isServing: boolean
+  /** The id of the member that answers there. */
+  readonly id?: number | undefined
+}
+
+/** Tries the guessed addresses, those of `settings`, and those that the AdminServers report. */
+export async function locate(
+  members: readonly MemberAddress[],
+  settings: Settings,
+  adminPortOf: (index: number) => number,
+): Promise<readonly MemberAddress[]> {
+  const isShared = ({ place }: MemberAddress): boolean =>
+    members.filter(other => isSameHostPort(other.place, place)).length > 1
+  const doubtful = members.filter(
+    each =>
+      each.id !== undefined && each.place.port > 0 && (each.isGuessed === true || isShared(each)),
+  )
+  if (doubtful.length === 0 || members.length === 1) return members
+  const guessed = await identifyAll(
+    doubtful.map(({ place }) => place),
+    settings,
+  )
+  const misplaced = doubtful.filter(member => {
+    const found = guessed.find(({ place }) => isSameHostPort(place, member.place))
+    return found?.id === undefined ? isShared(member) : !isOf(found, member)
+  })
+  if (misplaced.length === 0) return members
+  const reported = await Promise.all(
+    misplaced.map(each => reportedPlace(each, adminPortOf(members.indexOf(each)))),
+  )
+  const further = [...reported.flat(), ...parseAddresses(settings.server).servers].filter(
+    place => !members.some(member => isSameHostPort(member.place, place)),
+  )
+  const candidates = [...guessed, ...(await identifyAll(further, settings))]
+  const located = members.map((member): MemberAddress => {
+    if (!misplaced.includes(member)) return member
+    const place = candidates.find(each => isOf(each, member))?.place
+    return place === undefined ? { ...member, isUnlocated: true } : { ...member, place }
+  })
+  // If one member and one address remain, they belong together.
+  const [lost, ...otherLost] = located.filter(({ isUnlocated }) => isUnlocated)
+  const [free, ...otherFree] = candidates.filter(
+    ({ place, isServing }) =>
+      !isServing && !located.some(each => each !== lost && isSameHostPort(each.place, place)),
+  )
+  if (free === undefined || otherLost.length + otherFree.length > 0) return located
+  return located.map(each =>
+    each === lost ? { ...each, place: free.place, isUnlocated: false } : each,
+  )
+}
+
+function isOf(candidate: Candidate, { id = 0 }: MemberAddress): boolean {
+  return candidate.id === (id & ID_MASK)
+}
+
+async function reportedPlace(
+  { id, place: { host } }: MemberAddress,
+  port: number,
+): Promise<HostPort[]> {
+  const answer = await askAdmin(printHostPort({ host, port }), 'configuration', ADMIN_MS)
+  const { server_id: serverId, client_port: clientPort } = answer ?? {}
+  return serverId === id && Number(clientPort) > 0 ? [{ host, port: Number(clientPort) }] : []
+}
+
+async function identifyAll(
+  places: readonly HostPort[],
+  settings: Settings,
+): Promise<readonly Candidate[]> {
+  const distinct = new Map(places.map(place => [printHostPort(place), place]))
+  return await Promise.all([...distinct.values()].map(place => identify(place, settings)))
+}
+
+/** `srvr` has no id, but each session id begins with that of its member, also in Apache. */
+async function identify(place: HostPort, { options }: Settings): Promise<Candidate> {
+  const name = printHostPort(place)
+  const tls = typeof options.tls === 'object' ? options.tls : undefined
+  const { isServing, mode } = await probe({ ...place, address: place.host, name }, tls)
+  if (!isServing || mode === 'standalone' || mode === 'read-only') return { place, isServing }
+  const zk = await connect(name, { ...options, connectTimeoutMs: CONNECT_MS }).catch(
+    () => undefined,
+  )
+  const session = zk?.session
+  await zk?.close()
+  return { place, isServing, id: session && Number(session.id >> 56n) & ID_MASK }
+}

@@ -1,0 +1,72 @@
+/** `zk health` and `zk hand-over`: what `main.js --health` and `--hand-over` do, and more. */
+
+import { printHostPort } from '../../../lib/wire/config-string.ts'
+import { DEFAULT_AUTH, handOver } from '../../../node/io/process/hand-over-command.ts'
+import { healthProblem, memberArguments } from '../../../node/io/process/health-check.ts'
+import { environmentOf } from '../../../node/io/process/member-config.ts'
+import type { Given, Result } from '../../command.ts'
+import { integerOf } from '../../given.ts'
+import type { ToolWorld } from '../tool.ts'
+import { type Ensemble, findEnsemble, namedMembers, portFor } from './members.ts'
+
+/** A zoo.cfg comes first, then the servers that the user named, then the member that runs here. */
+export async function health({ words: [zooCfg] }: Given, { settings }: ToolWorld): Promise<Result> {
+  if (zooCfg === undefined && settings.isNamed === true) {
+    const members = await namedMembers(settings)
+    const reasons = members
+      .filter(({ isServing }) => !isServing)
+      .map(({ server, role }) => `no member serves at ${server}: ${role}`)
+    const reason = reasons.length === 0 ? undefined : reasons.join('\n')
+    return healthResult(reason, members.length)
+  }
+  const args = zooCfg === undefined ? await memberArguments('main.js') : [zooCfg]
+  return healthResult(await healthProblem(args, environmentOf(process.env)), 1)
+}
+
+function healthResult(reason: string | undefined, members: number): Result {
+  const isHealthy = reason === undefined
+  const text = reason ?? (members === 1 ? 'The member serves.' : `All ${members} members serve.`)
+  return { text, json: { isHealthy, reason }, exitCode: isHealthy ? 0 : 1 }
+}
+
+export async function handOverCommand(
+  { words: [admins], values }: Given,
+  { settings }: ToolWorld,
+  adminPorts: readonly number[] | undefined,
+): Promise<Result> {
+  const to = values.get('to')
+  if (to !== undefined) integerOf('--to', to, 0)
+  const lines: string[] = []
+  const exitCode = await handOver({
+    admins: admins?.split(',') ?? adminsOf(await findEnsemble(settings, undefined), adminPorts),
+    to,
+    auth: adminAuth(settings),
+    print: line => void lines.push(line),
+  })
+  const isGuessed = admins === undefined && adminPorts === undefined
+  if (isGuessed && lines[0]?.startsWith('no AdminServer answers') === true) {
+    lines.push('if they have other ports: --admin-port port,port in the order of the members')
+  }
+  return {
+    text: lines.join('\n'),
+    json: { isDone: exitCode === 0, message: lines.join('\n') },
+    exitCode,
+  }
+}
+
+export function adminsOf(
+  { members, adminPort }: Ensemble,
+  adminPorts: readonly number[] | undefined,
+): readonly string[] {
+  const places = members.map(({ place: { host } }, i) => {
+    return printHostPort({ host, port: portFor(adminPorts ?? [adminPort], i) })
+  })
+  return [...new Set(places)]
+}
+
+/** The AdminServer takes scheme and credentials with a blank between them. */
+export function adminAuth({ options }: ToolWorld['settings']): string {
+  const [first] = options.auth ?? []
+  const given = first && `${first.scheme} ${String(first.auth)}`
+  return process.env['ZK_ADMIN_AUTH'] ?? given ?? DEFAULT_AUTH
+}

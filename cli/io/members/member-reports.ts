@@ -1,0 +1,83 @@
+/** What our members report about their disk, their memory and a split. Apache's report nothing. */
+import { askWord, type TlsOptions } from '../../../client/io/sockets.ts'
+import { shownBytes } from '../../../lib/base/amounts.ts'
+import { ADMIN_MS, askAdmin } from '../../../lib/base/io/ask.ts'
+import { readDisks, readZabState, type ZabState } from '../../../lib/wire/admin-answers.ts'
+import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
+import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
+import type { MemberAnswer } from '../../status.ts'
+
+/** A firewall before the AdminServer of a member that serves must not slow `zk status` much. */
+const SERVING_MS = 500
+const TEXT_MAX = 4000
+
+type Reports = Pick<MemberAnswer, 'refusal' | 'disk' | 'memory' | 'split' | 'unchecked'>
+
+/** `srvr` is '' if the client port has not answered, which a lack of memory can cause. */
+export async function reportsOf(
+  place: HostPort,
+  adminPort: number,
+  srvr: string,
+  tls: TlsOptions | undefined,
+): Promise<Reports> {
+  const admin = printHostPort({ host: place.host, port: adminPort })
+  const isOut = saysNotServing(srvr)
+  const limitMs = isOut || srvr === '' ? ADMIN_MS : SERVING_MS
+  const answer = await askAdmin(admin, 'zabstate', limitMs)
+  if (answer === undefined) {
+    const isOurs = srvrField(srvr, 'Zookeeper version')?.includes('zkcluster') === true
+    return isOurs ? await reportsOfMntr(place, admin, tls) : {}
+  }
+  const state = readZabState(answer)
+  const id = state.id ?? (isOut ? await idOfMember(admin) : undefined)
+  const problems = problemsOf(state, admin, id)
+  if (srvr === '') return { memory: problems.memory }
+  const reason = shortened(state.refusal ?? state.decision)
+  const split = shortened(state.split)
+  return {
+    ...(split === undefined ? {} : { split: { admin, id, reason: split } }),
+    ...(isOut && reason !== undefined ? { refusal: { admin, id, reason } } : {}),
+    ...problems,
+  }
+}
+
+export function problemsOf(
+  { setAside, diskProblem, memoryProblem }: ZabState,
+  admin: string,
+  id: number | undefined,
+): Pick<Reports, 'disk' | 'memory'> {
+  const [trouble, shortage] = [shortened(diskProblem), shortened(memoryProblem)]
+  return {
+    ...(setAside.length > 0 || trouble !== undefined
+      ? { disk: { admin, id, setAside, trouble } }
+      : {}),
+    ...(shortage === undefined ? {} : { memory: { admin, id, reason: shortage } }),
+  }
+}
+
+/** `zabstate` has no id while a member does not serve, but `disks` has. */
+async function idOfMember(admin: string): Promise<number | undefined> {
+  const { id, voters } = readDisks((await askAdmin(admin, 'disks', SERVING_MS)) ?? {})
+  // A standalone server has no voters, and no id.
+  return voters.length === 0 ? undefined : id
+}
+
+/** `mntr` shows a full tree, if the whitelist has that word. */
+async function reportsOfMntr(
+  place: HostPort,
+  admin: string,
+  tls: TlsOptions | undefined,
+): Promise<Reports> {
+  const server = printHostPort(place)
+  const { text } = await askWord({ ...place, address: place.host, name: server }, 'mntr', tls)
+  const used = Number(/^zk_memory_used_bytes\t(\d+)/m.exec(text)?.[1])
+  const max = Number(/^zk_memory_refusal_bytes\t(\d+)/m.exec(text)?.[1])
+  const unchecked = { admin, what: max > 0 ? 'disk and memory for clients' : 'disk and memory' }
+  if (!(max > 0 && used >= max)) return { unchecked }
+  const reason = `the tree needs ${shownBytes(used)} of ${shownBytes(max)}: writes that add data are refused`
+  return { unchecked, memory: { admin, server, reason } }
+}
+
+function shortened(text: string | undefined): string | undefined {
+  return text?.slice(0, TEXT_MAX)
+}

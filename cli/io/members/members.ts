@@ -1,0 +1,290 @@
+/** Asks the members of an ensemble for their state. */
+
+import { parseAddresses } from '../../../client/addresses.ts'
+import {
+  type ConnectOptions,
+  connect,
+  type TlsOptions,
+  type ZkError,
+} from '../../../client/io/index.ts'
+import { askWord } from '../../../client/io/sockets.ts'
+import {
+  addLine,
+  completeMembership,
+  emptyDraft,
+  type HostPort,
+  isAnyHost,
+  type Membership,
+  parseMembership,
+  printHostPort,
+  votersOf,
+} from '../../../lib/wire/config-string.ts'
+import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
+import { parseProperties } from '../../../node/config/properties.ts'
+import { readText } from '../../../node/io/disk/text-file.ts'
+import { CommandError } from '../../errors.ts'
+import { integerOf } from '../../given.ts'
+import {
+  type EnsembleStatus,
+  judge,
+  type MemberAnswer,
+  type MemberStatus,
+  UNLOCATED,
+} from '../../status.ts'
+import type { Settings } from '../settings.ts'
+import { locate, type MemberAddress } from './locate.ts'
+import { reportsOf } from './member-reports.ts'
+
+const CONNECT_MS = 3000
+const ADMIN_PORT = 8080
+
+export interface Ensemble {
+  readonly members: readonly MemberAddress[]
+  readonly hasGroups: boolean
+  readonly adminPort: number
+}
+
+/**
+ * `zooCfg`: a file that lists the members. Without it, the configured servers are asked for the
+ * list.
+ */
+export async function ensembleStatus(
+  settings: Settings,
+  zooCfg: string | undefined,
+  adminPorts: readonly number[] | undefined,
+): Promise<EnsembleStatus> {
+  if (zooCfg !== undefined) return await statusByFile(fromFile(zooCfg), settings, adminPorts)
+  const { server, options } = settings
+  const tls = tlsOf(options)
+  const given = namedIn(server)
+  const first = await askAll(given, tls, adminPorts ?? [ADMIN_PORT])
+  const serving = first.filter(({ srvr }) => srvr !== '' && !saysNotServing(srvr))
+  if (serving.length === 0) return judge(first, { gap: NOT_ALL })
+  if (serving.every(({ srvr }) => isStandalone(srvr))) return judge(first)
+  let membership: Membership
+  try {
+    membership = await membershipAt(serving.map(({ server }) => server).join(','), options)
+  } catch (error) {
+    const gap = `these members do not list the others: ${(error as Error).message}`
+    return judge(first, { gap, isRefusing: (error as Partial<ZkError>).code === 'connectionLoss' })
+  }
+  if (membership.members.length === 0) return judge(first)
+  const listed = membersOf(membership, given[0]?.place.port)
+  const members = await locate(listed, settings, i => portFor(adminPorts ?? [], i))
+  const answers = await askAll(members, tls, adminPorts ?? [ADMIN_PORT])
+  // If no member can be reached, their names may be valid only inside the ensemble's network. That
+  // says nothing about the members.
+  if (answers.every(({ srvr }) => srvr === ''))
+    return judge(first, { gap: judge(answers).gap ?? OUTSIDE })
+  const voterIds = votersOf(membership).map(({ id }) => id)
+  return judge(answers, { hasGroups: membership.groups.length > 0, voterIds })
+}
+
+/** The file says where the members are. A leader knows better which of them vote. */
+async function statusByFile(
+  ensemble: Ensemble,
+  settings: Settings,
+  adminPorts: readonly number[] = [ensemble.adminPort],
+): Promise<EnsembleStatus> {
+  const [{ hasGroups }, { options }] = [ensemble, settings]
+  const members = await locateConfigured(ensemble.members, settings, adminPorts)
+  const tls = tlsOf(options)
+  const answers = await askAll(members, tls, adminPorts)
+  const filed = judge(answers, { hasGroups })
+  // The file may not list the leader. Its learners have the same configuration.
+  const [source] = ['leader', 'follower', 'observer'].flatMap(mode =>
+    filed.members.filter(({ id, role }) => id !== undefined && role === mode),
+  )
+  if (source === undefined || filed.split !== undefined) return filed
+  const stated = await membershipAt(source.server, options).catch(() => undefined)
+  if (stated === undefined || stated.members.length === 0) return filed
+  const present = membersOf(stated, ensemble.members[0]?.place.port)
+  const added = present.filter(({ id }) => !members.some(member => member.id === id))
+  const all =
+    added.length === 0
+      ? members
+      : await locateConfigured([...members, ...added], settings, adminPorts)
+  const ports = added.map((_, i) => portFor(adminPorts, members.length + i))
+  return judge([...answers, ...(await askAll(all.slice(members.length), tls, ports))], {
+    hasGroups: stated.groups.length > 0,
+    voterIds: votersOf(stated).map(({ id }) => id),
+  })
+}
+
+/** The default of -server may belong to another ensemble than the file. */
+export async function locateConfigured(
+  members: readonly MemberAddress[],
+  settings: Settings,
+  adminPorts: readonly number[],
+): Promise<readonly MemberAddress[]> {
+  const filed = members.map(({ place }) => printHostPort(place)).join()
+  const server = settings.isNamed === true ? settings.server : filed
+  return await locate(members, { ...settings, server }, i => portFor(adminPorts, i))
+}
+
+/** With the data of an ensemble, a standalone server still lists the members of that ensemble. */
+function isStandalone(srvr: string): boolean {
+  return srvrMode(srvr) === 'standalone'
+}
+
+function namedIn(server: string): readonly MemberAddress[] {
+  return parseAddresses(server).servers.map(place => ({ id: undefined, place, isVoter: true }))
+}
+
+/** The state of the configured servers only, without the other members of their ensemble. */
+export async function namedMembers({
+  server,
+  options,
+}: Settings): Promise<readonly MemberStatus[]> {
+  const { members } = judge(await askAll(namedIn(server), tlsOf(options), [ADMIN_PORT]))
+  return await Promise.all(
+    members.map(async member => {
+      if (!member.role.startsWith('serving')) return member
+      // A member that does not allow `srvr` says so even while it does not serve.
+      const request = membershipAt(member.server, { ...options, readOnly: false })
+      const failure = await request.then(
+        () => undefined,
+        (error: unknown) => (error as Error).message,
+      )
+      return failure === undefined ? member : { ...member, isServing: false, role: failure }
+    }),
+  )
+}
+
+/**
+ * The members of a zoo.cfg, else those that the servers name, else, if none of them serves, the
+ * servers themselves.
+ */
+export async function findEnsemble(
+  { server, options }: Settings,
+  zooCfg: string | undefined,
+): Promise<Ensemble> {
+  if (zooCfg !== undefined) return fromFile(zooCfg)
+  const given = namedIn(server)
+  const unnamed = { members: given, hasGroups: false, adminPort: ADMIN_PORT }
+  try {
+    const { members, groups } = await membershipAt(server, options)
+    const named = membersOf({ members }, given[0]?.place.port)
+    const [only] = given.length === 1 && named.length > 0 ? given : []
+    const isAlone =
+      only !== undefined && isStandalone((await askSrvr(only.place, tlsOf(options))).text)
+    return named.length === 0 || isAlone
+      ? unnamed
+      : { ...unnamed, members: named, hasGroups: groups.length > 0 }
+  } catch {
+    return unnamed
+  }
+}
+
+const NOT_ALL = 'other members may have one: name them with -server, or all with a zoo.cfg'
+const OUTSIDE = 'the addresses that members have for clients cannot be reached from here'
+
+export function tlsOf({ tls }: ConnectOptions): TlsOptions | undefined {
+  return typeof tls === 'object' ? tls : undefined
+}
+
+async function membershipAt(addresses: string, options: ConnectOptions): Promise<Membership> {
+  const zk = await connect(addresses, { ...options, connectTimeoutMs: CONNECT_MS })
+  try {
+    const { text } = await zk.getConfig()
+    const { host } = parseAddresses(zk.server ?? addresses).servers[0]!
+    return withOwnHost(parseMembership(text, true), host)
+  } finally {
+    await zk.close()
+  }
+}
+
+/** In containers, a member often has 0.0.0.0 in its own server line. It has answered at `host`. */
+export function withOwnHost(membership: Membership, host: string): Membership {
+  const members = membership.members.map(member => ({
+    ...member,
+    addresses: member.addresses.map(each => (isAnyHost(each.host) ? { ...each, host } : each)),
+  }))
+  return { ...membership, members }
+}
+
+/** `port`: the client port for lines that have none. */
+function membersOf(
+  { members }: Pick<Membership, 'members'>,
+  port: number | undefined,
+): readonly MemberAddress[] {
+  return members.map(({ id, addresses, clientAddress, role }) => {
+    const host = addresses[0]?.host ?? ''
+    const place = clientAddress ?? { host, port: port ?? 0 }
+    return {
+      id,
+      place: isAnyHost(place.host) ? { host, port: place.port } : place,
+      isVoter: role === 'participant',
+      isGuessed: clientAddress === undefined,
+    }
+  })
+}
+
+function fromFile(path: string): Ensemble {
+  const { entries } = parseProperties(readText(path))
+  const dynamic = entries.get('dynamicConfigFile')
+  const lines = dynamic === undefined ? entries : parseProperties(readText(dynamic)).entries
+  const draft = emptyDraft()
+  for (const [key, value] of lines) {
+    if (/^(server|group|weight)\./.test(key)) addLine(draft, key, value, true)
+  }
+  const membership = completeMembership(draft)
+  const numberOf = (key: string): number | undefined => {
+    const text = entries.get(key)
+    return text === undefined ? undefined : integerOf(key, text, 1, 0xffff)
+  }
+  const port = numberOf('clientPort') ?? numberOf('secureClientPort')
+  const host = entries.get('clientPortAddress') ?? 'localhost'
+  if (membership.members.length === 0 && port === undefined) {
+    throw new CommandError(`${path} names neither members nor a clientPort`, 'is it a zoo.cfg?')
+  }
+  const alone = { id: undefined, place: { host, port: port ?? 0 }, isVoter: true }
+  return {
+    members: membership.members.length === 0 ? [alone] : membersOf(membership, port),
+    hasGroups: membership.groups.length > 0,
+    adminPort: numberOf('admin.serverPort') ?? ADMIN_PORT,
+  }
+}
+
+/** The answer to `srvr`; '' with the reason if the member cannot be asked. */
+export async function askSrvr(
+  place: HostPort,
+  tls: TlsOptions | undefined,
+): Promise<{ readonly text: string; readonly reason: string }> {
+  const server = { ...place, address: place.host, name: printHostPort(place) }
+  return await askWord(server, 'srvr', tls)
+}
+
+/** The port of the AdminServers, unless the user names others. */
+export function adminPortOf(zooCfg: string | undefined): number {
+  return zooCfg === undefined ? ADMIN_PORT : fromFile(zooCfg).adminPort
+}
+
+/** One port is for all members, several are for one member each. */
+export function portFor(ports: readonly number[], index: number): number {
+  return ports[index] ?? ports.at(-1) ?? ADMIN_PORT
+}
+
+async function askAll(
+  members: readonly MemberAddress[],
+  tls: TlsOptions | undefined,
+  adminPorts: readonly number[],
+): Promise<readonly MemberAnswer[]> {
+  return await Promise.all(
+    members.map(async ({ id, place, isVoter, isUnlocated }, i) => {
+      if (isUnlocated === true)
+        return {
+          id,
+          server: printHostPort(place).replace(/:\d+$/, ''),
+          isVoter,
+          srvr: '',
+          failure: UNLOCATED,
+        }
+      const name = printHostPort(place)
+      const { text, reason } = await askSrvr(place, tls)
+      const reports = await reportsOf(place, portFor(adminPorts, i), text, tls)
+      const answer = { id, server: name, isVoter, srvr: text, ...reports }
+      return text === '' ? { ...answer, failure: reason.replace(`${name}: `, '') } : answer
+    }),
+  )
+}

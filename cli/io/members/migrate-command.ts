@@ -1,0 +1,47 @@
+/** `zk migrate --check`: the obstacles that a ZkCluster with default settings would report. */
+import { parseAddresses } from '../../../client/addresses.ts'
+import { oldQuestions } from '../../../client/migration/io/questions.ts'
+import { findObstacles, freeFirstId } from '../../../client/migration/obstacles.ts'
+import { surveyOld } from '../../../client/migration/survey.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import { PORTS } from '../../../lib/kubernetes/zk-cluster.ts'
+import type { Given, Result } from '../../command.ts'
+import { CommandError } from '../../errors.ts'
+import type { ToolWorld } from '../tool.ts'
+import { tlsOf } from './members.ts'
+
+const DEFAULTS = {
+  voters: 3,
+  keys: new Map<string, string>(),
+  hasMemberTls: false,
+  hasMemberSasl: false,
+  hasClientTls: false,
+  hasClientSasl: false,
+} as const
+
+const WITHOUT_LEADER = 'the settings of the members, because no leader answers'
+const ONLY_IN_SHADOW = 'whether old members and pods reach each other, which the stage Shadow tests'
+
+export async function checkMigration(
+  { flags }: Given,
+  { settings: { server, options } }: ToolWorld,
+  adminPort: number = PORTS.admin,
+): Promise<Result> {
+  if (!flags.has('check')) {
+    throw new CommandError('expected --check', 'spec.migrateFrom of a ZkCluster does the migration')
+  }
+  const named = parseAddresses(server).servers
+  const hasTls = tlsOf(options) !== undefined
+  const old = await surveyOld(oldQuestions(options), { named, hasTls, adminPort })
+  const firstId = freeFirstId(old.membership?.members ?? [])
+  const obstacles = findObstacles(old, { ...DEFAULTS, firstId })
+  const unchecked = [...(old.settings ? [] : [WITHOUT_LEADER]), ONLY_IN_SHADOW]
+  const count = `${obstacles.length || 'no'} obstacle${obstacles.length === 1 ? '' : 's'}`
+  const text = [
+    ...obstacles.map(({ name, blocks, message, remedy }) => {
+      return `${name}, before ${blocks}: ${shownName(message)}\n  ${shownName(remedy)}`
+    }),
+    [...unchecked.map(each => `Not checked: ${each}.`), `Found ${count}.`].join('\n'),
+  ].join('\n\n')
+  return { text, json: { obstacles, unchecked }, exitCode: obstacles.length === 0 ? 0 : 1 }
+}

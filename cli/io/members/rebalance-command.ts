@@ -1,0 +1,171 @@
+/** `zk rebalance`: finds the members and calls their AdminServers for `cli/rebalance.ts`. */
+import { setTimeout as pause } from 'node:timers/promises'
+import { parseAddresses } from '../../../client/addresses.ts'
+import { askAdmin, askToShed } from '../../../lib/base/io/ask.ts'
+import {
+  EXEMPT_TEXT,
+  type MemberClients,
+  ROUND_PAUSE_MS,
+  shedBody,
+} from '../../../lib/base/rebalance.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import {
+  type Answer,
+  asNumber,
+  type ConnectedObserver,
+  readObservers,
+  readZabState,
+} from '../../../lib/wire/admin-answers.ts'
+import { printHostPort } from '../../../lib/wire/config-string.ts'
+import { memberOf } from '../../../lib/wire/live-member.ts'
+import type { Given, Result } from '../../command.ts'
+import { CommandError } from '../../errors.ts'
+import { integerOf } from '../../given.ts'
+import { type RebalancePorts, rebalance } from '../../rebalance.ts'
+import type { ToolWorld } from '../tool.ts'
+import { adminAuth } from './member-commands.ts'
+import { adminPortOf, ensembleStatus, portFor } from './members.ts'
+
+/** `host:port` of the AdminServer, by the id of its member. */
+type Admins = ReadonlyMap<number, string>
+
+/** The fullest member may be slow. */
+const ANSWER_MS = 5000
+const OTHERS = 'name the other members with --members'
+const SUPER_USER =
+  "set ZK_ADMIN_AUTH='digest super:password'. If the members have no super user, start them with " +
+  '-Dzookeeper.DigestAuthenticationProvider.superDigest in JVMFLAGS'
+const REACHABLE =
+  'The AdminServer must be on and listen beyond 127.0.0.1: see admin.serverAddress, or in ' +
+  'zkcluster-as-bitnami ZOO_ENABLE_ADMIN_SERVER and ZOO_ADMIN_SERVER_ADDRESS'
+
+export async function rebalanceClients(
+  { words: [zooCfg], flags, values }: Given,
+  world: ToolWorld,
+  adminPorts: readonly number[] | undefined,
+): Promise<Result> {
+  const { settings, signal, terminal } = world
+  const named = values.get('members')?.split(',')
+  const chosen = named?.map(id => integerOf('--members', id, 0))
+  const admins = await findAdmins(world, zooCfg, adminPorts ?? [adminPortOf(zooCfg)])
+  const ids = [...new Set(chosen ?? admins.keys())].sort((a, b) => a - b)
+  const unknown = ids.find(id => !admins.has(id))
+  if (unknown !== undefined) {
+    const advice = `the members are ${[...admins.keys()].join(', ')}`
+    throw new CommandError(`--members: there is no member ${unknown}`, advice)
+  }
+  const exemptsOwners = flags.has('exempt-ephemeral-owners')
+  const ports: RebalancePorts = {
+    count: () => Promise.all(ids.map(id => countClients(id, admins.get(id)!, exemptsOwners))),
+    shed: async ({ id, percentage }) => {
+      signal.throwIfAborted()
+      const body = shedBody({ percentage, exemptsOwners })
+      const answer = await askToShed(admins.get(id)!, adminAuth(settings), body)
+      if (typeof answer === 'number') return answer
+      const message = `shed_connections fails on member ${id}: ${shownName(answer)}`
+      throw new CommandError(message, adviceFor(answer))
+    },
+    pause: () => pause(ROUND_PAUSE_MS, undefined, { signal }),
+    confirm: flags.has('yes') ? async () => {} : world.confirm,
+    print: world.wantsJson ? () => {} : text => terminal.print(text),
+  }
+  if (exemptsOwners) ports.print(EXEMPT_TEXT)
+  return await rebalance(ports, flags.has('dry-run'))
+}
+
+function adviceFor(refusal: string): string {
+  if (refusal.startsWith('Not auth')) return SUPER_USER
+  // Apache before 3.9 takes no POST.
+  if (/^(Unknown command|status 40[45])/.test(refusal))
+    return `its version lacks the command: upgrade it, or ${OTHERS}`
+  return 'check that no other rebalancing runs, and try again'
+}
+
+async function findAdmins(
+  { settings, terminal }: ToolWorld,
+  zooCfg: string | undefined,
+  ports: readonly number[],
+): Promise<Admins> {
+  const { members, gap, split } = await ensembleStatus(settings, zooCfg, ports)
+  if (split !== undefined) throw new CommandError(shownName(split))
+  if (!members.some(({ isServing }) => isServing)) {
+    throw new CommandError('No member serves', '`zk status` shows the reasons')
+  }
+  const admins = new Map<number, string>()
+  for (const [i, { id, server }] of members.entries()) {
+    if (id === undefined) continue
+    const { host } = parseAddresses(server).servers[0]!
+    const expected = printHostPort({ host, port: portFor(ports, i) })
+    admins.set(id, (await findAdmin(id, host, ports)) ?? expected)
+  }
+  if (admins.size === 0) {
+    if (gap === undefined) throw new CommandError('A standalone server has no other members')
+    const advice = 'run zk on the machine or in the pod of a member'
+    throw new CommandError(`The members were not found: ${shownName(gap)}`, advice)
+  }
+  for (const { id, host } of await connectedObservers(admins)) {
+    if (admins.has(id)) continue
+    const admin = await findAdmin(id, host, ports)
+    if (admin !== undefined) admins.set(id, admin)
+    else {
+      const reason = `it is an archiver, or its AdminServer on ${shownName(host)} does not answer`
+      terminal.printError(`Observer ${id} is left out: ${reason}.`)
+    }
+  }
+  return admins
+}
+
+/** Tries each port. Their order proves nothing, because members may list different observers. */
+async function findAdmin(
+  id: number,
+  host: string,
+  ports: readonly number[],
+): Promise<string | undefined> {
+  const admins = ports.map(port => printHostPort({ host, port }))
+  const answers = await Promise.all(admins.map(admin => askAdmin(admin, 'zabstate')))
+  return admins.find((_, i) => readZabState(answers[i] ?? {}).id === id)
+}
+
+/** Observers need no server line, and by default those of the operator have none. */
+async function connectedObservers(admins: Admins): Promise<readonly ConnectedObserver[]> {
+  const answers = await Promise.all(
+    [...admins.values()].map(admin => askAdmin(admin, 'observers', ANSWER_MS)),
+  )
+  return answers.flatMap(answer => readObservers(answer ?? {}))
+}
+
+/** A member that does not count these sessions would also ignore the request to exempt them. */
+function ephemeralOwners(id: number, monitor: Answer): number {
+  const count = asNumber(monitor['load_ephemeral_owners'])
+  if (count !== undefined) return count
+  const message = `Member ${id} does not support --exempt-ephemeral-owners`
+  throw new CommandError(message, `upgrade it to zkcluster 0.3.0 or later, or ${OTHERS}`)
+}
+
+async function countClients(
+  id: number,
+  admin: string,
+  exemptsOwners: boolean,
+): Promise<MemberClients> {
+  const [monitor, zabState] = await Promise.all(
+    ['monitor', 'zabstate'].map(command => askAdmin(admin, command, ANSWER_MS)),
+  )
+  const state = readZabState(zabState ?? {})
+  // On a machine with several members, this may be the AdminServer of another one.
+  if (monitor === undefined || zabState === undefined || (state.id ?? id) !== id) {
+    const message = `The AdminServer of member ${id} does not answer at ${shownName(admin)}`
+    throw new CommandError(
+      message,
+      `see \`zk status\` and --admin-port, or ${OTHERS}. ${REACHABLE}`,
+    )
+  }
+  const known = { id, isVoter: state.isVoting, address: null, admin }
+  const member = memberOf(known, { monitor, zabState }, undefined, undefined)
+  const { connections, isSynced } = member
+  const problem = member.split ?? member.diskTrouble
+  if (connections !== null && isSynced && problem === undefined) {
+    return { id, connections: connections - (exemptsOwners ? ephemeralOwners(id, monitor) : 0) }
+  }
+  const message = `Member ${id} cannot take clients: ${shownName(problem ?? 'it does not serve')}`
+  throw new CommandError(message, `try again when it has recovered, or ${OTHERS}`)
+}

@@ -1,0 +1,354 @@
+/** `zk recover`: shows what the disks hold, and tells the members which one is right. */
+import { existsSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
+import { askAdmin, askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
+import { type DisksAnswer, readDisks } from '../../../lib/wire/admin-answers.ts'
+import { printHostPort } from '../../../lib/wire/config-string.ts'
+import { parseReport } from '../../../lib/wire/disk-report.ts'
+import type { PeerId } from '../../../lib/wire/ids.ts'
+import { srvrMode } from '../../../lib/wire/srvr.ts'
+import type { Given, Result } from '../../command.ts'
+import {
+  apacheRefusal,
+  backupText,
+  clientsText,
+  diskJson,
+  disksText,
+  isServing,
+  lossesOf,
+  type MemberDisk,
+  meaningOf,
+  noQuorumText,
+  noticesOf,
+  standingText,
+  votersText,
+} from '../../disk/recovery-text.ts'
+import {
+  noDiskAdvice,
+  type Remainder,
+  remainderOf,
+  type Server,
+  type Sides,
+  splitOf,
+  votersWith,
+} from '../../disk/sides.ts'
+import { CommandError } from '../../errors.ts'
+import { integerOf } from '../../given.ts'
+import type { ToolWorld } from '../tool.ts'
+import type { MemberAddress } from './locate.ts'
+import { adminAuth, adminsOf } from './member-commands.ts'
+import { askSrvr, findEnsemble, tlsOf } from './members.ts'
+
+const ANSWER_MS = 3000
+/** A recovery waits for the writes of the member's disk. */
+const RECOVER_MS = 30_000
+/** Time for an election and for the snapshots of the other voters. */
+const SERVE_MS = 30_000
+/** A leader that has lost its followers serves until syncLimit, which is usually 10 s. */
+const STEP_DOWN_MS = 15_000
+const POLL_MS = 200
+const RERUN_ADVICE = 'run `zk recover` to see the present state'
+
+/** The answer of one member to `/commands/disks`. */
+interface Answer {
+  readonly url: string
+  readonly own: MemberDisk
+  readonly heard: readonly MemberDisk[]
+  readonly voters: readonly PeerId[]
+  /** Members of version 0.2.0 have neither of these. */
+  readonly token: string | undefined
+  readonly recoveryRefusal: string | undefined
+}
+
+/** What `zk` sees at one time. */
+interface View extends Sides {
+  readonly answers: readonly Answer[]
+}
+
+export async function recover(
+  given: Given,
+  world: ToolWorld,
+  adminPorts: readonly number[] | undefined,
+): Promise<Result> {
+  const { flags } = given
+  const { member, named } = choiceOf(given)
+  const [where] = given.words
+  const ensemble = isList(where) ? undefined : await findEnsemble(world.settings, where)
+  const admins = ensemble === undefined ? where!.split(',') : adminsOf(ensemble, adminPorts)
+  const readView = (): Promise<View> => viewOf(admins, ensemble?.members, world)
+  const view = await readView()
+  const { answers, disks, servers } = view
+  const split = splitOf(view)
+  const exitCode = split === undefined ? 0 : 1
+  const json = { disks: disks.map(diskJson), split: split ?? null }
+  const table = [disksText(disks), '', split ?? [], noticesOf(disks)].flat()
+  const listed = ensemble?.members.flatMap(({ id }) => id ?? []) ?? []
+  if (member === undefined) {
+    return { text: [...table, ...adviceOf(view, listed)].join('\n'), json, exitCode }
+  }
+  const chosen = chosenOf(view, member, named)
+  checkRecoveryAllowed(chosen, servers)
+  const voters = named ?? chosen.voters
+  const losses = lossesOf(chosen.own, disks, [...chosen.voters, ...voters, ...listed])
+  const reached = [
+    ...answers.map(({ own }) => own.member),
+    ...servers.flatMap(({ id }) => id ?? []),
+  ]
+  const plan = [
+    ...table,
+    `The data of member ${member} becomes that of the ensemble.`,
+    ...losses,
+    ...backupText(chosen.own),
+    ...votersText(voters, chosen.voters, reached, disks),
+    // Members of version 0.2.0 end no session.
+    ...(chosen.token === undefined ? [] : clientsText(chosen.own, disks, chosen.voters, voters)),
+  ]
+  const planned = { ...json, member, voters, losses }
+  if (flags.has('dry-run')) {
+    checkListed(voters, listed, view)
+    return {
+      text: [...plan, 'Nothing was changed.'].join('\n'),
+      json: { ...planned, isDone: false },
+      exitCode,
+    }
+  }
+  if (!world.wantsJson) world.terminal.print(plan.join('\n'))
+  if (!flags.has('yes')) {
+    await world.confirm(`Keep the data of member ${member}?`)
+    const now = await readView()
+    if (meaningOf(member, now.disks) !== meaningOf(member, disks)) {
+      throw new CommandError(
+        'Nothing was changed: the members are no longer as they were shown',
+        RERUN_ADVICE,
+      )
+    }
+    checkRecoveryAllowed(chosen, now.servers)
+  }
+  await order(chosen, named, world)
+  if (world.wantsJson) world.terminal.printError(standingText(member))
+  else world.terminal.print(standingText(member))
+  const hasQuorum = await serves(chosen)
+  const outcome = hasQuorum
+    ? `Member ${member} serves with a quorum.`
+    : noQuorumText(member, (await readView().catch(() => view)).disks)
+  const left = hasQuorum ? await awaitLosers(chosen.own, view, readView) : undefined
+  const isSplit = left?.isSplit === true
+  return {
+    text: [outcome, left?.text ?? []].flat().join('\n'),
+    json: { ...planned, isDone: true, isServing: hasQuorum, remainder: left ?? null },
+    exitCode: hasQuorum && !isSplit ? 0 : 1,
+  }
+}
+
+/** The values of --member and --voters. */
+function choiceOf({ values }: Given): { member: number | undefined; named: number[] | undefined } {
+  const text = values.get('member')
+  const member = text === undefined ? undefined : integerOf('--member', text, 0)
+  const named = values
+    .get('voters')
+    ?.split(',')
+    .map(id => integerOf('--voters', id, 0))
+  if (member === undefined && named !== undefined) {
+    throw new CommandError('--voters needs --member', 'name the member whose data is right')
+  }
+  return { member, named }
+}
+
+async function awaitLosers(
+  chosen: MemberDisk,
+  before: View,
+  readView: () => Promise<View>,
+): Promise<Remainder | undefined> {
+  const endMs = performance.now() + STEP_DOWN_MS
+  for (;;) {
+    const left = remainderOf(chosen, before, await readView())
+    if (left === undefined || performance.now() >= endMs) return left
+    await pause(POLL_MS)
+  }
+}
+
+/** Whether the argument lists AdminServers, and is no zoo.cfg. */
+function isList(where: string | undefined): boolean {
+  return where !== undefined && /:\d+$/.test(where) && !existsSync(where)
+}
+
+/** `members`: undefined if only the AdminServers are known. */
+async function viewOf(
+  admins: readonly string[],
+  members: readonly MemberAddress[] | undefined,
+  world: ToolWorld,
+): Promise<View> {
+  const urls = admins.map(admin => (admin.includes('://') ? admin : `http://${admin}`))
+  const [reported, running] = await Promise.all([
+    Promise.all(urls.map(ask)),
+    Promise.all(members?.map(member => askClientPort(member, world)) ?? urls.map(askMode)),
+  ])
+  const answers = reported.filter(answer => answer !== undefined)
+  const servers = running
+    .filter(server => server !== undefined)
+    .filter(
+      ({ id, address }) => !answers.some(({ own, url }) => own.member === id || url === address),
+    )
+  if (answers.length > 0) return { answers, disks: disksOf(answers), servers }
+  throw new CommandError(
+    `no member of an ensemble shows its disk at ${admins.join(', ')}`,
+    'name the AdminServers: zk recover host:port,host:port, or localhost:8080 beside a member. Without one, a file `recover` in dataDir decides',
+  )
+}
+
+async function askClientPort(
+  { id, place }: MemberAddress,
+  { settings }: ToolWorld,
+): Promise<Server | undefined> {
+  const { text } = await askSrvr(place, tlsOf(settings.options))
+  return text === '' ? undefined : serverOf(id, printHostPort(place), srvrMode(text), text)
+}
+
+async function askMode(url: string): Promise<Server | undefined> {
+  const { server_stats: stats, version } = (await askAdmin(url, 'srvr', ANSWER_MS)) ?? {}
+  const { server_state: mode } = Object(stats) as Record<string, unknown>
+  return typeof mode === 'string' ? serverOf(undefined, url, mode, String(version)) : undefined
+}
+
+function serverOf(
+  id: PeerId | undefined,
+  address: string,
+  mode: string | undefined,
+  version: string,
+): Server {
+  return { id, address, mode, isApache: mode !== undefined && !version.includes('-zkcluster') }
+}
+
+/** Undefined for Apache's members, standalone members and those of version 0.1.0. */
+async function ask(url: string): Promise<Answer | undefined> {
+  const answer = readDisks((await askAdmin(url, 'disks', ANSWER_MS)) ?? {})
+  const [first, ...heard] = answer.disks.flatMap(({ member, report: text }): MemberDisk[] => {
+    const report = parseReport(text)
+    return report === undefined ? [] : [{ member, state: 'not reached', report }]
+  })
+  if (first === undefined) return undefined
+  const { split, setAside, voters, token, recoveryRefusal } = answer
+  const own = { ...first, state: stateOf(answer), split, setAside }
+  return { url, own, heard, voters, token, recoveryRefusal }
+}
+
+function stateOf({ isServing, isLeader, isConflict, isChosen }: DisksAnswer): MemberDisk['state'] {
+  if (isServing) return isLeader ? 'leads' : 'serves'
+  if (isConflict) return 'waits for you'
+  return isChosen ? 'chosen, no quorum' : 'no leader'
+}
+
+/** What a member says about its own disk is newer than what others have heard. */
+function disksOf(answers: readonly Answer[]): readonly MemberDisk[] {
+  const all = [...answers.flatMap(({ heard }) => heard), ...answers.map(({ own }) => own)]
+  return [...new Map(all.map(disk => [disk.member, disk])).values()].sort(
+    (a, b) => a.member - b.member,
+  )
+}
+
+/** A member that shows no disk may be the one that waits for a decision. */
+function adviceOf(view: View, listed: readonly PeerId[]): readonly string[] {
+  const { answers, disks } = view
+  const unseen = [...new Set([...listed, ...answers.flatMap(({ voters }) => voters)])].filter(
+    id => !answers.some(({ own }) => own.member === id),
+  )
+  const caveat = `No AdminServer shows the disk of member ${unseen.join(', ')}. If their ports differ, name them with --admin-port.`
+  const caveats = unseen.length === 0 ? [] : [caveat]
+  if (!disks.every(isServing) || splitOf(view) !== undefined) {
+    return [
+      ...caveats,
+      'To see what it costs to keep the data of member N, add: --member N --dry-run',
+    ]
+  }
+  return [`These members serve one history. ${caveats[0] ?? 'There is nothing to decide.'}`]
+}
+
+function chosenOf(
+  { answers, disks, servers }: View,
+  member: PeerId,
+  named: readonly PeerId[] | undefined,
+): Answer {
+  const chosen = answers.findLast(({ own }) => own.member === member)
+  if (chosen === undefined) {
+    throw new CommandError(
+      `no AdminServer shows the disk of member ${member}`,
+      noDiskAdvice(member, servers),
+    )
+  }
+  if ((named ?? chosen.voters).includes(member)) return chosen
+  const voters = votersWith(chosen.own, disks, named ?? chosen.voters).join(',')
+  throw new CommandError(`member ${member} must lead, so it needs a vote`, `add --voters ${voters}`)
+}
+
+/** For a dry run. In a real one the chosen member checks the ids, by its own server lines. */
+function checkListed(
+  voters: readonly PeerId[],
+  listed: readonly PeerId[],
+  { answers, disks }: View,
+): void {
+  if (listed.length === 0) return
+  const known = [
+    ...listed,
+    ...answers.flatMap(each => each.voters),
+    ...disks.map(each => each.member),
+  ]
+  const unknown = voters.find(id => !known.includes(id))
+  if (unknown === undefined) return
+  throw new CommandError(
+    `--voters names ${unknown}, which has no server line`,
+    `the members are ${listed.join(', ')}`,
+  )
+}
+
+/** A member that is cut off does not know that Apache's members serve, so `zk` asks them too. */
+function checkRecoveryAllowed(
+  { own, voters, recoveryRefusal }: Answer,
+  servers: readonly Server[],
+): void {
+  const refusal = (reason: string): CommandError =>
+    new CommandError(`Nothing was changed: ${reason}`)
+  if (recoveryRefusal !== undefined) throw refusal(recoveryRefusal)
+  if (isServing(own)) return
+  const apache = servers
+    .filter(({ isApache, mode }) => isApache && (mode === 'leader' || mode === 'follower'))
+    .flatMap(({ id }) => (id !== undefined && voters.includes(id) ? [id] : []))
+  if (apache.length * 2 > voters.length) throw refusal(apacheRefusal(own.member, apache))
+}
+
+async function order(
+  { url, token }: Answer,
+  voters: readonly PeerId[] | undefined,
+  { settings }: ToolWorld,
+): Promise<void> {
+  const query = new URLSearchParams()
+  if (voters !== undefined) query.set('voters', voters.join(','))
+  if (token !== undefined) query.set('token', token)
+  const command = commandUrl(url, `recover?${query.toString()}`)
+  const { status, text } = await askHttp(command, RECOVER_MS, adminAuth(settings))
+  if (status === 200) return
+  const { error } = JSON.parse(text) as { readonly error?: unknown }
+  const isAuth = status === 401 || status === 403
+  const hint = "run it on that member's machine, or set ZK_ADMIN_AUTH='digest super:password'"
+  throw new CommandError(`the member refuses: ${String(error)}`, isAuth ? hint : undefined)
+}
+
+/** Throws if the member comes to serve another history than the chosen one. */
+async function serves({ url }: Answer): Promise<boolean> {
+  let identity: bigint | undefined
+  for (
+    const endMs = performance.now() + SERVE_MS;
+    performance.now() < endMs;
+    await pause(POLL_MS)
+  ) {
+    const own = (await ask(url))?.own
+    if (own === undefined) continue
+    identity ??= own.report.ensembleId
+    if (!isServing(own)) continue
+    if (own.report.ensembleId === identity) return true
+    throw new CommandError(
+      `member ${own.member} serves other data: a later decision or later writes have replaced this decision`,
+      RERUN_ADVICE,
+    )
+  }
+  return false
+}

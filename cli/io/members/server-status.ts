@@ -1,0 +1,48 @@
+/** `zkServer.sh status`: the role of the member that runs here. */
+
+import { isAnyHost } from '../../../lib/wire/config-string.ts'
+import { srvrMode } from '../../../lib/wire/srvr.ts'
+import { memberArguments } from '../../../node/io/process/health-check.ts'
+import { environmentOf, readMemberConfig } from '../../../node/io/process/member-config.ts'
+import { CommandError } from '../../errors.ts'
+import { settingsOf } from '../settings.ts'
+import type { Terminal } from '../terminal.ts'
+import { askSrvr } from './members.ts'
+
+const NONE = { words: [], flags: new Set<string>(), values: new Map<string, string>() }
+
+/** Rejects with CommandError. Returns the exit code. */
+export async function serverStatus(
+  [command, zooCfg]: readonly string[],
+  terminal: Terminal,
+): Promise<number> {
+  if (command !== 'status') {
+    const advice = 'the member is started and stopped with its container'
+    throw new CommandError('zkServer.sh status [zoo.cfg]', advice)
+  }
+  terminal.print(await modeOf(zooCfg, terminal))
+  return 0
+}
+
+/** Without a file, uses the configuration of the container's first process. */
+async function modeOf(zooCfg: string | undefined, terminal: Terminal): Promise<string> {
+  const args = zooCfg === undefined ? await memberArguments('main.js') : [zooCfg]
+  const config = readMemberConfig(args, environmentOf(process.env))
+  if (config.configPath !== undefined) terminal.printError(`Using config: ${config.configPath}`)
+  const { plain, secure } = config.client
+  const listener = plain ?? secure
+  if (listener === undefined) throw new CommandError('Client port not found in the server configs')
+  const { port } = listener
+  const host = isAnyHost(listener.host) ? 'localhost' : listener.host
+  const isSecure = plain === undefined
+  terminal.print(`Client port found: ${port}. Client address: ${host}. Client SSL: ${isSecure}.`)
+  const { tls } = (await settingsOf(NONE, process.env)).options
+  const options = typeof tls === 'object' ? tls : {}
+  const { text } = await askSrvr({ host, port }, isSecure ? options : undefined)
+  const mode = srvrMode(text)
+  if (mode !== undefined) return `Mode: ${mode}`
+  throw new CommandError(
+    'Error contacting service. It is probably not running.',
+    isSecure ? 'CLIENT_JVMFLAGS names the key and trust store, as for zkCli.sh' : undefined,
+  )
+}

@@ -1,0 +1,174 @@
+/** The data sources of `zk top`: members that it can reach, or a ZkCluster. */
+
+import { askAdmin } from '../../../lib/base/io/ask.ts'
+import { type Answer, readZabState } from '../../../lib/wire/admin-answers.ts'
+import { printHostPort } from '../../../lib/wire/config-string.ts'
+import type { Member } from '../../../lib/wire/live.ts'
+import { type Figure, type Top, topOf } from '../../../lib/wire/top.ts'
+import { UNLOCATED } from '../../status.ts'
+import { isMeasured, loadsOf, loadsOfMembers, type MemberLoad, type Sample } from '../../top.ts'
+import type { Settings } from '../settings.ts'
+import { LiveFeed } from './live-feed.ts'
+import { locate, type MemberAddress } from './locate.ts'
+import {
+  askSrvr,
+  type Ensemble,
+  findEnsemble,
+  locateConfigured,
+  portFor,
+  tlsOf,
+} from './members.ts'
+import { askState, findUnlisted, type UnlistedObserver } from './unlisted-observers.ts'
+
+export interface TopSource {
+  /** The present loads. The first ones have no rates. */
+  loads(): Promise<readonly MemberLoad[]>
+  /** The clients and paths since the last call, which must be recent. */
+  ranking(by: Figure, count: number): Promise<Top>
+  /** Searches for members that have joined. Rejects if none can be found. */
+  search(signal: AbortSignal): Promise<void>
+}
+
+/**
+ * After the first search, a member that has `/live` reports the loads of all. Otherwise, and while
+ * it lacks figures, each member is queried.
+ */
+export async function serverSource(
+  settings: Settings,
+  zooCfg: string | undefined,
+  adminPorts: readonly number[] | undefined,
+): Promise<TopSource> {
+  const find = async (settings: Settings): Promise<Ensemble> => {
+    const found = await findEnsemble(settings, zooCfg)
+    const ports = adminPorts ?? [found.adminPort]
+    const members =
+      zooCfg === undefined
+        ? locate(found.members, settings, i => portFor(ports, i))
+        : locateConfigured(found.members, settings, ports)
+    return { ...found, members: await members }
+  }
+  let ensemble = await find(settings)
+  let feed: LiveFeed | undefined
+  const live = (): readonly Member[] | undefined => {
+    const members = feed?.members
+    return members?.every(isMeasured) === true ? members : undefined
+  }
+  const portOf = (i: number): number => portFor(adminPorts ?? [ensemble.adminPort], i)
+  const adminOf = ({ place: { host } }: MemberAddress, i: number): string =>
+    printHostPort({ host, port: portOf(i) })
+  let finding: Promise<readonly UnlistedObserver[]> | undefined
+  /** Searches once for each frame, so that a removed observer is not shown as a failure. */
+  const unlisted = (): Promise<readonly UnlistedObserver[]> => {
+    const { members, adminPort } = ensemble
+    const voters = members.flatMap((each, i) => (each.isVoter ? [adminOf(each, i)] : []))
+    finding ??= findUnlisted(voters, members, adminPorts ?? [adminPort]).finally(() => {
+      finding = undefined
+    })
+    return finding
+  }
+  const query = sampled(async () => {
+    const tls = tlsOf(settings.options)
+    const listed = ensemble.members.map((member, i) => queryMember(member, portOf(i), tls))
+    const observers = unlisted().then(all => Promise.all(all.map(queryUnlisted)))
+    return (await Promise.all([...listed, observers])).flat()
+  })
+  return {
+    loads: async () => {
+      const members = live()
+      if (members === undefined) return await query()
+      // A server without an ensemble does not know its address.
+      const server = ensemble.members.map(({ place }) => printHostPort(place))[0] ?? ''
+      return loadsOfMembers(members, server)
+    },
+    ranking: async (by, count) => {
+      const reported = live() === undefined ? undefined : await feed?.top(by, count)
+      if (reported !== undefined) return reported
+      const answers = ensemble.members.map((each, i) => askTop(each.id ?? 0, adminOf(each, i)))
+      for (const { id, admin } of await unlisted()) answers.push(askTop(id, admin))
+      return topOf(await Promise.all(answers), by, count)
+    },
+    search: async signal => {
+      if (live() !== undefined) return
+      const options = { ...settings.options, signal }
+      ensemble = await find({ ...settings, options })
+      if (feed?.members !== undefined) return
+      feed = await LiveFeed.open(ensemble.members.map(adminOf))
+    },
+  }
+}
+
+/** Computes rates between two calls. */
+function sampled(sample: () => Promise<readonly Sample[]>): TopSource['loads'] {
+  let before: readonly Sample[] = []
+  return async () => {
+    const samples = await sample()
+    const loads = loadsOf(samples, before)
+    before = samples
+    return loads
+  }
+}
+
+async function queryMember(
+  { id, place, isUnlocated }: MemberAddress,
+  adminPort: number,
+  tls: Parameters<typeof askSrvr>[1],
+): Promise<Sample> {
+  const admin = printHostPort({ host: place.host, port: adminPort })
+  const [{ text, reason }, monitor, zabState = {}] = await Promise.all([
+    isUnlocated === true ? { text: '', reason: UNLOCATED } : askSrvr(place, tls),
+    askAdmin(admin, 'monitor'),
+    askAdmin(admin, 'zabstate'),
+  ])
+  const server = isUnlocated === true ? place.host : printHostPort(place)
+  // On a machine with several members, this may be the AdminServer of another one.
+  const isOwn = id === undefined || (readZabState(zabState).id ?? id) === id
+  return {
+    atMs: performance.now(),
+    id,
+    server,
+    srvr: text,
+    failure: text === '' ? reason.replace(`${server}: `, '') : undefined,
+    words: isOwn && monitor !== undefined ? { monitor, zabState } : undefined,
+  }
+}
+
+async function queryUnlisted({ id, host, admin }: UnlistedObserver): Promise<Sample> {
+  const words = await askState(admin)
+  const atMs = performance.now()
+  return { atMs, id, server: host, srvr: '', failure: undefined, words, isUnlisted: true }
+}
+
+async function askTop(
+  id: number,
+  admin: string | undefined,
+): Promise<readonly [number, Answer | undefined]> {
+  return [id, admin === undefined ? undefined : await askAdmin(admin, 'top')]
+}
+
+export async function clusterSource(
+  name: string,
+  namespace: string | undefined,
+): Promise<TopSource> {
+  const { Cluster } = await import('./cluster.ts')
+  const cluster = await Cluster.open(name, namespace, process.env)
+  let { members = [] } = await cluster.report()
+  return {
+    loads: sampled(async () => {
+      return await Promise.all(
+        members.map(async ({ id, pod }): Promise<Sample> => {
+          const answer = await cluster.ask(pod)
+          const isAnswered = typeof answer !== 'string'
+          const [words, failure] = isAnswered ? [answer, undefined] : [undefined, answer]
+          return { atMs: performance.now(), id, server: pod, srvr: '', failure, words }
+        }),
+      )
+    }),
+    ranking: async (by, count) => {
+      const answers = members.map(async ({ id, pod }) => [id, await cluster.top(pod)] as const)
+      return topOf(await Promise.all(answers), by, count)
+    },
+    search: async () => {
+      members = (await cluster.report()).members ?? []
+    },
+  }
+}

@@ -1,0 +1,105 @@
+/** `zk top`: shows the load of members, clients and paths once a second until the user ends it. */
+import { setTimeout as pause } from 'node:timers/promises'
+import { shownJson } from '../../../lib/base/shown.ts'
+import {
+  CLIENTS_MAX,
+  COUNTS_FOR_MS,
+  FIGURES,
+  type Figure,
+  type Top,
+} from '../../../lib/wire/top.ts'
+import type { Given, Result } from '../../command.ts'
+import { choiceOf, integerOf } from '../../given.ts'
+import { type MemberLoad, type Size, topText } from '../../top.ts'
+import { rankingLines } from '../../top-ranking.ts'
+import type { ToolWorld } from '../tool.ts'
+import { Screen } from './screen.ts'
+import type { TopSource } from './top-sources.ts'
+
+const INTERVAL_S = '1'
+const INTERVAL_MAX_S = 3600
+const FRAMES_PER_SEARCH = 10
+const ROWS = '10'
+/** Clients and paths are measured for at most the end of a longer interval. */
+const MEASURED_MAX_MS: number = COUNTS_FOR_MS / 2
+const ANY_SIZE: Size = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }
+
+interface Frame {
+  readonly members: readonly MemberLoad[]
+  readonly ranking: Top
+  readonly by: Figure
+}
+
+export async function top(
+  { flags, values }: Given,
+  source: TopSource,
+  { terminal, wantsJson, isShell }: ToolWorld,
+): Promise<Result> {
+  const seconds = integerOf('--interval', values.get('interval') ?? INTERVAL_S, 1, INTERVAL_MAX_S)
+  const rows = integerOf('--rows', values.get('rows') ?? ROWS, 0, CLIENTS_MAX)
+  let by = choiceOf('--by', values.get('by'), FIGURES)
+  const rank = async (figure: Figure): Promise<Top> =>
+    rows === 0
+      ? { isMeasured: true, clients: [], paths: [], missing: [] }
+      : await source.ranking(figure, rows)
+  const readFrame = async (figure: Figure): Promise<Frame> => {
+    const [members, ranking] = await Promise.all([source.loads(), rank(figure)])
+    return { members, ranking, by: figure }
+  }
+  const first = await readFrame(by)
+  const next = async (signal?: AbortSignal): Promise<Frame> => {
+    const idleMs = seconds * 1000 - MEASURED_MAX_MS
+    if (idleMs > 0) {
+      await pause(idleMs, undefined, { signal })
+      await unlessEnded(rank(by), signal)
+    }
+    await pause(Math.min(seconds * 1000, MEASURED_MAX_MS), undefined, { signal })
+    return await unlessEnded(readFrame(by), signal)
+  }
+  // In the shell, the keys belong to the next command.
+  if (flags.has('once') || isShell) {
+    const found = await next()
+    return { text: textOf(found, ANY_SIZE), json: jsonOf(found) }
+  }
+  const screen = new Screen(process.stdin, process.stdout, !wantsJson)
+  screen.onKey = key => {
+    if (key === 's') by = FIGURES[(FIGURES.indexOf(by) + 1) % FIGURES.length]!
+  }
+  try {
+    if (screen.isFull) screen.show(textOf(first, screen.size))
+    for (let count = 0; ; count++) {
+      // If the search fails, the known members stay.
+      if (count % FRAMES_PER_SEARCH === 0) source.search(screen.ended).catch(() => undefined)
+      const found = await next(screen.ended)
+      if (wantsJson)
+        terminal.print(shownJson({ time: new Date().toISOString(), ...jsonOf(found) }, 0))
+      else if (screen.isFull) screen.show(textOf(found, screen.size))
+      else terminal.print(`${textOf(found, ANY_SIZE)}\n`)
+    }
+  } catch (error) {
+    screen.close()
+    if (!screen.ended.aborted) throw error
+    // Pending requests to unreachable members would keep the process running for seconds.
+    process.exit()
+  }
+}
+
+function textOf({ members, ranking, by }: Frame, size: Size): string {
+  const lines = topText(members, size).split('\n')
+  const more = rankingLines(ranking, by, size.columns, size.rows - lines.length)
+  return [...lines, ...more.map(line => line.slice(0, size.columns))].join('\n')
+}
+
+function jsonOf({ members, ranking: { clients, paths, missing } }: Frame): object {
+  return { members, clients, paths, unranked: missing }
+}
+
+/** Rejects as soon as the signal is aborted. */
+function unlessEnded<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work
+  return new Promise((resolve, reject) => {
+    const end = (): void => reject(signal.reason as Error)
+    signal.addEventListener('abort', end, { once: true })
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', end))
+  })
+}

@@ -1,0 +1,105 @@
+/**
+ * Finds observers that no configuration lists, such as those of the operator.
+ *
+ * Only the IP address from which they have connected is known. So `zk` reads their AdminServers
+ * without credentials, and never uses their client ports, whose certificates are for host names.
+ */
+import { parseAddresses } from '../../../client/addresses.ts'
+import { ADMIN_MS, askAdmin } from '../../../lib/base/io/ask.ts'
+import {
+  type AdminAnswers,
+  asNumber,
+  readObservers,
+  readZabState,
+  unlistedObservers,
+} from '../../../lib/wire/admin-answers.ts'
+import { printHostPort } from '../../../lib/wire/config-string.ts'
+import { reportedRole, zxidFrom } from '../../admin-answers.ts'
+import { behindOf, type EnsembleStatus, type MemberStatus } from '../../status.ts'
+import { problemsOf } from './member-reports.ts'
+import { portFor } from './members.ts'
+
+/** A firewall before the AdminServers must not slow `zk status` much. */
+const STATUS_MS = 1000
+
+export interface UnlistedObserver {
+  readonly id: number
+  readonly host: string
+  /** `host:port`. Undefined if no AdminServer on its host has answered with its id. */
+  readonly admin: string | undefined
+}
+
+/** Asks the AdminServers of the voters. Each of `ports` is tried for each observer. */
+export async function findUnlisted(
+  voterAdmins: readonly string[],
+  listed: readonly { readonly id: number | undefined }[],
+  ports: readonly number[],
+  limitMs: number = ADMIN_MS,
+): Promise<readonly UnlistedObserver[]> {
+  // Without ids, the configuration is unknown, and a member could appear twice.
+  if (listed.some(({ id }) => id === undefined)) return []
+  const answers = await Promise.all(voterAdmins.map(each => askAdmin(each, 'observers', limitMs)))
+  const connected = answers.flatMap(answer => readObservers(answer ?? {}))
+  return await Promise.all(
+    unlistedObservers(connected, listed).map(async ({ id, host }) => {
+      const admins = ports.map(port => printHostPort({ host, port }))
+      const ids = await Promise.all(admins.map(admin => idAt(admin, limitMs)))
+      return { id, host, admin: admins[ids.indexOf(id)] }
+    }),
+  )
+}
+
+/** While an observer synchronises, only `disk` has its id. */
+async function idAt(admin: string, limitMs: number): Promise<number | undefined> {
+  const state = await askAdmin(admin, 'zabstate', limitMs)
+  if (state === undefined) return undefined
+  return readZabState(state).id ?? asNumber((await askAdmin(admin, 'disk', limitMs))?.['server_id'])
+}
+
+export async function askState(admin: string | undefined): Promise<AdminAnswers | undefined> {
+  if (admin === undefined) return undefined
+  const [monitor, zabState] = await Promise.all(
+    ['monitor', 'zabstate'].map(command => askAdmin(admin, command)),
+  )
+  return monitor && zabState && { monitor, zabState }
+}
+
+/** Appends the unlisted observers to the members. They have no effect on the quorum. */
+export async function withUnlisted(
+  status: EnsembleStatus,
+  ports: readonly number[],
+): Promise<EnsembleStatus> {
+  const { members, split } = status
+  const admins = members.flatMap(({ server, isVoter, isServing }, i) => {
+    if (!isVoter || !isServing) return []
+    const { host } = parseAddresses(server).servers[0]!
+    return [printHostPort({ host, port: portFor(ports, i) })]
+  })
+  const leader = split === undefined ? members.find(({ role }) => role === 'leader') : undefined
+  const found = await findUnlisted(admins, members, ports, STATUS_MS)
+  const observers = await Promise.all(found.map(each => statusOf(each, zxidFrom(leader?.zxid))))
+  return { ...status, members: [...members, ...observers] }
+}
+
+async function statusOf(
+  { id, host, admin }: UnlistedObserver,
+  leaderZxid: bigint | undefined,
+): Promise<MemberStatus> {
+  const answers = await askState(admin)
+  const isAnswered = admin !== undefined && answers !== undefined
+  const state = readZabState(answers?.zabState ?? {})
+  const role = isAnswered ? reportedRole(answers) : 'observer'
+  return {
+    id,
+    server: host,
+    isVoter: false,
+    role,
+    isServing: role === 'observer',
+    zxid: state.lastZxid,
+    behind: behindOf(zxidFrom(state.lastZxid), leaderZxid),
+    connections: asNumber(answers?.monitor['num_alive_connections']),
+    refusal: undefined,
+    ...(isAnswered && problemsOf(state, admin, id)),
+    unlisted: { admin: isAnswered ? admin : null },
+  }
+}
