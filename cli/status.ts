@@ -14,11 +14,11 @@ interface ReportSource {
 }
 
 /** Why a member does not serve because of its disk, from /commands/zabstate of its AdminServer. */
-export interface Refusal extends ReportSource {
+export interface ReportedProblem extends ReportSource {
   readonly reason: string
 }
 
-export interface Shortage extends Refusal {
+export interface Shortage extends ReportedProblem {
   /** The client address, if the reason comes from there instead of the AdminServer. */
   readonly server?: string
 }
@@ -48,13 +48,13 @@ export interface MemberAnswer {
   readonly srvr: string
   /** Why the member cannot be reached. */
   readonly failure?: string | undefined
-  readonly refusal?: Refusal | undefined
+  readonly refusal?: ReportedProblem | undefined
   readonly disk?: DiskStatus | undefined
   /** What the member refuses for lack of memory. */
   readonly memory?: Shortage | undefined
   readonly unchecked?: Unchecked | undefined
   /** The member hears a second ensemble. */
-  readonly split?: Refusal | undefined
+  readonly split?: ReportedProblem | undefined
 }
 
 export interface MemberStatus {
@@ -71,7 +71,7 @@ export interface MemberStatus {
   /** Number of the leader's transactions that the member lacks. Undefined if unknown. */
   readonly behind: number | undefined
   readonly connections: number | undefined
-  readonly refusal: Refusal | undefined
+  readonly refusal: ReportedProblem | undefined
   readonly disk?: DiskStatus | undefined
   /** What the member refuses for lack of memory. */
   readonly memory?: Shortage | undefined

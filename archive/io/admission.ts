@@ -42,7 +42,7 @@ export interface Candidate extends Identity {
   readonly former: TimelineWriter | undefined
 }
 
-export interface Refusal {
+export interface NotAdmitted {
   /** Undefined: another archiver has begun at the same moment. */
   readonly refusal: string | undefined
   /** Only another ensemble or another owner record can change it. */
@@ -60,7 +60,7 @@ interface Options extends Claimant {
   readonly intervalMs: number
 }
 
-export const COLLISION: Refusal = { refusal: undefined, isPermanent: false }
+export const COLLISION: NotAdmitted = { refusal: undefined, isPermanent: false }
 
 /** The time allowed for one upload. */
 const UPLOAD_MS = 2000
@@ -70,7 +70,10 @@ const WATCHED_MAX_MS = 20_000
 const EMPTY_ZNODES_MAX = 10_000
 
 /** Writes nothing. Rejects with ArchiveError if the store fails. */
-export async function admit(options: Options, candidate: Candidate): Promise<Admitted | Refusal> {
+export async function admit(
+  options: Options,
+  candidate: Candidate,
+): Promise<Admitted | NotAdmitted> {
   const catalog = await readCatalog(options.store)
   const entry = entryOf(catalog, options, candidate)
   const starting = catalog.unfinished.filter(({ name }) => name !== candidate.name)
@@ -106,8 +109,8 @@ async function admitAfter(
   candidate: Candidate,
   catalog: Catalog,
   parent: Timeline,
-): Promise<Admitted | Refusal> {
-  const refused = (reason: string, isPermanent: boolean): Refusal => ({
+): Promise<Admitted | NotAdmitted> {
+  const refused = (reason: string, isPermanent: boolean): NotAdmitted => ({
     refusal: refusalText(catalog, parent, reason),
     isPermanent,
   })

@@ -9,7 +9,7 @@ import { Follower, type ReceivedTree, type Tip } from '../follower.ts'
 import { newDatabase } from '../replay.ts'
 
 /** How to reach an ensemble. */
-export interface Ensemble {
+export interface EnsembleAccess {
   /** The quorum ports of the members, as far as they are known now. */
   readonly addresses: () => readonly HostPort[]
   readonly security: LinkSecurity
@@ -50,7 +50,7 @@ export class Link {
 
   constructor(
     address: HostPort,
-    { security, silentMs }: Ensemble,
+    { security, silentMs }: EnsembleAccess,
     { serverId, tip }: Learner,
     events: LinkEvents,
     onAnswer: (link: Link) => void = () => {},
@@ -108,7 +108,7 @@ const QUICK_ROUNDS = 50
  * the newest reason of each address. Resolves with undefined when `signal` is aborted.
  */
 export function findLeader(
-  ensemble: Ensemble,
+  ensemble: EnsembleAccess,
   learner: Learner,
   events: LinkEvents,
   onFailure: (reasons: string) => void,
@@ -150,7 +150,7 @@ export function findLeader(
 /** The whole tree, over a second link to the same leader. */
 export async function treeOf(
   { address, follower }: Link,
-  ensemble: Ensemble,
+  ensemble: EnsembleAccess,
   serverId: bigint,
 ): Promise<ReceivedTree> {
   let taken: ReceivedTree | undefined

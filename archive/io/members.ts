@@ -20,9 +20,9 @@ import { NO_AUTH, SaslAuth, withAuth } from '../../node/io/links/link-auth.ts'
 import { PLAINTEXT } from '../../node/io/links/link-security.ts'
 import { environmentOf } from '../../node/io/process/member-config.ts'
 import { ArchiveError } from '../errors.ts'
-import type { Ensemble } from './leader-link.ts'
+import type { EnsembleAccess } from './leader-link.ts'
 
-export interface Members extends Ensemble {
+export interface Members extends EnsembleAccess {
   /** Adds the server lines of a leader: a reconfiguration may replace all members. */
   readonly learn: (text: string) => void
 }
@@ -36,7 +36,10 @@ function addressesIn(text: string): readonly HostPort[] {
   )
 }
 
-function learning(given: () => readonly HostPort[], rest: Omit<Ensemble, 'addresses'>): Members {
+function learning(
+  given: () => readonly HostPort[],
+  rest: Omit<EnsembleAccess, 'addresses'>,
+): Members {
   let learned: readonly HostPort[] = []
   return {
     ...rest,

@@ -25,9 +25,9 @@ import { firstTerms } from '../retention-agreement.ts'
 import { timeOf } from '../segment-log.ts'
 import type { Store } from '../store.ts'
 import { timeText } from '../target.ts'
-import { admit, type Candidate, COLLISION, claim, type Refusal } from './admission.ts'
+import { admit, type Candidate, COLLISION, claim, type NotAdmitted } from './admission.ts'
 import {
-  type Ensemble,
+  type EnsembleAccess,
   findLeader,
   type Link,
   type LinkEvents,
@@ -42,7 +42,7 @@ import { TimelineWriter } from './timeline-writer.ts'
 
 export interface RecorderOptions extends Claimant {
   readonly store: Store
-  readonly ensemble: Ensemble
+  readonly ensemble: EnsembleAccess
   /** Gets the server lines of each leader. */
   readonly onMembers: (text: string) => void
   /** A transaction waits at most this long before it is sent to the store. */
@@ -283,7 +283,7 @@ export class Recorder {
     })
   }
 
-  async #enter(candidate: Candidate): Promise<HeaderFields | Refusal> {
+  async #enter(candidate: Candidate): Promise<HeaderFields | NotAdmitted> {
     const { store, owner, intervalMs, retentionMs, log } = this.#options
     const admitted = await admit(this.#options, candidate)
     if ('refusal' in admitted) return admitted
@@ -311,7 +311,7 @@ export class Recorder {
   }
 
   /** The link stays open meanwhile: its end shows that another ensemble may have come. */
-  async #retryLater(link: Link, { isPermanent }: Refusal): Promise<void> {
+  async #retryLater(link: Link, { isPermanent }: NotAdmitted): Promise<void> {
     const { store, checkMs } = this.#options
     const ending = new AbortController()
     const { signal } = ending

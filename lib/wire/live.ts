@@ -172,7 +172,7 @@ export interface Answer<Row> {
 }
 
 /** The answer to an invalid query. */
-export interface Refusal {
+export interface QueryError {
   readonly type: 'answer'
   readonly id: number | null
   readonly error: string
@@ -192,4 +192,4 @@ export type LiveMessage =
   | { readonly type: 'event'; readonly event: LiveEvent }
   | Answer<SessionRow | WatchRow>
   | TopAnswer
-  | Refusal
+  | QueryError

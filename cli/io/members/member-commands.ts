@@ -7,7 +7,7 @@ import { environmentOf } from '../../../node/io/process/member-config.ts'
 import type { Given, Result } from '../../command.ts'
 import { integerOf } from '../../given.ts'
 import type { ToolWorld } from '../tool.ts'
-import { type Ensemble, findEnsemble, namedMembers, portFor } from './members.ts'
+import { findEnsemble, type MemberList, namedMembers, portFor } from './members.ts'
 
 /** A zoo.cfg comes first, then the servers that the user named, then the member that runs here. */
 export async function health({ words: [zooCfg] }: Given, { settings }: ToolWorld): Promise<Result> {
@@ -55,7 +55,7 @@ export async function handOverCommand(
 }
 
 export function adminsOf(
-  { members, adminPort }: Ensemble,
+  { members, adminPort }: MemberList,
   adminPorts: readonly number[] | undefined,
 ): readonly string[] {
   const places = members.map(({ place: { host } }, i) => {

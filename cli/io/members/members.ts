@@ -38,7 +38,7 @@ import { reportsOf } from './member-reports.ts'
 const CONNECT_MS = 3000
 const ADMIN_PORT = 8080
 
-export interface Ensemble {
+export interface MemberList {
   readonly members: readonly MemberAddress[]
   readonly hasGroups: boolean
   readonly adminPort: number
@@ -82,7 +82,7 @@ export async function ensembleStatus(
 
 /** The file says where the members are. A leader knows better which of them vote. */
 async function statusByFile(
-  ensemble: Ensemble,
+  ensemble: MemberList,
   settings: Settings,
   adminPorts: readonly number[] = [ensemble.adminPort],
 ): Promise<EnsembleStatus> {
@@ -158,7 +158,7 @@ export async function namedMembers({
 export async function findEnsemble(
   { server, options }: Settings,
   zooCfg: string | undefined,
-): Promise<Ensemble> {
+): Promise<MemberList> {
   if (zooCfg !== undefined) return fromFile(zooCfg)
   const given = namedIn(server)
   const unnamed = { members: given, hasGroups: false, adminPort: ADMIN_PORT }
@@ -220,7 +220,7 @@ function membersOf(
   })
 }
 
-function fromFile(path: string): Ensemble {
+function fromFile(path: string): MemberList {
   const { entries } = parseProperties(readText(path))
   const dynamic = entries.get('dynamicConfigFile')
   const lines = dynamic === undefined ? entries : parseProperties(readText(dynamic)).entries

@@ -12,9 +12,9 @@ import { LiveFeed } from './live-feed.ts'
 import { locate, type MemberAddress } from './locate.ts'
 import {
   askSrvr,
-  type Ensemble,
   findEnsemble,
   locateConfigured,
+  type MemberList,
   portFor,
   tlsOf,
 } from './members.ts'
@@ -38,7 +38,7 @@ export async function serverSource(
   zooCfg: string | undefined,
   adminPorts: readonly number[] | undefined,
 ): Promise<TopSource> {
-  const find = async (settings: Settings): Promise<Ensemble> => {
+  const find = async (settings: Settings): Promise<MemberList> => {
     const found = await findEnsemble(settings, zooCfg)
     const ports = adminPorts ?? [found.adminPort]
     const members =
