@@ -126,7 +126,8 @@ function momentsOf(
   found: Found,
 ): Window['momentMs'] {
   const earliest = new Map<Zxid, number>()
-  let [next, latestMs] = [0, 0]
+  let next = 0
+  let latestMs = 0
   const pass = (each: Copy | Segment): void => {
     latestMs = Math.max(latestMs, Math.min(each.timeMs, found.get(each)?.writtenMs || each.timeMs))
   }
@@ -179,7 +180,8 @@ function contentsOf(
   found: Found,
   header: HeaderFields | undefined,
 ): Contents {
-  const [objects, listed] = [[...found.keys()], [...found.values()]]
+  const objects = [...found.keys()]
+  const listed = [...found.values()]
   const windows = windowsOf(name, found)
   const segments = objects.filter(each => each.kind === 'segment')
   const marks = objects.filter(each => each.kind === 'mark')

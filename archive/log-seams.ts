@@ -56,7 +56,9 @@ export class SeamFinder {
     this.#last = zxid
     const parts = body.type === OpCode.multi ? body.txns : [body]
     if (parts.some(({ type }) => type === OpCode.error)) return
-    const [open, before, digest] = [this.#open, this.#digest, digestOf(txn)]
+    const open = this.#open
+    const before = this.#digest
+    const digest = digestOf(txn)
     this.#open = undefined
     this.#digest = digest
     if (open === undefined || before === undefined || digest === undefined) return

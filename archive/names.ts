@@ -87,7 +87,9 @@ export function parseKey(key: string): Named | undefined {
   const [, timeline, rest = ''] = KEY.exec(key) ?? []
   if (timeline === undefined) return undefined
   const [, , first = '0', second = '0', time] = NAME.exec(rest) ?? []
-  const [at, last, timeMs] = [zxid(BigInt(`0x${first}`)), zxid(BigInt(`0x${second}`)), Number(time)]
+  const at = zxid(BigInt(`0x${first}`))
+  const last = zxid(BigInt(`0x${second}`))
+  const timeMs = Number(time)
   const readings: readonly Named[] = [
     { kind: 'segment', timeline, after: at, last, timeMs },
     { kind: 'copy', timeline, zxid: at, timeMs },

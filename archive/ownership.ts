@@ -79,7 +79,8 @@ export function ownTimeline(
 
 export function entryOf(catalog: Catalog, claimant: Claimant, identity: Identity): Entry {
   const heads = headsOf(catalog.timelines)
-  const [named, head] = [headToReplace(catalog, claimant), heads.at(-1)]
+  const named = headToReplace(catalog, claimant)
+  const head = heads.at(-1)
   if (head === undefined) return { kind: 'first' }
   if (named !== undefined) return { kind: 'take-over', head: named }
   const own = ownTimeline(catalog, claimant, identity)

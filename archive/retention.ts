@@ -166,7 +166,8 @@ function assertHarmless(catalog: Catalog, own: Timeline, since: Since, expiry: E
     if (rest?.objects.length === timeline.objects.length) continue
     invariant(line.includes(timeline), 'retention deletes only in its own line', facts)
     const sinceMs = since(timeline)
-    const [before, after] = [timeline.windows.at(-1), rest?.windows.at(-1)]
+    const before = timeline.windows.at(-1)
+    const after = rest?.windows.at(-1)
     if (before === undefined || (timeline !== own && before.untilMs < sinceMs)) continue
     const isKept = after?.last === before.last && after.fromMs <= Math.max(before.fromMs, sinceMs)
     invariant(isKept, 'retention keeps every moment of the window', facts)

@@ -11,7 +11,9 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
 
 /** `90s`, `1h30m` or `2 days` in milliseconds; undefined for any other text. */
 export function parseDuration(text: string): number | undefined {
-  let [totalMs, length, largerMs] = [0, 0, Number.POSITIVE_INFINITY]
+  let totalMs = 0
+  let length = 0
+  let largerMs = Number.POSITIVE_INFINITY
   for (const [part, count, name = ''] of text.matchAll(/(\d{1,6}(?:\.\d{1,3})?) ?([a-z]+) ?/gy)) {
     const unitMs = UNITS.find(([names]) => names.test(name))?.[1]
     if (unitMs === undefined || unitMs >= largerMs) return undefined

@@ -48,8 +48,10 @@ export function witnessSearch({ zxid: at, timeMs }: Witness, onFound: () => void
       reader.range()
       reader.range()
       reader.long()
-      const [czxid, mzxid] = [reader.long(), reader.long()]
-      const [ctime, mtime] = [reader.longAsNumber(), reader.longAsNumber()]
+      const czxid = reader.long()
+      const mzxid = reader.long()
+      const ctime = reader.longAsNumber()
+      const mtime = reader.longAsNumber()
       if ((czxid === at && ctime === timeMs) || (mzxid === at && mtime === timeMs)) onFound()
     },
   }

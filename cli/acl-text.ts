@@ -20,7 +20,8 @@ export function parsePerms(text: string): number {
 /** Throws CommandError. */
 export function parseAcl(text: string): readonly AclEntry[] {
   return text.split(',').map(part => {
-    const [first, last] = [part.indexOf(':'), part.lastIndexOf(':')]
+    const first = part.indexOf(':')
+    const last = part.lastIndexOf(':')
     if (first === last) {
       const advice = 'for instance world:anyone:r or auth::cdrwa; nothing was changed'
       throw new CommandError(`${part} does not have the form scheme:id:perm`, advice)

@@ -100,12 +100,14 @@ function moved(batches: readonly (readonly Znode[])[], from: string, to: string)
 
 async function copy(given: Given, world: World): Promise<Result> {
   const [first = '', second = ''] = given.words
-  const [from, to] = [placeOf(first, world.here), placeOf(second, world.here)]
+  const from = placeOf(first, world.here)
+  const to = placeOf(second, world.here)
   refuseSpill(from, to, given, world)
   const clientOf = async ({ servers }: Place): Promise<ZkClient> => {
     return servers === undefined ? world.zk : await world.open(servers)
   }
-  const [source, target] = [await clientOf(from), await clientOf(to)]
+  const source = await clientOf(from)
+  const target = await clientOf(to)
   const batches: (readonly Znode[])[] = []
   for await (const batch of readNoting({ ...world, zk: source }, from.path)) batches.push(batch)
   return await write({ ...world, zk: target }, moved(batches, from.path, to.path), given)

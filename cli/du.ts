@@ -97,7 +97,8 @@ export async function measure(
       parent.memory += memory
       if (depth !== undefined && level <= depth) subtrees.add(row)
       if (depth !== undefined || znodes === 1) return
-      const [own, rival] = [candidateFor(row, sum, by, subtrees), parent.largest]
+      const own = candidateFor(row, sum, by, subtrees)
+      const rival = parent.largest
       const isLargest = rival === undefined || own.size > rival.size
       if (isLargest) parent.largest = own
       if (rival !== undefined) subtrees.add(isLargest ? rival.row : own.row)

@@ -51,7 +51,8 @@ export class JsonPieces {
 
   /** Reads one sign or value. Returns the position behind it, or -1 if more text is needed. */
   #step(text: string, at: number, pieces: Piece[]): number {
-    const [keys, sign] = [this.#keys, text[at]]
+    const keys = this.#keys
+    const sign = text[at]
     const key = keys.at(-1)
     const isArray = typeof key === 'number'
     const item = isArray ? 'value' : 'name'

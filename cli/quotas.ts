@@ -13,7 +13,8 @@ import { CommandError } from './errors.ts'
 /** Servers update only one quota for each znode, so quotas must not be nested. */
 export async function refuseNested(zk: ZkClient, below: string): Promise<void> {
   // Also checks the parents above this client's root.
-  const [root, path] = [zk.withChroot(''), atTop(zk.chroot || '/', below)]
+  const root = zk.withChroot('')
+  const path = atTop(zk.chroot || '/', below)
   const refuse = (relation: 'parent' | 'child', other: string): never => {
     throw new CommandError(
       `${shownName(path)} has a ${relation} ${shownName(other)} which has a quota`,
@@ -33,7 +34,8 @@ export async function refuseNested(zk: ZkClient, below: string): Promise<void> {
  * reports `enforceQuota`, so this tries a create against a temporary quota of 0 znodes.
  */
 export async function isQuotaEnforced(zk: ZkClient): Promise<boolean | undefined> {
-  const [root, path] = [zk.withChroot(''), `${SYSTEM_PATH}/zk-${zk.uuid()}`]
+  const root = zk.withChroot('')
+  const path = `${SYSTEM_PATH}/zk-${zk.uuid()}`
   const leaves = [LIMITS_NAME, STATS_NAME].map(name => `${QUOTA_PATH}${path}/${name}`)
   let failure: string | undefined = 'unknown'
   try {

@@ -80,7 +80,8 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
     run: async (given, world) => {
       const { zk, dateText } = world
       const [path = '', text = ''] = given.words
-      const [acl, version] = [parseAcl(text), versionOf(given)]
+      const acl = parseAcl(text)
+      const version = versionOf(given)
       if (given.flags.has('R')) {
         const paths = pathsOf(await readSubtree(world, path))
         let changed = 0

@@ -63,7 +63,8 @@ async function containing(
 
 async function find({ words, values }: Given, world: World): Promise<Result> {
   const [path = ''] = words
-  const [name, data] = [values.get('name'), values.get('data')]
+  const name = values.get('name')
+  const data = values.get('data')
   const paths = pathsOf(await readSubtree(world, path))
   const named = paths.filter(path => {
     return name === undefined || matches(path.slice(path.lastIndexOf('/') + 1), name)

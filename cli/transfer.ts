@@ -69,7 +69,8 @@ export async function writeZnodes(
       'nothing was changed; --overwrite changes them, --dry-run lists them',
     )
   }
-  const [missing, changed] = [having('missing'), different.concat(having('unfinished'))]
+  const missing = having('missing')
+  const changed = different.concat(having('unfinished'))
   const total = missing.length + changed.length
   if (!options.isDry) await new Transfer(job, plan, options, total).run(source)
   return { created: plan.parents.concat(missing), changed, same: plan.states.size - total }

@@ -122,7 +122,8 @@ export async function undo(
 }
 
 async function confirmPlan(world: Pick<World, 'confirm'>, plan: Changes): Promise<void> {
-  const [changed, deleted] = [plan.changed.length, plan.deleted.length]
+  const changed = plan.changed.length
+  const deleted = plan.deleted.length
   const created = plan.created.length
   if (created + changed + deleted > 0) {
     await world.confirm(`Create ${created}, change ${changed} and delete ${deleted} znodes?`)
@@ -189,7 +190,8 @@ async function reusedNames(
   const numbered = paths.filter(isNumbered)
   const stats = await mapMany(numbered, path => zk.exists(path))
   const isReused = (path: string, i: number): boolean => {
-    const [now, earlier] = [stats[i], past.creation(path)]
+    const now = stats[i]
+    const earlier = past.creation(path)
     return now !== undefined && (now.czxid !== earlier.czxid || now.ctime !== earlier.ctime)
   }
   return new Set(numbered.filter(isReused))

@@ -66,7 +66,8 @@ const BOTH = 'Pass the data either as an argument or with --file, not both'
 const SET_USAGE = 'path data [-s] [-v version] [-b]'
 
 async function dataToSet(given: Given, { readBytes }: World): Promise<Uint8Array | string> {
-  const [text, file] = [given.words[1], given.values.get('file')]
+  const text = given.words[1]
+  const file = given.values.get('file')
   if (text !== undefined && file !== undefined) throw new CommandError(BOTH)
   const data = file === undefined ? text : await readBytes(file)
   if (data === undefined) throw new CommandError(`set ${SET_USAGE}`)

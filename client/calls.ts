@@ -112,7 +112,8 @@ export class Calls {
    * Writes fail, because their outcome is unknown.
    */
   connectionLost(reason: string): void {
-    const [sent, waiting] = [this.#sent, this.#waiting]
+    const sent = this.#sent
+    const waiting = this.#waiting
     this.#sent = new Ring()
     this.#waiting = new Ring()
     for (let pending = sent.shift(); pending !== undefined; pending = sent.shift()) {
@@ -147,7 +148,8 @@ export class Calls {
 
   /** Fails all requests, because no more answers will come. */
   failAll(code: ZkErrorCode, reason?: string): void {
-    const [sent, waiting] = [this.#sent, this.#waiting]
+    const sent = this.#sent
+    const waiting = this.#waiting
     this.#sent = new Ring()
     this.#waiting = new Ring()
     for (let pending = sent.shift(); pending !== undefined; pending = sent.shift()) {

@@ -73,7 +73,8 @@ export async function walkSubtree<T>(top: string, walker: Walker<T>): Promise<vo
   while (batch.length > 0) {
     const found = await Promise.all(batch.map(each => walker.enter(each.path, each.parent?.state)))
     for (const [i, next] of batch.entries()) {
-      const [entered, { path, parent }] = [found[i], next]
+      const entered = found[i]
+      const { path, parent } = next
       if (entered !== undefined && hasChildren(entered)) {
         open.push(new Place(next, entered))
         continue

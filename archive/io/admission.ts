@@ -224,7 +224,8 @@ async function lacksData(
   if (manifest === undefined || manifest.znodes > EMPTY_ZNODES_MAX) return true
   const replay = await replayChain(store, chainFrom(window, copy), NEWEST).catch(unlessDamage)
   if (replay === undefined || witnessOf(replay.database) !== undefined) return true
-  const [deletions, { database }] = [topDeletions(replay.database), candidate.tree]
+  const deletions = topDeletions(replay.database)
+  const { database } = candidate.tree
   if (deletions === 0) return false
   const mayContinue =
     candidate.epoch > RESTORED_EPOCH_MIN || line.some(each => seemsWrittenBy(each, candidate))

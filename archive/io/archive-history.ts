@@ -42,7 +42,8 @@ async function* segmentsOf(store: Store, all: readonly Segment[]): AsyncGenerato
     return work
   }
   const fetched: Promise<Uint8Array>[] = []
-  let [asked, ahead] = [0, 2]
+  let asked = 0
+  let ahead = 2
   const unpack = async (index: number): Promise<ReadSegment> => {
     for (; asked < Math.min(all.length, index + ahead); asked++) {
       fetched.push(later(fetchSegment(store, all[asked]!)))
@@ -76,7 +77,8 @@ export async function walk(
       throw damaged(place, `belongs to another history: it follows another ${hex(reached)}`)
     }
     let goesOn = true
-    let [lastStart, lastEnd] = [0, 0]
+    let lastStart = 0
+    let lastEnd = 0
     visitEntries(log, (start, end) => {
       const txn = txnAt(log, start, end, place)
       if (txn.zxid <= reached) return true
@@ -128,7 +130,8 @@ const STEP_BACK_TOLERATED_MS = 5000
 /** A transaction with a time in the future would end each replay, long before the wanted moment. */
 function checkClock({ copy, segments }: Chain, { next, nextMs, timeMs }: Replay): void {
   if (next === undefined) return
-  const [fromMs, untilMs] = [timeMs || copy.timeMs, nextMs - STEP_BACK_TOLERATED_MS]
+  const fromMs = timeMs || copy.timeMs
+  const untilMs = nextMs - STEP_BACK_TOLERATED_MS
   const later = segments.filter(({ after }) => after >= next)
   if (!later.some(each => fromMs <= each.timeMs && each.timeMs < untilMs)) return
   const what = `the leader's clock went back after ${hex(next)} (${timeText(nextMs)})`

@@ -17,7 +17,8 @@ export function objectsOf({ copy, segments }: Chain): readonly Named[] {
 /** What the listing alone says against an object. */
 export function listedFault({ listed, location }: Catalog, named: Named): ArchiveError | undefined {
   const key = keyOf(named)
-  const [found, place] = [listed.get(key), `${location}/${key}`]
+  const found = listed.get(key)
+  const place = `${location}/${key}`
   if (found === undefined) return damaged(place, 'is missing')
   if (found.isCold) return inColdStorage(place)
   return found.bytes === 0 ? damaged(place, 'is empty') : undefined

@@ -61,7 +61,8 @@ export class Health {
    * examined. The store had confirmed all up to `confirmed`.
    */
   async isUnchanged(confirmed: Zxid): Promise<boolean> {
-    const [store, folder] = [this.#store, `${ROOT}${this.#name}`]
+    const store = this.#store
+    const folder = `${ROOT}${this.#name}`
     const newest = this.#findings?.newest
     if (newest === undefined || ownersVersion(await store.list(OWNERS)) !== this.#owners)
       return false

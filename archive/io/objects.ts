@@ -151,7 +151,8 @@ export async function readManifest(store: Store, copy: Copy): Promise<CopyFields
 
 /** Compares the checksum of a snapshot, without building its tree. */
 export async function checkSnapshot(store: Store, copy: Copy, manifest: CopyFields): Promise<void> {
-  const [key, hash] = [keyOf(dataOf(copy)), createHash('sha256')]
+  const key = keyOf(dataOf(copy))
+  const hash = createHash('sha256')
   for await (const chunk of store.read(key)) hash.update(chunk)
   checkSum(placeOf(store, key), hash.digest('hex'), manifest.sha256)
 }

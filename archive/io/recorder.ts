@@ -124,7 +124,8 @@ export class Recorder {
   }
 
   report(): RecorderReport {
-    const [heard, caughtUp] = [this.#heard, this.#caughtUp]
+    const heard = this.#heard
+    const caughtUp = this.#caughtUp
     return { heard, caughtUp, linkFailure: this.#linkFailure, refusal: this.#refusal }
   }
 
@@ -196,7 +197,8 @@ export class Recorder {
     signal.addEventListener('abort', stop)
     const error = await link.ended
     signal.removeEventListener('abort', stop)
-    const [{ follower }, writer] = [link, this.#writer]
+    const { follower } = link
+    const writer = this.#writer
     this.#link = undefined
     writer?.endLink()
     if (follower.isUpToDate && !this.#isFull && this.#heard) writer?.mark(this.#heard.wallMs)
@@ -287,7 +289,8 @@ export class Recorder {
     const { store, owner, intervalMs, retentionMs, log } = this.#options
     const admitted = await admit(this.#options, candidate)
     if ('refusal' in admitted) return admitted
-    const [{ placement, catalog }, { name, tree }] = [admitted, candidate]
+    const { placement, catalog } = admitted
+    const { name, tree } = candidate
     const { cause, parent, follows } = placement
     this.#succession = follows && placement
     const beforeGap = cause === 'gap' && parent ? timelineIn(catalog, parent.timeline) : undefined
@@ -328,7 +331,8 @@ export class Recorder {
   }
 
   #tick(): void {
-    const [writer, heard] = [this.#writer, this.#heard]
+    const writer = this.#writer
+    const heard = this.#heard
     // A slow store gets fewer and larger segments, so that it can catch up.
     if (this.#link === undefined || !writer || !heard || !this.#outbox.isEmpty) return
     if (writer.seal()) this.#idleTicks = 0

@@ -35,7 +35,9 @@ export function clientIn(line: string): readonly [session: string, client: strin
   if (id !== undefined && address !== undefined) return [hex(BigInt(id)), address]
   const field = (name: string): string | undefined =>
     new RegExp(`(?:^|\\s)${name}=([^\\t]*)`).exec(line)?.[1]
-  const [session, user, ip] = [field('session'), field('user'), field('ip')]
+  const session = field('session')
+  const user = field('user')
+  const ip = field('ip')
   if (session === undefined || ip === undefined || !/^0x[0-9a-f]+$/.test(session)) return undefined
   // Every client also has its address as a user.
   const users = user?.split(',').filter(name => name !== ip) ?? []

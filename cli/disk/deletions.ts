@@ -107,7 +107,8 @@ class DeletionFinder implements Deletions {
     )
     const isMixed = paths.length < changes.length
     if (isMixed || txn.body.type === OpCode.closeSession) this.#running.delete(txn.clientId)
-    const [path, hasTop] = [paths.at(-1), paths.includes(this.#top)]
+    const path = paths.at(-1)
+    const hasTop = paths.includes(this.#top)
     if (path === undefined || (isMixed && !hasTop)) return
     const deletion = this.#deletionOf(txn)
     deletion.lastMs = this.#lastMs = txn.timeMs

@@ -176,7 +176,8 @@ function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
     const old = `Member ${member} was not reached, so its disk may hold more than the table shows.`
     return `${old} ${riskText(chosen)}`
   }
-  const [isDifferent, isKept] = [areDifferent(chosen, disk), isKeptBy(chosen, disk)]
+  const isDifferent = areDifferent(chosen, disk)
+  const isKept = isKeptBy(chosen, disk)
   if (isKept === true) return `Member ${member} loses nothing.`
   const common = lastCommonZxid(chosen, disk)
   const after = common === 0n || isDifferent ? '' : ` after ${hex(common)}`

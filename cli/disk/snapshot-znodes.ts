@@ -90,7 +90,8 @@ export function* exportOf(database: Database, top: string): Generator<readonly Z
   for (const { id, path } of znodesBelow(database, top)) {
     if (tree.ownerKind(id) === OwnerKind.ephemeral || !isCopied(path, top)) continue
     const acl = tree.acl(id).map(({ perms, id }) => ({ perms, ...id }))
-    const [sequence, quota] = [sequenceOf(tree.stat(id)) || undefined, quotaOf(database, path)]
+    const sequence = sequenceOf(tree.stat(id)) || undefined
+    const quota = quotaOf(database, path)
     yield [{ path, data: tree.data(id), acl, ...modeOf(database, id), sequence, quota }]
   }
 }
@@ -112,7 +113,8 @@ export function* compareTrees(
       yield { path, what: 'only in the first' }
       continue
     }
-    const [data, otherData] = [left.tree.data(id), right.tree.data(other)]
+    const data = left.tree.data(id)
+    const otherData = right.tree.data(other)
     const isSameAcl = JSON.stringify(aclOf(left, id)) === JSON.stringify(aclOf(right, other))
     const what = [
       ...(isSameBytes(data, otherData) ? [] : (['data'] as const)),

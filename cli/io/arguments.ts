@@ -42,7 +42,8 @@ export function parseWords(words: readonly string[], options: Options, usage: st
     strict: false,
     tokens: true,
   })
-  const [flags, values] = [new Set<string>(), new Map<string, string>()]
+  const flags = new Set<string>()
+  const values = new Map<string, string>()
   for (const token of parsed.tokens) {
     if (token.kind !== 'option') continue
     const { name, rawName, value, index } = token

@@ -16,7 +16,8 @@ export async function du(
   world: ToolWorld,
 ): Promise<Result> {
   const by = choiceOf('--by', values.get('by'), ['memory', 'bytes', 'znodes'])
-  const [levels, file] = [values.get('depth'), values.get('snapshot')]
+  const levels = values.get('depth')
+  const file = values.get('snapshot')
   const options = {
     by,
     rows: integerOf('--rows', values.get('rows') ?? ROWS, 1, ROWS_MAX),

@@ -106,7 +106,8 @@ async function tlsOf(properties: ReadonlyMap<string, string>): Promise<TlsOption
     const valueOf = (name: string): string | undefined => {
       return properties.get(`zookeeper.ssl.${kind}.${name}`)
     }
-    const [path, password] = [valueOf('location'), valueOf('password')]
+    const path = valueOf('location')
+    const password = valueOf('password')
     if (path === undefined) return undefined
     return {
       path,
@@ -116,7 +117,8 @@ async function tlsOf(properties: ReadonlyMap<string, string>): Promise<TlsOption
       type: 'PEM',
     }
   }
-  const [keyStore, trustStore] = [store('keyStore'), store('trustStore')]
+  const keyStore = store('keyStore')
+  const trustStore = store('trustStore')
   const identities = keyStore === undefined ? [] : await readKeyStore(keyStore)
   const identity =
     identities.find(({ certificates: [own = ''] }) => isCurrent(new X509Certificate(own))) ??

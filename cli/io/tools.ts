@@ -55,7 +55,8 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       if (cluster !== undefined) return await statusOfCluster(cluster, given)
       const { adminPortOf, ensembleStatus } = await import('./members/members.ts')
       const { withUnlisted } = await import('./members/unlisted-observers.ts')
-      const [zooCfg, ports] = [given.words[0], adminPortsOf(given)]
+      const zooCfg = given.words[0]
+      const ports = adminPortsOf(given)
       const listed = await ensembleStatus(settings, zooCfg, ports)
       const status = await withUnlisted(listed, ports ?? [adminPortOf(zooCfg)])
       return { text: statusText(status), json: status, exitCode: exitCodeOf(status) }

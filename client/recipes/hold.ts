@@ -119,7 +119,8 @@ export class Hold {
    * to wait for it would block all other clients in the line.
    */
   async #watch(refusals: number = 0): Promise<void> {
-    const [zk, { signal }] = [this.#zk, this.#over]
+    const zk = this.#zk
+    const { signal } = this.#over
     const watch = ({ type }: WatchEvent): void => {
       if (type === 'deleted') this.#lose(DELETED)
       // The signal has the reason of an error.

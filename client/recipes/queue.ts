@@ -48,7 +48,8 @@ export class Queue {
   /** Adds an item at the end. If the signal ends the call, the item was not added. */
   async offer(data: Data, waiting: Waiting = {}): Promise<void> {
     const signal = signalOf(waiting, 'offer', this.#path)
-    const [zk, options] = [this.#zk, this.#options]
+    const zk = this.#zk
+    const options = this.#options
     const item = op.create(childOf(this.#path, NAME), data, { sequential: true, acl: options.acl })
     await this.#offers.inTurn(async write => {
       for (;;) {

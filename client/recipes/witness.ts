@@ -70,7 +70,8 @@ export class Witness {
    * ends the waiting only where no write can have happened.
    */
   async inTurn<T>(work: (write: Write) => Promise<T>, signal: Signal | undefined): Promise<T> {
-    const [earlier, retry] = [this.#last, new Retry(this.#zk, signal)]
+    const earlier = this.#last
+    const retry = new Retry(this.#zk, signal)
     const write: Write = async operation => {
       throwIfAborted(signal)
       let own: Own

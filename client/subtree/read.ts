@@ -115,7 +115,8 @@ export async function quotasWithin(
   zk: ZkClient,
   top: string,
 ): Promise<ReadonlyMap<string, QuotaLimits>> {
-  const [root, chroot] = [zk.withChroot(''), zk.chroot || '/']
+  const root = zk.withChroot('')
+  const chroot = zk.chroot || '/'
   const tree = await unlessGone(readSubtree({ zk: root }, atTop(QUOTA_PATH, atTop(chroot, top))))
   const quotas = new Map<string, QuotaLimits>()
   for (const path of tree === undefined ? [] : pathsOf(tree)) {

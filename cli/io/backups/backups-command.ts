@@ -19,10 +19,12 @@ import type { Given, Result } from '../../command.ts'
 import { choiceOf, durationOf, locationOf } from './history-source.ts'
 
 export async function backups(given: Given): Promise<Result> {
-  const [maxAge, verifies] = [given.values.get('max-age'), given.flags.has('verify')]
+  const maxAge = given.values.get('max-age')
+  const verifies = given.flags.has('verify')
   const sinceMs = maxAge === undefined ? 0 : Date.now() - durationOf('--max-age', maxAge)
   const store = await openStore(given.words[0] ?? locationOf(given), process.env)
-  const [catalog, choice] = [await readCatalog(store), choiceOf(given)]
+  const catalog = await readCatalog(store)
+  const choice = choiceOf(given)
   const lines: string[] = []
   const timelines = []
   for (const timeline of timelinesOf(catalog, { timeline: choice.timeline })) {

@@ -35,7 +35,8 @@ export async function getAt(given: Given, world: ToolWorld): Promise<Result> {
   const depth = given.flags.has('s') || world.wantsJson ? 'children' : 'znode'
   const state = await stateOf(given, world, scopeOf(full, depth))
   const id = find(state, full)
-  const [data, stat] = [state.database.tree.data(id), state.database.tree.stat(id)]
+  const data = state.database.tree.data(id)
+  const stat = state.database.tree.stat(id)
   const text = data === null ? '' : decodeUtf8(data, 0, data.length)
   return dataResult(path, { data, text, stat }, given, { isClassic: false, dateText })
 }
@@ -65,7 +66,8 @@ export async function blame(given: Given, world: ToolWorld): Promise<Result> {
   const sinceZxid = since.kind === 'zxid' ? since.zxid : 0n
   const until = targetOf(given) ?? NEWEST
   const clients = await clientsOf(given, world)
-  let [count, stretches] = [0, 0]
+  let count = 0
+  let stretches = 0
   await history.read(
     {
       begin: after => {

@@ -40,7 +40,8 @@ export async function restore(given: Given, { terminal }: ToolWorld): Promise<Re
   if (await hasData(dataDir)) return await keep(dataDir, given)
   const warn = (line: string): void => terminal.printError(shownName(line))
   const state = await stateOf(location, given, warn)
-  const [wanted, found] = [archiveOwner(), state.origin?.owner]
+  const wanted = archiveOwner()
+  const found = state.origin?.owner
   if (wanted !== undefined && found !== undefined && wanted !== found) {
     warn(`This is a backup of ${found}, but ZK_ARCHIVE_OWNER is ${wanted}`)
   }

@@ -32,7 +32,8 @@ export async function undoSubtree(given: Given, world: ToolWorld): Promise<Resul
   const paths = pathsOf(given, world)
   const { path, full, chroot } = paths
   const stepsMax = integerOf('--counters', values.get('counters') ?? STEPS_MAX, 0)
-  const [named, waitMs] = [targetOf(given), waitMsOf(given)]
+  const named = targetOf(given)
+  const waitMs = waitMsOf(given)
   const history = await historyOf(given, world)
   const job = await world.job()
   const command = (...words: readonly string[]): string => commandText(given, world, words)

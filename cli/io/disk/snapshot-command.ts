@@ -104,7 +104,8 @@ async function compare(
   top: string,
   { terminal, wantsJson }: ToolWorld,
 ): Promise<Result> {
-  const [first, second] = [await readSnapshot(left), await readSnapshot(right)]
+  const first = await readSnapshot(left)
+  const second = await readSnapshot(right)
   const isThere = [first, second].some(({ database }) => database.tree.find(top) >= 0)
   if (!isThere) throw new CommandError(`Neither snapshot has ${shownName(top)}`)
   let count = 0

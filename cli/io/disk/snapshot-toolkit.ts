@@ -17,11 +17,13 @@ export async function runSnapshotToolkit(
   terminal: Terminal,
 ): Promise<number> {
   const at = args.findIndex(word => word !== '-d' && word !== '-json')
-  const [options, [file, more]] = [args.slice(0, Math.max(0, at)), args.slice(at)]
+  const options = args.slice(0, Math.max(0, at))
+  const [file, more] = args.slice(at)
   if (at === -1 || file === undefined || more !== undefined) {
     throw new CommandError(USAGE, undefined, EXIT_INVALID)
   }
-  const [withData, isJson] = [options.includes('-d'), options.includes('-json')]
+  const withData = options.includes('-d')
+  const isJson = options.includes('-json')
   if (withData && isJson) {
     const message = 'Cannot specify both data dump (-d) and json mode (-json) in same call'
     throw new CommandError(message, undefined, EXIT_INVALID)

@@ -59,7 +59,9 @@ export class Cluster {
 
   /** The status that the operator has written. */
   async report(): Promise<ClusterReport> {
-    const [kube, namespace, name] = [this.#kube, this.#namespace, this.#name]
+    const kube = this.#kube
+    const namespace = this.#namespace
+    const name = this.#name
     try {
       const found = await unless('NotFound', kube.get(`${clustersPath(namespace)}/${name}`))
       if (found === undefined) throw await missing(kube, name, namespace)

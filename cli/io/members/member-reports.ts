@@ -46,7 +46,8 @@ export function problemsOf(
   admin: string,
   id: number | undefined,
 ): Pick<Reports, 'disk' | 'memory'> {
-  const [trouble, shortage] = [shortened(diskProblem), shortened(memoryProblem)]
+  const trouble = shortened(diskProblem)
+  const shortage = shortened(memoryProblem)
   return {
     ...(setAside.length > 0 || trouble !== undefined
       ? { disk: { admin, id, setAside, trouble } }

@@ -86,7 +86,8 @@ async function statusByFile(
   settings: Settings,
   adminPorts: readonly number[] = [ensemble.adminPort],
 ): Promise<EnsembleStatus> {
-  const [{ hasGroups }, { options }] = [ensemble, settings]
+  const { hasGroups } = ensemble
+  const { options } = settings
   const members = await locateConfigured(ensemble.members, settings, adminPorts)
   const tls = tlsOf(options)
   const answers = await askAll(members, tls, adminPorts)
