@@ -13,7 +13,6 @@ import {
 /** Offset of `time` in TxnHeader: clientId 8, cxid 4, zxid 8. */
 const TIME_OFFSET = 20
 const TYPE_OFFSET = TIME_OFFSET + 8
-export const TXN_HEADER_BYTES: number = TYPE_OFFSET + 4
 
 export function timeOf(entry: Uint8Array): number {
   return longAsNumberAt(entry, TIME_OFFSET)

@@ -19,7 +19,7 @@ export type Target =
 
 export const NEWEST: Target = { kind: 'newest' }
 
-export function parseZxid(text: string): Zxid | undefined {
+function parseZxid(text: string): Zxid | undefined {
   return /^0x[0-7]?[0-9a-f]{1,15}$/i.test(text) ? zxid(BigInt(text.toLowerCase())) : undefined
 }
 

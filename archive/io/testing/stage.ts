@@ -16,7 +16,7 @@ import { FolderStore } from '../folder-store.ts'
 import { membersAt } from '../members.ts'
 
 /** A folder that can fail as stores do. */
-export class FaultyStore extends FolderStore {
+class FaultyStore extends FolderStore {
   fault: 'down' | 'forgets' | 'never deletes' | undefined = undefined
 
   override async write(key: string, chunks: Chunks): Promise<void> {
