@@ -30,10 +30,10 @@ test('voters that followed this member, and now have no candidate, prove no dupl
   const questionAfter = (hasNews: boolean): string | undefined => {
     const peer = new Peer({ ...DEFAULT_ZAB_OPTIONS, me: 3 }, emptyState(0), THREE)
     peer.step({ on: 'start' })
-    const base = { zxid: 0n, round: 7n, peerEpoch: 5n, version: 2, ensembleId: 0n }
+    const base = { zxid: zxid(0n), round: 7n, peerEpoch: 5n, version: 2, ensembleId: 0n }
     for (const from of [1, 2]) {
       const say = (state: SenderState, leader: bigint): unknown =>
-        peer.step({ on: 'vote', from, notification: { ...base, state, leader } as never })
+        peer.step({ on: 'vote', from, notification: { ...base, state, leader, config: undefined } })
       say(SenderState.following, 3n)
       if (hasNews) say(SenderState.looking, NO_VOTE)
     }
@@ -52,7 +52,7 @@ function questionBehind(holder: 'away' | 'following') {
     const disk = diskOf(terms)
     const vote = { leader: BigInt(from), zxid: disk.last, round, peerEpoch: 1n }
     const rest = { state, version: 2, ensembleId: disk.ensembleId, disk }
-    peer.step({ on: 'vote', from, notification: { ...vote, ...rest } as never })
+    peer.step({ on: 'vote', from, notification: { ...vote, ...rest, config: undefined } })
   }
   say(2, '1a:9', 0n, holder === 'away' ? SenderState.looking : SenderState.following)
   if (holder === 'away') peer.step({ on: 'peerDown', peer: 2 })
@@ -79,7 +79,7 @@ test('a voter that has fallen silent may hold the newer data of an observer', ()
     const disk = diskOf(terms)
     const vote = { leader: BigInt(from), zxid: disk.last, round: 1n, peerEpoch: 1n }
     const rest = { state, version: 2, ensembleId: disk.ensembleId, disk }
-    peer.step({ on: 'vote', from, notification: { ...vote, ...rest } as never })
+    peer.step({ on: 'vote', from, notification: { ...vote, ...rest, config: undefined } })
   }
   say(2, '1a:5', SenderState.leading)
   say(4, '1a:9', SenderState.looking)
@@ -126,7 +126,7 @@ test('a conflict with a member that stays out is no question for the others', ()
     const disk = diskOf('2b:4', { differsFrom: [3], staysOut })
     const vote = { leader: NO_VOTE, zxid: disk.last, round: 1n, peerEpoch: 2n }
     const rest = { state: SenderState.looking, version: 2, ensembleId: 0n, disk }
-    peer.step({ on: 'vote', from: 1, notification: { ...vote, ...rest } as never })
+    peer.step({ on: 'vote', from: 1, notification: { ...vote, ...rest, config: undefined } })
     for (let i = 0; i < 10; i++) peer.step({ on: 'alarm', name: AlarmName.notify })
     return peer.describe().question?.kind
   }
