@@ -16,30 +16,33 @@ import {
 class AdminAddressKeys {
   /** Address of the AdminServer. */
   host: Key<string> = property('admin.serverAddress', host('0.0.0.0'))
-  /** Port of this server. */
+  /** Port of the AdminServer. */
   port: Key<number> = property('admin.serverPort', integerValue(8080, '', PORTS))
 }
 
 export class AdminKeys {
-  /** The HTTP server for commands. */
+  /** Enable the AdminServer, which serves commands over HTTP. */
   // Apache only checks for the word false.
   enabled: Key<boolean> = property('admin.enableServer', booleanValue(true, true))
   address: AdminAddressKeys = new AdminAddressKeys()
-  /** Path of the commands. */
+  /** URL path of the commands. */
   commandUrl: Key<string> = property('admin.commandURL', text('/commands'))
-  /** Time after which idle connections are closed. One that waits for the member stays. */
+  /** Close idle connections after this time, unless they are waiting for a response. */
   idleTimeoutMs: Key<number> = property('admin.idleTimeout', integerValue(30000, 'ms', { min: 1 }))
-  /** HTTP and HTTPS on its port. */
+  /** Accept HTTP and HTTPS on the same port. */
   portUnification: Key<boolean> = property('admin.portUnification', booleanValue(false))
-  /** HTTPS only. */
+  /** Accept only HTTPS. */
   forceHttps: Key<boolean> = property('admin.forceHttps', booleanValue(false))
-  /** HTTPS clients need a certificate. */
+  /** Require a certificate from HTTPS clients. */
   needClientAuth: Key<boolean> = property('admin.needClientAuth', booleanValue(false))
-  /** The snapshot command. */
+  /** Enable the `snapshot` command. */
   snapshotEnabled: Key<boolean> = property('admin.snapshot.enabled', booleanValue(true))
-  /** The restore command. */
+  /** Enable the `restore` command. */
   restoreEnabled: Key<boolean> = property('admin.restore.enabled', booleanValue(true))
-  /** Shortest time between two restores by command; between two snapshots a thousandth of it. */
+  /**
+   * Minimum time between `restore` commands. For `snapshot` commands, the minimum is a thousandth
+   * of this.
+   */
   rateLimiterIntervalMs: Key<number> = property(
     'admin.rateLimiterIntervalInMS',
     integerValue(300000, 'ms'),
@@ -48,27 +51,32 @@ export class AdminKeys {
 
 /** Pages and WebSockets on the AdminServer's port (docs/operate/dashboard.md). */
 export class DashboardKeys {
-  /** The dashboard, WebSockets for it and REST for znodes, on the AdminServer's port. */
+  /** Serve the dashboard, its WebSockets and the REST API on the AdminServer's port. */
   isEnabled: Key<boolean> = property('dashboard.enabled', booleanValue(false))
-  /** The dashboard and REST may change znodes, as far as ACLs permit. */
+  /** Let the dashboard and the REST API change znodes, subject to ACLs. */
   isWritable: Key<boolean> = property('dashboard.writable', booleanValue(false))
-  /** Folder with the files `username` and `password`, which browsers must then enter. */
+  /** Directory whose `username` and `password` files hold the login that the dashboard requires. */
   credentials: Key<string | undefined> = property('dashboard.credentials', optional('path'))
-  /** Separate port instead of the AdminServer's; it needs `dashboard.credentials`. */
+  /**
+   * Serve the dashboard on this port instead of the AdminServer's. Requires
+   * `dashboard.credentials`.
+   */
   port: Key<number | undefined> = property('dashboard.port', optionalInteger('', PORTS))
   /** Additional host names that browsers may use. */
   hostNames: Key<readonly string[]> = property('dashboard.hosts', list())
   /**
-   * AdminServers of other members, `2=http://host:port`, if their ports differ from this
-   * member's.
+   * URLs of the other members' AdminServers, such as `2=http://host:port`. Needed if their ports
+   * differ from this member's.
    */
   memberUrls: Key<readonly string[]> = property('dashboard.members', list())
   /**
-   * Where a browser finds each member's AdminServer, `2=http://localhost:8082`, if the members use
-   * other addresses among themselves, as with ports that Docker publishes.
+   * AdminServer URLs for browsers, such as `2=http://localhost:8082`. Needed if the members use
+   * different addresses among themselves, as with Docker's published ports.
    */
   linkUrls: Key<readonly string[]> = property('dashboard.links', list())
-  /** Allow compressed messages (permessage-deflate): for slow networks, at the cost of CPU. */
+  /**
+   * Allow WebSocket compression (permessage-deflate), which helps on slow networks but costs CPU.
+   */
   isCompressed: Key<boolean> = property('dashboard.compression', booleanValue(false))
 }
 
@@ -78,22 +86,22 @@ const DEFAULT_PROVIDER = 'org.apache.zookeeper.metrics.impl.DefaultMetricsProvid
 const NULL_PROVIDER = 'org.apache.zookeeper.metrics.impl.NullMetricsProvider'
 
 class MetricsAddressKeys {
-  /** Address of the server for Prometheus. */
+  /** Address of the Prometheus endpoint. */
   host: Key<string> = zooCfg('metricsProvider.httpHost', host('0.0.0.0'))
-  /** Port of this server. */
+  /** Port of the Prometheus endpoint. */
   port: Key<number> = zooCfg('metricsProvider.httpPort', integerValue(7000, '', PORTS))
 }
 
 export class MetricsKeys {
-  /** The last one serves `/metrics`; the others have no effect. */
+  /** `PrometheusMetricsProvider` serves `/metrics`. The other providers have no effect. */
   provider: Key<string> = zooCfg(
     'metricsProvider.className',
     choice(DEFAULT_PROVIDER, [DEFAULT_PROVIDER, NULL_PROVIDER, PROMETHEUS_PROVIDER]),
   )
   address: MetricsAddressKeys = new MetricsAddressKeys()
   /**
-   * Port for HTTPS, as in Apache's master branch; -1: none. With it, plain HTTP is served only if
-   * `httpPort` is set. Both may be the same port.
+   * HTTPS port, as in Apache's master branch, or -1 for none. With HTTPS, plain HTTP is served only
+   * if you set `httpPort`, which may be the same port.
    */
   httpsPort: Key<number> = zooCfg(
     'metricsProvider.httpsPort',

@@ -11,59 +11,72 @@ import {
 } from '../key.ts'
 
 class ContainerKeys {
-  /** Time between two searches for expired containers and TTL znodes. */
+  /** How often to look for expired container and TTL znodes. */
   checkIntervalMs: Key<number> = jvm(
     'znode.container.checkIntervalMs',
     integerValue(60000, 'ms', { min: 1 }),
   )
-  /** Maximum number of these deletions per minute. */
+  /** Maximum number of expired znodes to delete per minute. */
   maxPerMinute: Key<number> = jvm(
     'znode.container.maxPerMinute',
     integerValue(10000, '', { min: 1 }),
   )
-  /** A container that never had a child is deleted after this time; 0: never. */
+  /** Delete a container that never had a child after this time. 0 keeps it forever. */
   maxNeverUsedMs: Key<number> = jvm('znode.container.maxNeverUsedIntervalMs', integerValue(0, 'ms'))
 }
 
 class SessionLimitKeys {
-  /** Watches of one session; further ones get QuotaExceeded. 0: no limit. */
+  /**
+   * Maximum number of watches per session, or 0 for no limit. Additional watches fail with
+   * QuotaExceeded.
+   */
   maxWatches: Key<number> = property('session.maxWatches', integerValue(0))
   /**
-   * Ephemeral znodes of one session; further ones get QuotaExceeded. The leader's value counts. 0:
-   * no limit.
+   * Maximum number of ephemeral znodes per session, or 0 for no limit. Creating more fails with
+   * QuotaExceeded. The leader's setting applies.
    */
   maxEphemerals: Key<number> = property('session.maxEphemerals', integerValue(0))
-  /** Requests of one session in a second; further ones wait. 0: no limit. */
+  /** Maximum request rate per session, or 0 for no limit. Additional requests wait. */
   maxRequestsPerSecond: Key<number> = property('session.maxRequestsPerSecond', integerValue(0))
-  /** Requests above that rate get ThrottledOp instead of waiting. */
+  /**
+   * Reject requests above `session.maxRequestsPerSecond` with ThrottledOp instead of delaying them.
+   */
   refuseAboveRate: Key<boolean> = property('session.refuseAboveRate', booleanValue(false))
-  /** These limits refuse with BadArguments, which clients before Apache 3.7 know too. */
+  /**
+   * Report exceeded session limits as BadArguments, which clients older than Apache 3.7 also
+   * understand.
+   */
   oldErrorCodes: Key<boolean> = property('session.oldErrorCodes', booleanValue(false))
 }
 
 export class LimitKeys {
   /**
-   * The memory that the member may use, if that is less than the limit of its control groups and
-   * the memory of the machine. 0: the smaller of those.
+   * How much memory the member may use. It is capped at the cgroup limit or the machine's memory,
+   * whichever is smaller. 0 uses that cap.
    */
   memoryBytes: Key<number> = property('memoryLimitInMb', integerValue(0, 'MB'))
-  /** Longest request; 0x and octal forms are understood. */
+  /** Maximum request size, in decimal, hexadecimal (`0x`) or octal. */
   maxBufferBytes: Key<number> = jvm('jute.maxbuffer', integerValue(1048575, 'bytes', { min: 1 }))
-  /** Allowance on top for records between servers and on disk. Defaults to jute.maxbuffer. */
+  /**
+   * How far records between servers and on disk may exceed jute.maxbuffer. Defaults to
+   * jute.maxbuffer.
+   */
   maxBufferExtraBytes: Key<number | undefined> = property(
     'jute.maxbuffer.extrasize',
     optionalInteger('bytes', { raiseTo: 1024 }),
   )
-  /** Connections of one client address to one port; 0 or less: no limit. */
+  /**
+   * Maximum number of connections from one client address to one port. 0 or less means no limit.
+   */
   maxClientConnections: Key<number> = zooCfg('maxClientCnxns', signedInteger(60))
-  /** Connections of one port; 0: no limit. */
+  /** Maximum number of connections per port, or 0 for no limit. */
   maxConnections: Key<number> = property('maxCnxns', integerValue(0))
   /** Maximum number of requests in progress, divided by the number of other voters. */
   globalOutstandingLimit: Key<number> = property(
     'globalOutstandingLimit',
     integerValue(1000, '', { min: 1 }),
   )
-  /** TLS handshakes at a time; 0 or -1: no limit. */
+  /** Maximum number of concurrent TLS handshakes. 0 or -1 means no limit. */
   outstandingHandshakes: Key<number> = property(
     'netty.server.outstandingHandshake.limit',
     signedInteger(-1),
@@ -71,31 +84,36 @@ export class LimitKeys {
   /** Refuse writes that exceed a quota, instead of only logging them. */
   enforceQuota: Key<boolean> = property('enforceQuota', booleanValue(false))
   /**
-   * Limit for unread replies and notifications of all clients together. Near it, large reads wait.
-   * Above it, clients that do not read are disconnected. 0: an eighth of the memory.
+   * Limit on the unread replies and notifications of all clients together. Near the limit, large
+   * reads wait. Above it, clients that do not read are disconnected. 0 means an eighth of the
+   * memory.
    */
   unreadMaxBytes: Key<number> = property('client.unreadMaxBytes', integerValue(0, 'bytes'))
-  /** Slower requests are logged with their client, path and slowest stage; 0: none is. */
+  /**
+   * Log requests slower than this, with their client, path and slowest stage. 0 disables the log.
+   */
   slowRequestMs: Key<number> = property('slowRequestThresholdMs', integerValue(1000, 'ms'))
   perSession: SessionLimitKeys = new SessionLimitKeys()
   containers: ContainerKeys = new ContainerKeys()
 }
 
 class RequestThrottleKeys {
-  /** Maximum number of requests in progress; further ones wait. 0: no limit. */
+  /** Maximum number of requests in progress, or 0 for no limit. Additional requests wait. */
   max: Key<number> = property('request_throttle_max_requests', integerValue(0))
-  /** Waiting requests that are stale are dropped. */
+  /** Drop waiting requests that have become stale. */
   dropStale: Key<boolean> = property('request_throttle_drop_stale', booleanValue(true))
-  /** A request is stale when it is older than its session timeout. */
+  /** Treat requests older than their session timeout as stale. */
   staleLatencyCheck: Key<boolean> = property('request_stale_latency_check', booleanValue(false))
-  /** Requests that waited longer are answered with ThrottledOp; 0: off. */
+  /** Requests that wait longer than this fail with ThrottledOp. 0 means no limit. */
   throttledOpWaitMs: Key<number> = property('throttled_op_wait_time', integerValue(0, 'ms'))
 }
 
 class LargeRequestKeys {
-  /** Requests above this size count as large; -1: none. */
+  /** Requests above this size count towards largeRequestMaxBytes. -1 disables the check. */
   thresholdBytes: Key<number> = property('largeRequestThreshold', signedInteger(-1, 'bytes'))
-  /** Total size of large requests in progress. A connection that would exceed it is closed. */
+  /**
+   * Maximum total size of large requests in progress. A connection that would exceed it is closed.
+   */
   maxBytes: Key<number> = property(
     'largeRequestMaxBytes',
     integerValue(104857600, 'bytes', { min: 1 }),
@@ -103,39 +121,39 @@ class LargeRequestKeys {
 }
 
 class ConnectionThrottleKeys {
-  /** Tokens for new connections; 0: off. */
+  /** Size of the token bucket for new connections. 0 disables connection throttling. */
   tokens: Key<number> = property('connection_throttle_tokens', integerValue(0))
-  /** Time between refills. */
+  /** How often the bucket is refilled. */
   fillTimeMs: Key<number> = property(
     'connection_throttle_fill_time',
     integerValue(1, 'ms', { min: 1 }),
   )
-  /** Tokens of a refill. */
+  /** How many tokens each refill adds. */
   fillCount: Key<number> = property(
     'connection_throttle_fill_count',
     integerValue(1, '', { min: 1 }),
   )
-  /** Time between changes of the drop probability; -1: no early drop. */
+  /** How often to adjust the probability of dropping a new connection. -1 disables random drops. */
   freezeTimeMs: Key<number> = property('connection_throttle_freeze_time', signedInteger(-1, 'ms'))
-  /** Step up of the probability. */
+  /** Step by which the drop probability rises. */
   dropIncrease: Key<number> = property('connection_throttle_drop_increase', fraction(0.02))
-  /** Step down of the probability. */
+  /** Step by which the drop probability falls. */
   dropDecrease: Key<number> = property('connection_throttle_drop_decrease', fraction(0.002))
-  /** Share of free tokens above which the probability goes down. */
+  /** Fraction of free tokens above which the drop probability falls. */
   decreaseRatio: Key<number> = property('connection_throttle_decrease_ratio', fraction(0))
-  /** Connections cost tokens by the kind of their session. */
+  /** Make a connection's token cost depend on its session type. */
   weightEnabled: Key<boolean> = property('connection_throttle_weight_enabled', booleanValue(false))
-  /** Tokens for a new global session. */
+  /** Token cost of a new global session. */
   globalSessionWeight: Key<number> = property(
     'connection_throttle_global_session_weight',
     integerValue(3, '', { min: 1 }),
   )
-  /** Tokens for a new local session. */
+  /** Token cost of a new local session. */
   localSessionWeight: Key<number> = property(
     'connection_throttle_local_session_weight',
     integerValue(1, '', { min: 1 }),
   )
-  /** Tokens for a reconnecting session. */
+  /** Token cost of a reconnecting session. */
   renewSessionWeight: Key<number> = property(
     'connection_throttle_renew_session_weight',
     integerValue(2, '', { min: 1 }),

@@ -53,14 +53,14 @@ export const DIGEST_NAMES: Readonly<Record<string, DigestAlgorithm>> = {
 }
 
 class DigestKeys {
-  /** The scheme digest. */
+  /** Enable the `digest` scheme. */
   enabled: Key<boolean> = property('DigestAuthenticationProvider.enabled', booleanValue(true))
-  /** `super:<digest>`, the digest of the super user's password. */
+  /** Digest of the super user's password, written as `super:<digest>`. */
   superDigest: Key<Secret | undefined> = property(
     'DigestAuthenticationProvider.superDigest',
     secret(),
   )
-  /** Digest of the scheme digest; the same on all members. */
+  /** Hash algorithm of the `digest` scheme. It must be the same on all members. */
   algorithm: Key<string> = property(
     'DigestAuthenticationProvider.digestAlg',
     choice('SHA1', Object.keys(DIGEST_NAMES)),
@@ -76,18 +76,18 @@ class X509Keys {
 }
 
 class ClientSaslKeys {
-  /** SASL user that is the super user. */
+  /** SASL name of the super user. */
   superUser: Key<string | undefined> = property('superUser', optional('text'))
-  /** Additional super users; any suffix. */
+  /** Additional super users. `N` can be any suffix. */
   superUsers: Key<readonly string[]> = property('superUser.N', family(text('')))
-  /** Password of SASL user super. */
+  /** Password of the SASL user `super`. */
   superPassword: Key<Secret | undefined> = property(
     'SASLAuthenticationProvider.superPassword',
     secret(),
   )
   /** Additional user name that ACL checks accept for every SASL user. */
   letAnySaslUserDoX: Key<string | undefined> = property('letAnySaslUserDoX', optional('text'))
-  /** Section of the JAAS file for clients. */
+  /** JAAS section for authenticating clients. */
   section: Key<string> = property('sasl.serverconfig', text('Server'))
   /** JAAS file with SASL users or a Kerberos keytab. Without it, SASL is off. */
   path: Key<string | undefined> = jvm('java.security.auth.login.config', optional('path'))
@@ -96,52 +96,52 @@ class ClientSaslKeys {
   /** Sessions must authenticate with SASL. */
   isRequired: Key<boolean> = property('sessionRequireClientSASLAuth', booleanValue(false))
   /**
-   * SASL users who alone get all permissions on `/`, `/zookeeper` and `/zookeeper/quota` of a tree
-   * that has never had another znode. Not a key of Apache.
+   * Give only these SASL users all permissions on `/`, `/zookeeper` and `/zookeeper/quota`,
+   * provided that no znode has ever been created. Specific to zkcluster.
    */
   rootUsers: Key<readonly string[]> = property('sasl.rootUsers', list())
-  /** Close the connections of a user that is removed from the JAAS file. Not a key of Apache. */
+  /** Close the connections of a user that is removed from the JAAS file. Specific to zkcluster. */
   closesRemovedUsers: Key<boolean> = property('sasl.closeRemovedUsers', booleanValue(false))
 }
 
 class KerberosKeys {
   /** File with the realms and their KDCs. Defaults to `KRB5_CONFIG`, or else /etc/krb5.conf. */
   configPath: Key<string | undefined> = jvm('java.security.krb5.conf', optional('path'))
-  /** Rules that turn a Kerberos principal into the name in its id. */
+  /** Rules that map Kerberos principals to user names. */
   ruleText: Key<string> = property('security.auth_to_local', text('DEFAULT'))
-  /** Ids of Kerberos principals have no `/host`. */
+  /** Remove `/host` from the ids of Kerberos principals. */
   removesHost: Key<boolean> = property('kerberos.removeHostFromPrincipal', booleanValue(false))
-  /** Ids of Kerberos principals have no `@REALM`. */
+  /** Remove `@REALM` from the ids of Kerberos principals. */
   removesRealm: Key<boolean> = property('kerberos.removeRealmFromPrincipal', booleanValue(false))
 }
 
 class EnforceKeys {
   /** Sessions must authenticate. */
   enabled: Key<boolean> = property('enforce.auth.enabled', booleanValue(false))
-  /** Schemes that are sufficient for `enforce.auth.enabled`. `super` is every super user. */
+  /** Schemes that satisfy `enforce.auth.enabled`. `super` matches any super user. */
   schemes: Key<readonly string[]> = property('enforce.auth.schemes', list())
 }
 
 export class AuthKeys {
-  /** A provider by class name; any suffix. */
+  /** Class name of an authentication provider. `N` can be any suffix. */
   providers: Key<readonly string[]> = property('authProvider.N', family(choice('', AUTH_PROVIDERS)))
   digest: DigestKeys = new DigestKeys()
   x509: X509Keys = new X509Keys()
   sasl: ClientSaslKeys = new ClientSaslKeys()
   kerberos: KerberosKeys = new KerberosKeys()
   enforce: EnforceKeys = new EnforceKeys()
-  /** Names of this ensemble, which clients check with the scheme `ensemble`. */
+  /** Names of this ensemble, which clients check with the `ensemble` scheme. */
   ensembleNames: Key<readonly string[]> = property('ensembleAuthName', list())
-  /** The AdminServer uses X-Forwarded-For for the scheme ip. */
+  /** The AdminServer uses X-Forwarded-For for the `ip` scheme. */
   ipUsesForwardedFor: Key<boolean> = property(
     'IPAuthenticationProvider.usexforwardedfor',
     booleanValue(false),
   )
-  /** `yes`: ACLs are not checked. */
+  /** Skip all ACL checks. */
   skipAcl: Key<boolean> = property('skipACL', yesNo('no'))
   /** The member that receives a write checks ACLs before it forwards it. */
   eagerAclCheck: Key<boolean> = property('enableEagerACLCheck', booleanValue(false))
-  /** DIGEST-MD5 is refused. */
+  /** Refuse the SASL mechanism DIGEST-MD5. */
   fipsMode: Key<boolean> = property('fips-mode', booleanValue(true))
 }
 
@@ -149,8 +149,8 @@ export class AuditKeys {
   /** Write an audit log. */
   enabled: Key<boolean> = property('audit.enable', booleanValue(false))
   /**
-   * File of the audit log, rotated at 10 MB; ten files are kept. Defaults to the member's log.
-   * Not a key of Apache.
+   * Write the audit log to this file instead of the member's log. It is rotated at 10 MB, and ten
+   * files are kept. Specific to zkcluster.
    */
   path: Key<string | undefined> = property('audit.file', optional('path'))
 }
@@ -166,7 +166,7 @@ export class StoreKeys {
   path: Key<string | undefined> = property('location', optional('path'))
   /** Password of the store. */
   password: Key<Secret | undefined> = property('password', secret())
-  /** File with the password of the store. It overrides the other key. */
+  /** File with the store's password. It overrides `password`. */
   passwordPath: Key<string | undefined> = property('passwordPath', optional('path'))
   /** Store type. Defaults to the file extension (.jks .pem .p12 .pfx). BCFKS cannot be read. */
   type: Key<(typeof STORE_TYPES)[number]> = property('type', choice('', STORE_TYPES))
@@ -187,7 +187,7 @@ export class TlsKeys {
   enabledProtocols: Key<readonly string[]> = property('enabledProtocols', list())
   /** Cipher suites, by their names in Java or OpenSSL. */
   cipherSuites: Key<readonly string[]> = property('ciphersuites', list())
-  /** RSA keys from 1024 bits and signatures with SHA-1 are accepted. Not a key of Apache. */
+  /** Accept SHA-1 signatures and RSA keys as short as 1024 bits. Specific to zkcluster. */
   allowWeakCertificates: Key<boolean> = property('allowWeakCertificates', booleanValue(false))
   /**
    * The certificate must contain the server's host name. Between members with `fips-mode=true`
@@ -195,16 +195,15 @@ export class TlsKeys {
    */
   hostnameVerification: Key<boolean> = property('hostnameVerification', booleanValue(true))
   /**
-   * The certificate must contain the host name of the connecting side; needs
-   * hostnameVerification.
+   * The connecting side's certificate must contain its host name. Requires hostnameVerification.
    */
   clientHostnameVerification: Key<boolean> = property(
     'clientHostnameVerification',
     booleanValue(false),
   )
-  /** Look up the names of addresses to verify host names. */
+  /** Allow reverse DNS lookups when verifying host names. */
   allowReverseDnsLookup: Key<boolean> = property('allowReverseDnsLookup', booleanValue(false))
-  /** Time for the first byte on a port that accepts TLS and plaintext. */
+  /** Timeout for the first byte on a port that accepts TLS and plaintext. */
   handshakeDetectionTimeoutMs: Key<number> = property(
     'handshakeDetectionTimeoutMillis',
     integerValue(5000, 'ms', { min: 1 }),
@@ -238,8 +237,8 @@ export class MetricsTlsKeys {
 }
 
 export class CertReloadKeys {
-  /** Reload key and trust store of the client port when their files change. */
+  /** Reload the client port's key and trust stores when their files change. */
   client: Key<boolean> = property('client.certReload', booleanValue(true))
-  /** Reload key and trust store of the quorum when their files change. */
+  /** Reload the quorum's key and trust stores when their files change. */
   quorum: Key<boolean> = zooCfg('sslQuorumReloadCertFiles', booleanValue(true))
 }

@@ -17,46 +17,49 @@ class PurgeKeys {
     integerValue(3, '', { raiseTo: 3 }),
   )
   /**
-   * Time between purges of old snapshots and logs. There is also one after each snapshot. 0 or
-   * less: never. The number may have a unit, as in Apache's master branch: ms, s, m, h or d.
+   * How often to purge old snapshots and logs. A purge also follows each snapshot. 0 or less
+   * disables purging. As in Apache's master branch, you can add a unit: ms, s, m, h or d.
    */
   intervalMs: Key<number> = zooCfg('autopurge.purgeInterval', signedInteger(0, 'hours'))
 }
 
 export class StorageKeys {
-  /** Transactions between snapshots; the actual number is random, from half of it on. */
+  /** Number of transactions between snapshots, randomised between half and all of this value. */
   snapCount: Key<number> = property('snapCount', integerValue(100000, '', { raiseTo: 2 }))
-  /** Size of the logs between snapshots, also randomised; 0 or less: no limit. */
+  /**
+   * Amount of log data that triggers a snapshot, randomised like snapCount. 0 or less means no
+   * limit.
+   */
   snapSizeLimitBytes: Key<number> = property('snapSizeLimitInKb', signedInteger(4194304, 'KB'))
   /**
-   * A due snapshot also waits until the log since the last one has this part of the size of a
-   * new snapshot; 0: it does not wait, as in Apache.
+   * Postpone a snapshot until the log written since the last one reaches this fraction of the new
+   * snapshot's size. With 0, snapshots are not postponed, as in Apache.
    */
   snapshotLogSizeFactor: Key<number> = property('snapshot.logSizeFactor', fraction(1, 0, 1e9))
-  /** Size at which a new transaction log begins; 0 or less: only with a snapshot. */
+  /** Start a new transaction log at this size. With 0 or less, only a snapshot starts one. */
   txnLogSizeLimitBytes: Key<number> = property('txnLogSizeLimitInKb', signedInteger(-1, 'KB'))
-  /** Size of the steps in which log files are preallocated. */
+  /** Preallocate log files in steps of this size. */
   preAllocSizeBytes: Key<number> = property('preAllocSize', integerValue(65536, 'KB'))
   /**
-   * Committed transactions in memory for learners that are slightly behind: at least this
-   * number, and more up to 16 MiB, but never more than 64 MiB or 1/64 of the memory.
+   * Minimum number of committed transactions kept in memory for lagging learners. More are kept if
+   * they fit in 16 MiB. They never take more than 64 MiB or 1/64 of the memory.
    */
   commitLogCount: Key<number> = property('commitLogCount', integerValue(500, '', { raiseTo: 500 }))
   /**
-   * Learners get transactions from the log on disk if they are shorter than this part of a
-   * snapshot, otherwise a snapshot; below 0: always a snapshot.
+   * Learners catch up from the log on disk if the missing transactions are smaller than this
+   * fraction of a snapshot. Otherwise, or if this is negative, they get a snapshot.
    */
   snapshotSizeFactor: Key<number> = property('snapshotSizeFactor', fraction(0.33, -1e9, 1e9))
-  /** `no`: acknowledge writes before they are on disk. Data can be lost. */
+  /** Sync writes to disk before acknowledging them. With `no`, data can be lost. */
   forceSync: Key<boolean> = property('forceSync', yesNo('yes'))
-  /** Slower syncs are logged. */
+  /** Log any fsync that takes longer than this. */
   fsyncWarningThresholdMs: Key<number> = property(
     'fsync.warningthresholdms',
     integerValue(1000, 'ms'),
   )
   /**
-   * If syncs are faster than this (ms) on average, single writes do not use another thread,
-   * which saves CPU and latency. 0: they always use it.
+   * While the average fsync takes less than this many milliseconds, single writes stay on the main
+   * thread to reduce CPU use and latency. 0 disables this.
    */
   fsyncQuickMs: Key<number> = property('fsync.quickms', fraction(0.5, 0, 20))
   /**
@@ -71,7 +74,7 @@ export class StorageKeys {
   )
   /** Allow a start with transaction logs but without a snapshot. Only for upgrades from 3.4. */
   trustEmptySnapshot: Key<boolean> = property('snapshot.trust.empty', booleanValue(false))
-  /** Snapshots name their zxid; needed by the snapshot and restore commands. */
+  /** Store the last zxid in snapshots, as the `snapshot` and `restore` commands require. */
   serializeLastProcessedZxid: Key<boolean> = property(
     'serializeLastProcessedZxid.enabled',
     booleanValue(true),
@@ -79,8 +82,9 @@ export class StorageKeys {
   /** Create dataDir and dataLogDir when they are missing. */
   createDataDir: Key<boolean> = property('datadir.autocreate', booleanValue(true))
   /**
-   * `false`: a member without data does not vote unless a file `initialize` is in `dataLogDir`
-   * (`dataDir` when there is none). With `true`, it still has no vote while others have data.
+   * With `false`, a member without data votes only if a file named `initialize` exists in
+   * `dataLogDir` (by default `dataDir`). Even with `true`, it does not vote while other members
+   * have data.
    */
   createDatabase: Key<boolean> = property('db.autocreate', booleanValue(true))
   /** Log a digest of the whole tree with every transaction. */
