@@ -2366,7 +2366,7 @@ spec:
                       plaintext:
                         default: true
                         description: 'Whether clients may also use port 2181. `false`:
-                          only the operator may.'
+                          only the super user may.'
                         type: boolean
                       secretName:
                         description: Secret with the members' certificate, and the

@@ -247,7 +247,7 @@ service:
   ipFamilyPolicy: ""
   # IP families of the client Service, such as `[IPv6, IPv4]`.
   ipFamilies: []
-  # With `tls.client`: clients must use TLS, and only the operator may use port 2181.
+  # With `tls.client`: clients must use TLS, and only the super user may use port 2181.
   disableBaseClientPort: false
 
 headlessService:

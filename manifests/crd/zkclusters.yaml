@@ -1461,7 +1461,7 @@ spec:
                           default: need
                         plaintext:
                           type: boolean
-                          description: "Whether clients may also use port 2181. `false`: only the operator may."
+                          description: "Whether clients may also use port 2181. `false`: only the super user may."
                           default: true
                       description: TLS for clients, on port 2281.
                     members:

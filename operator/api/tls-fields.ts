@@ -48,7 +48,7 @@ export const TLS: Field = {
         plaintext: {
           kind: 'boolean',
           default: true,
-          description: 'Whether clients may also use port 2181. `false`: only the operator may.',
+          description: 'Whether clients may also use port 2181. `false`: only the super user may.',
         },
       },
     },

@@ -21,7 +21,7 @@ import { manifest } from './manifest.ts'
 import { names, podName, voterId } from './names.ts'
 import { CONTAINER_SECURITY, securityContext, wantedImage } from './pod.ts'
 import type { DesiredInput } from './settings.ts'
-import { stores, TlsVolume, tlsMountPath } from './tls.ts'
+import { clientPorts, stores, TlsVolume, tlsMountPath } from './tls.ts'
 import { Path } from './zoo-cfg.ts'
 
 /** The key of the operator's Secret with which it asks for copies. It is not the password. */
@@ -217,6 +217,8 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     ...(auth === 'clients' ? [] : [loginsMount(input, LoginsKey.archiver)]),
   ]
   const token = { secretKeyRef: { name: names.secret(meta.name), key: TOKEN_KEY } }
+  // When TLS is required, only the headless Service leads to the super user's plaintext port.
+  const service = clientPorts(spec).includes('client') ? names.client : names.headless
   const container = {
     name: 'archiver',
     args: [
@@ -238,7 +240,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
       { name: 'ZK_ARCHIVE', value: location },
       ownerVariable(input),
       { name: 'ZK_ARCHIVE_TOKEN', valueFrom: token },
-      { name: 'ZK_SERVER', value: `${names.client(meta.name)}:${PORTS.client}` },
+      { name: 'ZK_SERVER', value: `${service(meta.name)}:${PORTS.client}` },
     ],
     ports: [{ name: 'archiver', containerPort: PORTS.admin, protocol: 'TCP' }],
     resources: backup.resources ?? spec.resources,

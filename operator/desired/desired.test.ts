@@ -9,8 +9,10 @@ import { fileURLToPath } from 'node:url'
 import { stringify } from 'yaml'
 import { isUpdating } from '../../tools/transcript.ts'
 import { contentHash, type JsonObject, type Manifest } from '../api/manifest.ts'
+import { archiverObjects } from './backup.ts'
 import { type Desired, desire } from './desired.ts'
 import { poolBudget } from './disruption-budget.ts'
+import { backupSelector, clusterSelector } from './labels.ts'
 import { sealed } from './manifest.ts'
 import { ordinalOf } from './names.ts'
 import { testCluster, testInput, testPool } from './testing/input.ts'
@@ -157,14 +159,15 @@ test('with labelled clients, the archiver reaches the client port only if backup
   ok(!clientPeers({}).includes('archiver'))
 })
 
-test('with TLS required, only the operator may reach the plaintext port', () => {
+test('with TLS required, only the operator and our own pods may reach the plaintext port', () => {
   const tls = { clients: { secretName: 'zk-server', plaintext: false } }
+  const backup = { destination: { claimName: 'archive' } }
   const specOf = (
     config: Readonly<Record<string, string>>,
     kind: string,
     name: string,
   ): unknown => {
-    const objects = everything(desire(testInput(testCluster({ tls, config }))), 3)
+    const objects = everything(desire(testInput(testCluster({ tls, backup, config }))), 3)
     const found = objects.find(each => each.kind === kind && each.metadata.name === name)
     ok(found !== undefined)
     return found['spec'] ?? found['data']
@@ -176,14 +179,23 @@ test('with TLS required, only the operator may reach the plaintext port', () => 
   deepEqual(portsWith({}), [2281])
   deepEqual(portsWith({ 'client.portUnification': 'true' }), [2281, 2181])
   const { ingress } = specOf({}, 'NetworkPolicy', 'zk') as {
-    ingress: { from?: { namespaceSelector?: object }[]; ports: { port: number }[] }[]
+    ingress: { from?: object[]; ports: { port: number }[] }[]
   }
   const rules = ingress.filter(({ ports }) => ports.some(({ port }) => port === 2181))
   const inOperatorNamespace = { matchLabels: { 'kubernetes.io/metadata.name': 'zk-system' } }
   deepEqual(
-    rules.map(({ from }) => from?.map(({ namespaceSelector }) => namespaceSelector)),
-    [[inOperatorNamespace]],
+    rules.flatMap(({ from }) => from),
+    [
+      { podSelector: { matchLabels: clusterSelector('zk') } },
+      {
+        namespaceSelector: inOperatorNamespace,
+        podSelector: { matchLabels: { 'app.kubernetes.io/name': 'zkcluster-operator' } },
+      },
+      { podSelector: { matchLabels: backupSelector('zk', 'archiver') } },
+    ],
   )
+  const archiver = JSON.stringify(archiverObjects(testInput(testCluster({ tls, backup }))))
+  match(archiver, /"ZK_SERVER","value":"zk-headless:2181"/)
   match(zooCfg(testCluster({ tls }).spec, undefined), /^client.tlsRequired=true$/m)
 })
 

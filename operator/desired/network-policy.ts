@@ -48,7 +48,7 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
     podSelector: { matchLabels: { [Label.client]: meta.name } },
   }
   const ports = clientPorts(spec).map(name => tcp(PORTS[name]))
-  const isForOperator = !clientPorts(spec).includes('client')
+  const isForSuperUser = !clientPorts(spec).includes('client')
   // Users run `zk undo` in the archiver's pod, which has the credentials of the store.
   const own = [members, operator, ...(spec.backup === undefined ? [] : [archiver])]
   const clientRule =
@@ -70,7 +70,7 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
         ...(spec.backup === undefined ? [] : [{ from: [archiver], ports: [tcp(PORTS.quorum)] }]),
         { from: [members, operator, ...adminFrom], ports: [tcp(PORTS.admin)] },
         clientRule,
-        ...(isForOperator ? [{ from: [operator], ports: [tcp(PORTS.client)] }] : []),
+        ...(isForSuperUser ? [{ from: own, ports: [tcp(PORTS.client)] }] : []),
         ...(spec.metrics ? [{ ports: [tcp(PORTS.metrics)] }] : []),
         // It has a log-in. Ingress controllers are in any namespace.
         ...(spec.dashboard === undefined ? [] : [{ ports: [tcp(PORTS.dashboard)] }]),

@@ -2,7 +2,7 @@
  * One ensemble goes through the commands of docs/kubernetes, as they are typed, while clients
  * write. Commands that take long run in the scenarios of their own topics.
  *
- * Add-ons: crds, csi, kerberos, nodes.
+ * Add-ons: crds, csi, kerberos, netpol, nodes.
  */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -216,7 +216,7 @@ void describe('the manual', () => {
   })
 
   void describe('the ensemble of the production checklist', () => {
-    const [, inArchiver = '', onOwnMachine = ''] = commandBlocks('operate/undo.md', 'Connect')
+    const [, inArchiver = ''] = commandBlocks('operate/undo.md', 'Connect')
     const [logIn] = inArchiver.split('\n')
     const secrets = ['s3-keys']
     let s3: S3Server
@@ -291,8 +291,9 @@ void describe('the manual', () => {
     void test('undoes a deletion while it requires TLS', async () => {
       await terminal.follow(TLS, 'Clients', 2)
       await ready()
-      const variables = Object.entries(s3.env).map(([name, value]) => `${name}='${value}'`)
-      await undoDeletion('/other', `export ${variables.join(' ')}\n${logIn}\n${onOwnMachine}`)
+      await kubectl('rollout', 'status', 'deploy/zk-archiver', '--timeout=3m')
+      await undoDeletion('/other', inArchiver)
+      assert.equal((await asAdministrator('status')).match(/\bfollower\b/g)?.length, 2)
     })
 
     void test('keeps its own settings through all patches', async () => {
