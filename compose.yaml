@@ -1,6 +1,7 @@
 # Three members on one machine: `docker compose up`. The guide is docs/servers/compose.md.
 #   clients:    localhost:2181,localhost:2182,localhost:2183
 #   dashboard:  http://localhost:8081/dashboard/
+#   metrics:    zoo1:7000, zoo2:7000 and zoo3:7000, for other services of this project
 # There is no authentication, so the ports are published only on this machine.
 name: zkcluster
 
@@ -17,6 +18,7 @@ x-settings: &settings
   ZOO_CFG_EXTRA: >-
     dashboard.enabled=true
     dashboard.links=1=http://localhost:8081,2=http://localhost:8082,3=http://localhost:8083
+    metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
 
 services:
   zoo1:

@@ -1,11 +1,26 @@
-/** The compose.yaml of the repository, unchanged. */
+/** The compose.yaml of the repository, unchanged, and the manual's commands for it. */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { commandBlocks } from '../../tools/manual.ts'
 import { eventually, Project } from './project.ts'
 
-void test('compose.yaml gives three members that keep their data, with a dashboard', async t => {
-  const project = new Project(t, { name: 'zkcluster-test', file: 'compose.yaml' })
+const MONITORING = 'operate/monitoring.md'
+
+void test('compose.yaml', async t => {
+  // run.sh has built the images for this name.
+  const project = new Project(t, 'zkcluster-test')
+  for (const name of ['compose.yaml', 'manifests/monitoring/rules.yaml']) {
+    project.save(name, readFileSync(name, 'utf8'))
+  }
   await project.up()
+  await t.test('gives three members that keep their data', () => checkMembers(project))
+  await t.test('has a dashboard whose links work', checkDashboard)
+  await t.test('is backed up and restored as the manual describes', () => checkBackup(project))
+  await t.test('is monitored as the manual describes', () => checkMonitoring(project))
+})
+
+async function checkMembers(project: Project) {
   await project.zk('zoo1', 'create /greeting hello')
   assert.deepEqual(
     (await project.zk('zoo1', 'status')).match(/(?<=^\d.*)\b(leader|follower)\b/gm)?.sort(),
@@ -15,7 +30,9 @@ void test('compose.yaml gives three members that keep their data, with a dashboa
   await project.down()
   await project.up()
   assert.equal(await project.zk('zoo3', 'get /greeting'), 'hello')
+}
 
+async function checkDashboard() {
   const links = new Set<string>()
   const live = new WebSocket('ws://localhost:8081/live')
   live.addEventListener('message', ({ data }) => {
@@ -33,4 +50,37 @@ void test('compose.yaml gives three members that keep their data, with a dashboa
     // The page moves to another member when its own goes down, which the policy must allow.
     assert.match(page.headers.get('content-security-policy') ?? '', /localhost/)
   }
-})
+}
+
+async function checkBackup(project: Project) {
+  const [backUp = '', restore = ''] = commandBlocks('servers/compose.md', 'Back up and restore')
+  await project.zk('zoo1', 'create /state good')
+  await project.shell(backUp)
+  await project.zk('zoo1', 'set /state mistake')
+  await project.shell(restore)
+  assert.equal(await project.zk('zoo3', 'get /state'), 'good')
+}
+
+async function prometheus<T>(path: string): Promise<T> {
+  const response = await fetch(`http://localhost:9090/api/v1/${path}`)
+  return ((await response.json()) as { data: T }).data
+}
+
+async function resultOf(query: string) {
+  const path = `query?query=${encodeURIComponent(query)}`
+  return (await prometheus<{ result: { value: [number, string] }[] }>(path)).result[0]?.value[1]
+}
+
+async function checkMonitoring(project: Project) {
+  const [config = ''] = commandBlocks(MONITORING, 'On servers', 'yaml')
+  const [override = ''] = commandBlocks(MONITORING, 'With Compose', 'yaml')
+  const [query = ''] = commandBlocks(MONITORING, 'Check that it works', 'promql')
+  project.save('prometheus.yml', config.replace(/zk(\d:7000)/g, 'zoo$1'))
+  await project.save('compose.override.yaml', override).up()
+  await eventually('Prometheus counts three members', async () => (await resultOf(query)) === '3')
+  const { groups } = await prometheus<{ groups: { name: string }[] }>('rules')
+  assert.deepEqual(groups.map(({ name }) => name).sort(), ['zkcluster-operator', 'zookeeper'])
+  // With its default settings, Grafana computes rates over one minute, which needs two samples.
+  const rates = 'count(rate(fsynctime_count[1m]))'
+  await eventually('every member has a rate', async () => (await resultOf(rates)) === '3')
+}

@@ -1,8 +1,8 @@
 /** A Compose project that belongs to one test, and is removed with its volumes afterwards. */
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { promisify, stripVTControlCharacters } from 'node:util'
 import { until } from '../interop/harness/wait.ts'
@@ -28,30 +28,43 @@ interface Container {
 }
 
 export class Project {
+  readonly folder: string = mkdtempSync(join(tmpdir(), 'zkcluster-test-'))
   readonly #name: string
-  readonly #file: string
   /** `down` leaves anonymous volumes behind, and a later `down --volumes` does not find them. */
   readonly #volumes = new Set<string>()
 
-  constructor(t: TestContext, existing?: { readonly name: string; readonly file: string }) {
-    const folder = mkdtempSync(join(tmpdir(), 'zkcluster-test-'))
-    this.#name = existing?.name ?? basename(folder).toLowerCase()
-    this.#file = existing?.file ?? join(folder, 'compose.json')
+  constructor(t: TestContext, name?: string) {
+    this.#name = name ?? basename(this.folder).toLowerCase()
     t.after(async () => {
       if (!t.passed) t.diagnostic(await this.compose('logs', '--tail=30'))
       await this.compose('down', '--volumes', '--timeout=0')
       if (this.#volumes.size > 0) await docker('volume', 'rm', '--force', ...this.#volumes)
-      rmSync(folder, { recursive: true })
+      rmSync(this.folder, { recursive: true })
     })
   }
 
   define(services: Record<string, object>, volumes: Record<string, object> = {}): this {
-    writeFileSync(this.#file, JSON.stringify({ services, volumes }))
+    return this.save('compose.yaml', JSON.stringify({ services, volumes }))
+  }
+
+  save(name: string, text: string): this {
+    const path = join(this.folder, name)
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, text)
     return this
   }
 
+  /** Runs commands as a user would type them in the project's folder. */
+  async shell(script: string, ...args: readonly string[]): Promise<string> {
+    const env = { ...process.env, COMPOSE_PROJECT_NAME: this.#name, COMPOSE_FILE: undefined }
+    const options = { cwd: this.folder, env, maxBuffer: 64 << 20 }
+    const running = promisify(execFile)('sh', ['-ec', script, 'sh', ...args], options)
+    running.child.stdin?.end()
+    return (await running).stdout.trim()
+  }
+
   compose(...args: readonly string[]): Promise<string> {
-    return docker('compose', '--project-name', this.#name, '--file', this.#file, ...args)
+    return this.shell('exec docker compose "$@"', ...args)
   }
 
   /** Resolves when Docker reports every service as healthy. */
