@@ -24,6 +24,7 @@ const DRAIN = 'kubernetes/maintenance.md'
 const APPLICATIONS = 'kubernetes/authentication.md'
 const TLS = 'kubernetes/tls.md'
 const SLOW = 'troubleshooting/slow-requests.md'
+const DASHBOARD = 'operate/dashboard.md'
 const MEMBERS = 'zkcluster.dev/cluster=zk'
 const VOTERS = `${MEMBERS},zkcluster.dev/role=voter`
 const CHANGE_MS = 5 * STEP_MS
@@ -171,7 +172,9 @@ void describe('the manual', () => {
       commandBlocks('migrate/image.md', '2. Check your setup')[0],
     ]
     for (const block of blocks) {
-      await terminal.type(block?.replace(/\S+:\/bitnami\/zookeeper/, 'zk-0:'))
+      await terminal.type(
+        block?.replace(/\S*zookeeper-0/, 'zk-0').replace('/bitnami/zookeeper', ''),
+      )
       const restored = await terminal.type(`zk restore backup rehearsal
         zk snapshot --export --path /kept rehearsal/version-2
         rm -r backup rehearsal`)
@@ -218,7 +221,9 @@ void describe('the manual', () => {
   void describe('the ensemble of the production checklist', () => {
     const [, inArchiver = ''] = commandBlocks('operate/undo.md', 'Connect')
     const [logIn] = inArchiver.split('\n')
-    const secrets = ['s3-keys']
+    const secrets = ['s3-keys', 'zk-dashboard']
+    const [createCertificates = ''] = commandBlocks(TLS, 'Create the certificates')
+    const certificates = /-f (\S+)/.exec(createCertificates)?.[1] ?? ''
     let s3: S3Server
 
     before(async () => {
@@ -253,11 +258,15 @@ void describe('the manual', () => {
     })
 
     void test('gets session limits, users and subtrees', async () => {
-      // Both changes share a rolling restart.
+      // These changes share a rolling restart.
+      const [createLogin, enableDashboard] = commandBlocks(DASHBOARD, 'On Kubernetes')
+      await terminal.type(`${createLogin}${enableDashboard?.split('\n')[0]}`)
       await terminal.follow(SLOW, 'Limits')
       await terminal.follow(APPLICATIONS, '1. Enable logins')
       await awaitStatus('zk', status => has(status, 'ConfigurationApplied', 'Applied'))
       await terminal.follow(APPLICATIONS, '2. Create a user and a subtree')
+      const identity = await terminal.follow(APPLICATIONS, '3. Configure the application')
+      assert.match(identity, /^sasl: orders$/m)
       await kubectl('apply', '-f', 'manifests/examples/kafka.yaml')
       await terminal.follow(APPLICATIONS, '4. Require a login')
       await terminal.follow(APPLICATIONS, 'Keep applications apart')
@@ -272,6 +281,13 @@ void describe('the manual', () => {
       assert.match(await asAdministrator('getAcl /kafka'), /'sasl,'kafka$/m)
     })
 
+    void test('shows the dashboard', async () => {
+      const [password, forward] = commandBlocks(DASHBOARD, 'On Kubernetes')[2]?.split('\n') ?? []
+      const page = await terminal.type(`${forward} &
+        curl -f --retry 5 --retry-connrefused -u "ops:$(${password})" localhost:8090/dashboard/`)
+      assert.match(page, /<title>/)
+    })
+
     void test('admits zk only with the login of the super user', async () => {
       await assert.rejects(terminal.type('kubectl exec zk-0 -- zk create /solr'), /ZK_AUTH/)
       assert.match(await asAdministrator('create /solr'), /Created \/solr/)
@@ -281,8 +297,7 @@ void describe('the manual', () => {
     })
 
     void test('serves a client with a certificate', async () => {
-      const [commands = ''] = commandBlocks(TLS, 'Create the certificates')
-      secrets.push(...(await issueCertificates(/-f (\S+)/.exec(commands)?.[1] ?? '')))
+      secrets.push(...(await issueCertificates(certificates)))
       const [open, connect] = commandBlocks(TLS, 'Clients')
       await terminal.type(open)
       assert.match(await terminal.type(`${logIn}\n${connect}`), /x509: CN=orders/)
@@ -294,6 +309,15 @@ void describe('the manual', () => {
       await kubectl('rollout', 'status', 'deploy/zk-archiver', '--timeout=3m')
       await undoDeletion('/other', inArchiver)
       assert.equal((await asAdministrator('status')).match(/\bfollower\b/g)?.length, 2)
+    })
+
+    void test('logs the renewal of its certificate', async () => {
+      await issueCertificates(certificates)
+      const isRenewed = async (): Promise<boolean> => {
+        const lines = await terminal.follow(TLS, 'Renewal').catch(() => '')
+        return new Set(lines.match(/pod\/zk-\d/g)).size === 3
+      }
+      await until('all members have renewed their certificates', isRenewed, CHANGE_MS, 5000)
     })
 
     void test('keeps its own settings through all patches', async () => {

@@ -102,6 +102,12 @@ void test('the commands of the manual set an ensemble up', async t => {
     const said = await shell.run(connectWithTls, { 'zk1:2281': `localhost:${portOf(3, 2281)}` })
     assert.match(said, /x509: CN=alice/)
   })
+  await t.test('a member shows its version, and when its certificate expires', async () => {
+    assert.match(await shell.run(commandBlocks(SYSTEMD, 'Upgrade')[1]), /-zkcluster-\d/)
+    const [expiry] = commandBlocks(TLS, 'Renew a certificate')
+    const said = await shell.run(expiry, { 'zk1:2281': `127.0.0.1:${portOf(3, 2281)}` })
+    assert.ok(said.includes(await shell.run('openssl x509 -in localhost.crt -noout -enddate')))
+  })
   await t.test('the connection test for Kubernetes works with the same certificates', async () => {
     const secret =
       'kubectl() { case $* in *combined*) base64 alice.pem;; *crt*) base64 ca.pem;; esac; }'
