@@ -259,7 +259,9 @@ function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
 export function observerGaps(members: readonly MemberStatus[]): readonly string[] {
   const isFound = members.some(({ unlisted }) => unlisted !== undefined)
   if (!isFound && members.some(({ role, unchecked }) => role === 'leader' && unchecked)) {
-    return ["observers without a server line, because the leader's AdminServer lists them."]
+    return [
+      "observers without a server line, because the leader's AdminServer could not be queried.",
+    ]
   }
   return members
     .filter(({ unlisted }) => unlisted?.admin === null)

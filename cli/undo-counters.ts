@@ -63,7 +63,9 @@ function logBytesOf(changes: readonly CounterChange[]): number {
 }
 
 function costOf(changes: readonly CounterChange[]): string {
-  return `writes about ${(logBytesOf(changes) / 1e6).toFixed(1)} MB to the transaction log of each member`
+  const megabytes = logBytesOf(changes) / 1e6
+  const amount = megabytes < 0.1 ? 'less than 0.1' : `about ${megabytes.toFixed(1)}`
+  return `writes ${amount} MB to the transaction log of each member`
 }
 
 /** The lines of the plan. */

@@ -25,7 +25,8 @@ test('a write before the known terms is kept if both disks have a later transact
   assert.match(loss('7b:4'), /may lose its changes up to 0x100000005/)
 })
 
-test('a plan for a member without a quorum points to a newer backup', () => {
+test('a plan for a member without a quorum points to old volumes and to a newer backup', () => {
+  assert.match(backupText(chosen(1, 7)).join(), /will be lost.*reattach the old one/)
   assert.match(backupText(chosen(1, 7)).join(), /`zk backups` shows a later zxid than 0x100000009/)
   assert.deepEqual(backupText({ ...chosen(1, 7), state: 'leads' }), [])
 })

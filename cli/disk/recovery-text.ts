@@ -188,10 +188,12 @@ function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
   return `Member ${member} ${verb} ${range}${later}. It keeps a copy in its folder set-aside.`
 }
 
-/** An archive may be newer than every disk that is left. */
+/** A detached volume or an archive may be newer than every disk that is left. */
 export function backupText(chosen: MemberDisk): readonly string[] {
   if (isServing(chosen) || chosen.report.last < 0n) return []
   return [
+    'Acknowledged writes that are on none of these disks will be lost. If a volume was replaced, ' +
+      'as after `docker compose down`, reattach the old one instead.',
     `If \`zk backups\` shows a later zxid than ${hex(chosen.report.last)}, a restore keeps more ` +
       'writes (docs/troubleshooting/quorum-lost.md#what-a-recovery-does).',
   ]

@@ -191,8 +191,8 @@ async function viewOf(
     )
   if (answers.length > 0) return { answers, disks: disksOf(answers), servers }
   throw new CommandError(
-    `no member of an ensemble shows its disk at ${admins.join(', ')}`,
-    'name the AdminServers: zk recover host:port,host:port, or localhost:8080 beside a member. Without one, a file `recover` in dataDir decides',
+    `no member of an ensemble shows its disk at ${admins.join(', ')} within ${ANSWER_MS / 1000} s`,
+    'try again if the members are still starting, or name the AdminServers: zk recover host:port,host:port, or localhost:8080 beside a member. Without one, a file `recover` in dataDir decides',
   )
 }
 
