@@ -97,8 +97,7 @@ void describe('faults', () => {
       const drains = [first, second].map(drain)
       const watching = new AbortController()
       const watch = lowest(watching.signal)
-      const outputs = await Promise.all(drains)
-      watching.abort()
+      const outputs = await Promise.all(drains).finally(() => watching.abort())
       least = await watch
       assert.match(outputs.join('\n'), /violate the pod's disruption budget/)
       for (const node of [first, second]) await kubectl('uncordon', node)
@@ -181,13 +180,16 @@ void describe('faults', () => {
     const report = await underLoad('killed', async () => {
       const killing = new AbortController()
       const killer = killAfterEachStep(killing.signal)
-      await patch({ config: { snapCount: '40000' }, voters: 5 })
-      await awaitSettled(NAME, 5, KILLED_MS)
-      await replaced(old, KILLED_MS)
-      await patch({ voters: 3 })
-      await awaitSettled(NAME, 3, KILLED_MS)
-      killing.abort()
-      kills = await killer
+      try {
+        await patch({ config: { snapCount: '40000' }, voters: 5 })
+        await awaitSettled(NAME, 5, KILLED_MS)
+        await replaced(old, KILLED_MS)
+        await patch({ voters: 3 })
+        await awaitSettled(NAME, 3, KILLED_MS)
+      } finally {
+        killing.abort()
+        kills = await killer
+      }
     })
     assertUnnoticed(report)
     assert.ok(kills >= 8, `${kills} kills`)
