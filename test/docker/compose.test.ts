@@ -17,6 +17,7 @@ void test('compose.yaml', async t => {
   await t.test('gives three members that keep their data', () => checkMembers(project))
   await t.test('has a dashboard whose links work', checkDashboard)
   await t.test('is backed up and restored as the manual describes', () => checkBackup(project))
+  await t.test('replaces a lost disk as the manual describes', () => checkLostDisk(project))
   await t.test('is monitored as the manual describes', () => checkMonitoring(project))
 })
 
@@ -59,6 +60,15 @@ async function checkBackup(project: Project) {
   await project.zk('zoo1', 'set /state mistake')
   await project.shell(restore)
   assert.equal(await project.zk('zoo3', 'get /state'), 'good')
+}
+
+async function checkLostDisk(project: Project) {
+  const [replace = ''] = commandBlocks('troubleshooting/lost-disk.md', 'With Compose')
+  await project.zk('zoo1', 'create /kept value')
+  await project.exec('zoo2', 'touch', '/data/old-volume', '/datalog/old-volume')
+  await project.shell(replace.replaceAll('zkcluster_', 'zkcluster-test_'))
+  assert.doesNotMatch(await project.exec('zoo2', 'ls', '/data', '/datalog'), /old-volume/)
+  assert.equal(await project.zk('zoo2', 'get /kept'), 'value')
 }
 
 async function prometheus<T>(path: string): Promise<T> {
