@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { Authority } from '../../tools/certificates.ts'
-import { poll } from '../interop/harness/wait.ts'
+import { commandBlocks } from '../../tools/manual.ts'
+import { poll, until } from '../interop/harness/wait.ts'
 import { apply, awaitSettled, IMAGES, kubectl } from './kube.ts'
 import { awaitCondition, eventMessages, removeEnsemble, uids } from './members.ts'
 import {
@@ -16,7 +17,7 @@ import {
   ready,
   underLoad,
 } from './scene.ts'
-import { follow } from './terminal.ts'
+import { follow, Terminal } from './terminal.ts'
 
 /** Enough for three rolling restarts. */
 const ROUNDS_MS = 600_000
@@ -25,6 +26,7 @@ const RENEWED_MS = 180_000
 
 const CLIENT = 'tls-client'
 const [MEMBERS, SERVER, ALICE] = ['zk-members', 'zk-server', 'tls-alice']
+const NEW_MEMBERS = 'zk-members-new'
 const FIRST: string = `${NAME}-0.${NAME}-headless.default.svc.cluster.local`
 const SERVICE: string = `${NAME}.default.svc.cluster.local`
 const HOSTS: readonly string[] = [SERVICE, `*.${NAME}-headless.default.svc.cluster.local`]
@@ -128,7 +130,7 @@ void describe('TLS', () => {
   after(async () => {
     await removeEnsemble()
     await kubectl('delete', 'pod', CLIENT, '--wait=false')
-    await kubectl('delete', 'secret', MEMBERS, SERVER, ALICE, '--ignore-not-found')
+    await kubectl('delete', 'secret', MEMBERS, NEW_MEMBERS, SERVER, ALICE, '--ignore-not-found')
   })
 
   void test('a missing Secret changes nothing, and a condition names it', async () => {
@@ -199,6 +201,41 @@ void describe('TLS', () => {
       assert.match(await write(`/at-${port}`, '{ key, cert }', port), /x509:CN=alice/)
     }
     assert.deepEqual(await eventMessages('MemberRestartedChanged'), restarts)
+  })
+
+  void test("the members' CA is replaced, and a restarted member rejoins", async () => {
+    const successor = new Authority('successor')
+    await issue(NEW_MEMBERS, successor, 'replaced')
+    const [, download = '', steps = ''] = commandBlocks('reference/security.md', 'Replace a CA')
+    const names = (await members()).map(pod => pod.metadata.name)
+    const renewals = async (pod: string): Promise<number> =>
+      (await kubectl('logs', pod)).match(/certificates renewed.*ssl\.quorum/g)?.length ?? 0
+    using terminal = new Terminal()
+    await terminal.type(`${download}declare -f update > update.sh`)
+    for (const [i, step] of steps.trim().split('\n').entries()) {
+      await terminal.type(`. ./update.sh; ${step}`)
+      // A change of the pod makes its kubelet update the volume at once.
+      await kubectl('annotate', 'pod', ...names, `step=${i}`, '--overwrite')
+      for (const pod of names) {
+        await until(
+          `${pod} takes up ${step}`,
+          async () => (await renewals(pod)) > i,
+          RENEWED_MS,
+          1000,
+        )
+      }
+    }
+    const trusted = await kubectl('get', 'secret', MEMBERS, '-o=jsonpath={.data.ca\\.crt}')
+    assert.equal(atob(trusted), successor.certificate)
+    assert.equal(await shownAt(FIRST, 3888), 'replaced')
+    await kubectl('delete', 'pod', `${NAME}-0`)
+    await poll(
+      'it serves',
+      async () => (await write('/new-ca', '{ key, cert }')) || undefined,
+      READY_MS,
+      1000,
+    )
+    await ready(3)
   })
 
   void test('only the operator is still served in plaintext', async () => {

@@ -114,6 +114,30 @@ void test('the commands of the manual set an ensemble up', async t => {
     const commands = `${secret}\n${commandBlocks('kubernetes/tls.md', 'Clients')[1]}`
     assert.match(await shell.run(commands, { 2281: portOf(3, 2281) }), /x509: CN=alice/)
   })
+  await t.test('the CA is replaced while clients can connect', async () => {
+    await shell.run(`(mkdir new; cd new; ${certificates})`, { zk1: 'localhost' })
+    await shell.run('cp new/ca.pem new-ca.pem; cp new/localhost.pem new-zk1.pem')
+    const [commands = ''] = commandBlocks('reference/security.md', 'Replace a CA')
+    const [joinBoth, ...steps] = commands.trim().split('\n')
+    await shell.run(joinBoth)
+    const isServed = async (client: string): Promise<boolean> => {
+      const connect = `openssl s_client -connect 127.0.0.1:${portOf(3, 2281)} -quiet -cert ${client}`
+      const asked = await shell.capture(
+        `echo srvr | ${connect} -CAfile both.pem -verify_return_error`,
+      )
+      return asked.stdout.includes('Mode: ')
+    }
+    for (const [i, step] of steps.entries()) {
+      await on(3, `${step}\n`)
+      const isRenewed = async (): Promise<boolean> =>
+        Number((await shell.capture('grep -c "certificates renewed" log-3')).stdout) > i
+      await until(`member 3 takes up ${step}`, isRenewed, START_MS)
+      assert.deepEqual(
+        [await isServed('alice.pem'), await isServed('new/alice.pem')],
+        [i < 2, true],
+      )
+    }
+  })
   await t.test('the backup before a migration has the data', async () => {
     await shell.run('zk -server zk2:2181 create /kept value')
     await logs(2, '/kept')
