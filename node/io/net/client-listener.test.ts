@@ -204,7 +204,8 @@ test('a busy member accepts waiting connections without serving all clients for 
   // Only requests take time, so the result does not depend on the machine.
   let requests = 0
   const startMs = systemClock.monotonicMs()
-  t.mock.method(systemClock, 'monotonicMs', () => startMs + requests)
+  t.mock.method(performance, 'now', () => startMs + requests)
+  t.mock.method(process, 'cpuUsage', () => ({ user: requests * 1000, system: 0 }))
   member.pipeline.receive = ({ transport }, chunk) => {
     requests++
     transport.send(chunk, chunk.length)
