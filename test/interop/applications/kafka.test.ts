@@ -3,13 +3,18 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { connect as connectTo } from '../../../client/io/index.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
+import { LOCALHOST } from '../../../tools/certificates.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
+import { commandBlocks } from '../../../tools/manual.ts'
 import { Dialogue } from '../clients/dialogue.ts'
 import { type Ensemble, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { KNOWS_SUPER, superClient } from '../ensemble/super.ts'
 import { fails, ok } from '../harness/client.ts'
 import { jaasFile } from '../harness/jaas.ts'
+import { startServer } from '../harness/server.ts'
+import { AUTHORITY, pemStores, tlsFile } from '../harness/tls-files.ts'
 import { until } from '../harness/wait.ts'
 import { kafkaClassPath } from '../peers/kafka.ts'
 import { Program } from './program.ts'
@@ -45,6 +50,7 @@ const JVM = ['-Xmx384m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
 async function startBroker(
   broker: Program,
   { id, port, connect }: { readonly id: number; readonly port: number; readonly connect: string },
+  overrides: string = '',
 ): Promise<void> {
   const settings = {
     'broker.id': id,
@@ -52,6 +58,8 @@ async function startBroker(
     'log.dirs': join(broker.folder, 'data'),
     'zookeeper.connect': `${connect}/kafka`,
     'zookeeper.session.timeout.ms': 6000,
+    // This period includes loading the JVM's classes for TLS.
+    'zookeeper.connection.timeout.ms': SILENCE_MS,
     'zookeeper.set.acl': true,
     'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer',
     'super.users': 'User:ANONYMOUS',
@@ -61,7 +69,7 @@ async function startBroker(
   }
   const file = join(broker.folder, 'server.properties')
   const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`)
-  writeFileSync(file, lines.join(''))
+  writeFileSync(file, lines.join('') + overrides)
   const login = `-Djava.security.auth.login.config=${jaas}`
   const args = [...JVM, login, '-cp', await kafkaClassPath(), 'kafka.Kafka', file]
   await broker.start('java', args, /\[KafkaServer id=\d+\] started/)
@@ -135,4 +143,22 @@ void test('Kafka: our leader is killed, and all members are restarted', async ()
       for (const broker of brokers) await broker.stop(failed)
     }
   })
+})
+
+void test("Kafka: a broker registers with the manual's TLS settings", async t => {
+  const [port = 0, secureClientPort = 0] = await freePorts(2)
+  const stores = pemStores('ssl.', 'server', AUTHORITY.issue({ name: 'server', ...LOCALHOST }))
+  const cfg = { ...OPTIONS.cfg, ...stores, secureClientPort }
+  const server = await startServer('ours', { ...OPTIONS, cfg })
+  const broker = new Program('kafka-tls')
+  t.after(() => Promise.all([broker.stop(false), server.stop()]))
+  const { key, certificate } = AUTHORITY.issue({ name: 'kafka', ...LOCALHOST })
+  const [, settings = ''] = commandBlocks('start/applications.md', 'Kafka', 'properties')
+  const adapted = settings
+    .replace(/zk\.default\S*:2281/, `localhost:${secureClientPort}`)
+    .replace('/tls/tls-combined.pem', tlsFile('tls-combined.pem', key, certificate))
+    .replace('/tls/ca.crt', tlsFile('ca.crt', AUTHORITY.certificate))
+  await startBroker(broker, { id: 1, port, connect: `localhost:${secureClientPort}` }, adapted)
+  await using zk = await connectTo(server.connectString)
+  assert.deepEqual((await zk.getChildren('/kafka/brokers/ids')).children, ['1'])
 })
