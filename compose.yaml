@@ -12,7 +12,7 @@ x-member: &member
 
 x-settings: &settings
   ZOO_SERVERS: server.1=zoo1:2888:3888;2181 server.2=zoo2:2888:3888;2181 server.3=zoo3:2888:3888;2181
-  # Every hour, delete all but the three newest snapshots and the logs that they need.
+  # Keep only the three newest snapshots and the logs that they need.
   ZOO_AUTOPURGE_PURGEINTERVAL: 1
   ZOO_4LW_COMMANDS_WHITELIST: srvr,mntr,conf,ruok
   ZOO_CFG_EXTRA: >-

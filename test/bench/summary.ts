@@ -157,8 +157,8 @@ function worstLatency(runs: readonly Run[]): string {
   if (worst === undefined) throw new Error('results/ has no loads for the README')
   const words = LOAD_WORDS[worst.name] ?? `under the load \`${worst.name}\``
   return (
-    `In this benchmark, latency compares worst ${words} (${configurationOf(worst.run)}),\n` +
-    `where our 99th percentile is ${digits(worst.ratio)} times Apache's.`
+    `In this benchmark, our 99th-percentile latency was at worst ${digits(worst.ratio)} times Apache's,\n` +
+    `${words} (${configurationOf(worst.run)}).`
   )
 }
 

@@ -281,6 +281,16 @@ void describe('the manual', () => {
       assert.match(await asAdministrator('getAcl /kafka'), /'sasl,'kafka$/m)
     })
 
+    void test('rotates a password, and accepts both the old and the new one', async () => {
+      const [whoami = ''] = commandBlocks(APPLICATIONS, '3. Configure the application')
+      const [readLogin = '', useLogin] = whoami.split('|\n')
+      const old = await terminal.type(`${readLogin} | tee old.conf`)
+      await terminal.follow(APPLICATIONS, 'Rotate a password')
+      assert.match(await terminal.type(whoami), /^sasl: orders$/m)
+      assert.notEqual(await terminal.type(readLogin), old)
+      assert.match(await terminal.type(`cat old.conf | ${useLogin}`), /^sasl: orders$/m)
+    })
+
     void test('shows the dashboard', async () => {
       const [password, forward] = commandBlocks(DASHBOARD, 'On Kubernetes')[2]?.split('\n') ?? []
       const page = await terminal.type(`${forward} &
@@ -294,6 +304,18 @@ void describe('the manual', () => {
       const report = await terminal.follow('kubernetes/production.md', '4. Before you go live')
       assert.doesNotMatch(report, /may not read/)
       await undoDeletion('/app', inArchiver)
+    })
+
+    void test('reverts a bad write', async () => {
+      await asAdministrator('create -p /reverted/config good')
+      await asAdministrator('set /reverted/config bad')
+      const zxid = /mZxid = (\w+)/.exec(await asAdministrator('stat /reverted/config'))?.[1] ?? ''
+      const exec = inArchiver.split('\n')[1]?.replace('-it', '-i').replace('undo /app', '') ?? ''
+      const [commands = ''] = commandBlocks('operate/undo.md', 'Revert a bad write')
+      const adapted = commands.replaceAll('/app/', '/reverted/').replace(/0x\w+/, zxid)
+      await terminal.type(`exec < /dev/null\n${logIn}\n${adapted.replaceAll('zk ', exec)}`)
+      await asAdministrator('sync /reverted')
+      assert.match(await asAdministrator('get /reverted/config'), /^good$/m)
     })
 
     void test('serves a client with a certificate', async () => {

@@ -98,6 +98,10 @@ void test('the commands of the manual set an ensemble up', async t => {
     for (const each of [1, 2, 3]) await serves(each)
   }
 
+  await t.test('a member shows the settings that it uses', async () => {
+    const said = await shell.run(commandBlocks(SYSTEMD, 'Change a setting')[0])
+    assert.match(said, /"max_session_timeout" ?: ?40000\b.*"java\.security\.auth\.login\.config"/s)
+  })
   await t.test('a client logs in with a certificate', async () => {
     const said = await shell.run(connectWithTls, { 'zk1:2281': `localhost:${portOf(3, 2281)}` })
     assert.match(said, /x509: CN=alice/)
