@@ -69,8 +69,26 @@ export function admitNewMembers(old: OldWorkload, { cluster, settings }: Desired
   return `${kubectl(old.namespace, 'apply', '-f', '-')} <<< ${quoted(policy)}`
 }
 
+/**
+ * Apache's followers try to reach a new leader five times, 100 ms apart by default. A freshly
+ * restarted JVM with little CPU can take longer to open its port. The election then stalls for
+ * `initLimit` ticks, and the clients' sessions can expire when the old leader is restarted.
+ */
+const RETRY_FLAG = '-Dzookeeper.leaderConnectDelayDuringRetryMs=1000'
+
+/** The variable that sets this flag, unless the old members already use that variable. */
+function retryVariables({ variables }: OldWorkload): readonly { name: string; value: string }[] {
+  const name = 'JDK_JAVA_OPTIONS'
+  return variables.has(name) ? [] : [{ name, value: RETRY_FLAG }]
+}
+
+export function enableSettings(old: OldWorkload, pairs: readonly string[]): string {
+  const retry = retryVariables(old).map(({ name, value }) => `${name}=${value}`)
+  return setVariables(old, [...pairs, ...retry])
+}
+
 /** Unlike `extraEnvVars` and `jvmFlags`, this replaces nothing that the release has. */
-export function setVariables(old: OldWorkload, pairs: readonly string[]): string {
+function setVariables(old: OldWorkload, pairs: readonly string[]): string {
   return kubectl(
     old.namespace,
     'set',
@@ -101,14 +119,16 @@ export function addSuperUser(
     'digest=$(printf super:%s "$password" | openssl sha1 -binary | base64)',
     `${create} --from-literal=username=super --from-literal=password="$password"`,
     kubectl(namespace, 'label', 'secret', secret, `${Label.cluster}=${name}`),
-    `${setVariables(old, pairs)} ${variable}="${flag}=super:$digest"`,
+    `${setVariables(old, pairs)} ${variable}="${flag}=super:$digest ${RETRY_FLAG}"`,
     patchCluster(cluster, { migrateFrom: { superUserSecret: secret } }),
   ].join(' && ')
 }
 
-export function replaceProbe({ namespace, name, container }: OldWorkload): string {
+export function replaceProbe(old: OldWorkload): string {
+  const { namespace, name, container } = old
+  const env = retryVariables(old)
   const readinessProbe = { exec: null, tcpSocket: { port: PORTS.client } }
-  const template = { spec: { containers: [{ name: container, readinessProbe }] } }
+  const template = { spec: { containers: [{ name: container, readinessProbe, env }] } }
   return kubectl(namespace, 'patch', 'statefulset', name, '-p', {
     spec: { ...ON_DELETE, template },
   })

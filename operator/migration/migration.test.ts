@@ -223,7 +223,10 @@ test("the status leads through Bitnami's steps, and Switch waits for a safe list
   await reach(world, 'Shadow')
   match(await next(), /helm upgrade -n old 'it'\\''s' .* --version 13.8.8 .*"OnDelete"/)
   workload.strategy = 'OnDelete'
-  match(await next(), /set env statefulset.zk -c zookeeper ZOO_RECONFIG_ENABLED=yes$/)
+  match(
+    await next(),
+    /env statefulset.zk -c zookeeper ZOO_RECONFIG_ENABLED=yes JDK_JAVA_OPTIONS=\S+RetryMs=1000$/,
+  )
   workload.variables = { ...workload.variables, ZOO_RECONFIG_ENABLED: 'yes' }
   const leader = world.ensemble.leader!.id
   for (const id of [...OLD.filter(each => each !== leader), leader]) {
@@ -283,8 +286,16 @@ test('the super user goes into a variable that the old release does not set', as
   await settle(world)
   match(
     textAt(status(world), 'next', 'command') ?? '',
-    / zookeeper JDK_JAVA_OPTIONS="-D\S+superDigest/,
+    / zookeeper JDK_JAVA_OPTIONS="-D\S+superDigest\S+ -D\S+DelayDuringRetryMs=1000"/,
   )
+})
+
+test("the longer wait for a new leader does not replace the old release's own flags", async () => {
+  const world = begin('Shadow')
+  world.old.settings = { ...world.old.settings, keys: new Map(), hasAllKeys: true }
+  world.workload.variables = { JDK_JAVA_OPTIONS: '-Dzookeeper.snapCount=9' }
+  await settle(world)
+  match(textAt(status(world), 'next', 'command') ?? '', / zookeeper ZOO_RECONFIG_ENABLED=yes$/)
 })
 
 test('Switch waits until the SASL users of the old members exist', async () => {

@@ -15,13 +15,13 @@ import {
   admitNewMembers,
   cleanUp,
   deleteOld,
+  enableSettings,
   KEEP_SERVICE,
   kubectl,
   ON_DELETE,
   patchCluster,
   replaceProbe,
   setValues,
-  setVariables,
   takeOverServices,
 } from './commands.ts'
 import { giveUpStep } from './give-up.ts'
@@ -194,7 +194,7 @@ function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined 
     description: `Let the operator check and reconfigure the old members. No pod restarts yet.${ownPart}`,
     command:
       variable === undefined
-        ? setVariables(old, pairs)
+        ? enableSettings(old, pairs)
         : addSuperUser(old, cluster, variable, pairs),
   }
 }

@@ -467,6 +467,8 @@ void describe('live migration', () => {
     }
     await typeUntil(/extraServices/)
     await reached('Switch')
+    const log = await kubectl('logs', 'old-0', '--limit-bytes=200000')
+    assert.match(log, /Learner - leaderConnectDelayDuringRetryMs: 1000$/m)
     await phases.run('all old pods restart together, and elect no leader', async () => {
       await kubectl('delete', 'pod', ...old.pods, '--now')
       for (const pod of old.pods) {
