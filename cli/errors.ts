@@ -77,7 +77,7 @@ const ADVICE: Readonly<Partial<Record<ZkErrorCode, string>>> = {
   badVersion: 'run `stat` to see the current version of the znode',
   quotaExceeded: 'run `listquota` to see the usage, or `setquota` to change the limits',
   sessionClosedRequireSaslAuth:
-    'log in before the first request: ZK_AUTH=digest:user:password, ZK_KERBEROS=true, or a JAAS file for SASL',
+    'log in before the first request: ZK_AUTH=digest:user:password, ZK_KERBEROS=true, or a JAAS file for SASL. If the servers require TLS, use their TLS port with -client-configuration',
   connectionLoss:
     'run `zk status` to see which members answer, or choose other servers with -server',
   reconfigDisabled: 'set reconfigEnabled=true on the servers',

@@ -251,7 +251,7 @@ function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
   const all = members.flatMap(({ unchecked }) => unchecked ?? [])
   return [...new Set(all.map(({ what }) => what))].map(what => {
     const admins = new Set(all.filter(each => each.what === what).map(({ admin }) => admin))
-    return `Not checked: ${what}. No AdminServer answered in time at ${shownName([...admins].join(', '))}; see --admin-port.`
+    return `Not checked: ${what}. No AdminServer answered in time at ${shownName([...admins].join(', '))}. It may be disabled, listen only on localhost, or need --admin-port.`
   })
 }
 

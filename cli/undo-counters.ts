@@ -54,7 +54,7 @@ export function counterChanges(
     .sort((a, b) => b.logBytes - a.logBytes)
 }
 
-function breaksOrder({ isRaised, from, highest }: CounterChange): boolean {
+export function breaksOrder({ isRaised, from, highest }: CounterChange): boolean {
   return !isRaised && from <= highest
 }
 

@@ -14,6 +14,7 @@ import { CommandError } from './errors.ts'
 import { isNumbered, writeBesideClients } from './transfer.ts'
 import { folderOf, type Plan, pathsWith, planOf, type Source, type State } from './transfer-plan.ts'
 import {
+  breaksOrder,
   type CounterChange,
   counterChanges,
   counterLines,
@@ -117,6 +118,8 @@ export async function undo(
     plan.taken = [...plan.taken, ...taken]
     if (prunes) await prune(world, newer)
     if (!restartsCounters) await verifyOrder(world, plan.counters)
+  } else if (!restartsCounters && plan.counters.some(breaksOrder)) {
+    show('A real run would change nothing, unless you raise --counters or add --restart-counters.')
   }
   return { text: summaryText(plan, isDry), json: plan }
 }

@@ -266,6 +266,8 @@ test('the plan announces the cost of a counter, and a broken order needs consent
   await live('deleteall /queue')
   const dry = await past(`${undo} --dry-run`)
   match(dry.out, /raise the sequence counter of \/queue from 1 to 2001\n.* about 0\.2 MB /)
+  ok(!dry.out.includes('A real run'))
+  match((await past(`${undo} --dry-run --counters 1999`)).out, /A real run would change nothing/)
 
   const refused = await past(`${undo} --yes --counters 1999`)
   match(refused.out, /restart the sequence counter of \/queue at 1 instead of 2001 .*sort before/)
