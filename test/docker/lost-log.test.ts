@@ -1,6 +1,7 @@
 /** Only /data is a named volume, so `compose down` and `up` give each server an empty /datalog. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { commandBlocks } from '../../tools/manual.ts'
 import { eventually, OFFICIAL, Project, three } from './project.ts'
 
 const ZOO_SERVERS = [1, 2, 3].map(id => `server.${id}=zoo${id}:2888:3888;2181`).join(' ')
@@ -77,9 +78,14 @@ void test('a standalone server stops until its log is back or the loss is accept
   assert.equal(await project.zk('zoo', 'get /first'), 'one')
 
   await project.down()
-  await define().compose('run', '--rm', '-T', 'zoo', 'touch', '/data/recover')
-  await project.up()
+  await define().compose('up', '--detach')
+  const [, accept = ''] = commandBlocks('troubleshooting/startup.md', 'Accept the loss')
+  await define({}).shell(accept.replace('zoo1', 'zoo'))
   assert.doesNotMatch(await project.zk('zoo', 'ls /'), /first/)
+  await project.zk('zoo', 'create /second two')
+  await project.down()
+  await project.up()
+  assert.equal(await project.zk('zoo', 'get /second'), 'two')
 })
 
 void test('a snapshot that is restored on purpose needs no log', async t => {
