@@ -1,10 +1,12 @@
 /** The compose.yaml of the repository, unchanged, and the manual's commands for it. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { test } from 'node:test'
 import { commandBlocks } from '../../tools/manual.ts'
 import { eventually, Project } from './project.ts'
 
+const TLS = 'servers/tls.md'
 const MONITORING = 'operate/monitoring.md'
 
 void test('compose.yaml', async t => {
@@ -18,6 +20,7 @@ void test('compose.yaml', async t => {
   await t.test('has a dashboard whose links work', checkDashboard)
   await t.test('is backed up and restored as the manual describes', () => checkBackup(project))
   await t.test('replaces a lost disk as the manual describes', () => checkLostDisk(project))
+  await t.test('serves TLS as the manual describes', () => checkTls(project))
   await t.test('is monitored as the manual describes', () => checkMonitoring(project))
 })
 
@@ -69,6 +72,22 @@ async function checkLostDisk(project: Project) {
   await project.shell(replace.replaceAll('zkcluster_', 'zkcluster-test_'))
   assert.doesNotMatch(await project.exec('zoo2', 'ls', '/data', '/datalog'), /old-volume/)
   assert.equal(await project.zk('zoo2', 'get /kept'), 'value')
+}
+
+async function checkTls(project: Project) {
+  const [certificate = ''] = commandBlocks(TLS, 'With Compose')
+  const [override = ''] = commandBlocks(TLS, 'With Compose', 'yaml')
+  const [settings = ''] = commandBlocks(TLS, 'With Compose', 'properties')
+  const [, , whoami = ''] = commandBlocks(TLS, 'For clients')
+  const original = readFileSync('compose.yaml', 'utf8')
+  const indented = settings.replace(/^(?=.)/gm, '    ')
+  await project.shell(certificate)
+  project.save('compose.yaml', original.replace(/(?<=ZOO_CFG_EXTRA: >-\n)/, indented))
+  await project.save('compose.override.yaml', override).up()
+  project.save('compose.yaml', original)
+  const adapted = whoami.replace('alice', 'dev').replace('zk1', 'localhost')
+  const script = `cd tls\n${adapted.replace(/^zk/m, '"$@"')}`
+  assert.match(await project.shell(script, process.execPath, resolve('cli/io/zk.ts')), /CN=dev/)
 }
 
 async function prometheus<T>(path: string): Promise<T> {

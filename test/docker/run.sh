@@ -2,8 +2,8 @@
 # `npm run test:docker`: builds the images, and tests them with the engine that `docker` uses.
 #   -- build          only builds, which needs the network
 #   -- test [NAME]    only runs the tests, or those of the file NAME.test.ts
-# It needs buildx and Compose. The test of compose.yaml needs that file's ports and 9090 on this
-# machine, and pulls prom/prometheus if the engine doesn't have it.
+# It needs buildx and Compose. The test of compose.yaml needs that file's ports, 2281 to 2283
+# and 9090 on this machine, and pulls prom/prometheus if the engine doesn't have it.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 step="${1:-all}"

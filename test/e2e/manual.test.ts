@@ -312,7 +312,10 @@ void describe('the manual', () => {
       const zxid = /mZxid = (\w+)/.exec(await asAdministrator('stat /reverted/config'))?.[1] ?? ''
       const exec = inArchiver.split('\n')[1]?.replace('-it', '-i').replace('undo /app', '') ?? ''
       const [commands = ''] = commandBlocks('operate/undo.md', 'Revert a bad write')
-      const adapted = commands.replaceAll('/app/', '/reverted/').replace(/0x\w+/, zxid)
+      const adapted = commands
+        .replaceAll('/tmp/', './')
+        .replaceAll('/app/', '/reverted/')
+        .replace(/0x\w+/, zxid)
       await terminal.type(`exec < /dev/null\n${logIn}\n${adapted.replaceAll('zk ', exec)}`)
       await asAdministrator('sync /reverted')
       assert.match(await asAdministrator('get /reverted/config'), /^good$/m)
