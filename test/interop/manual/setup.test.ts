@@ -85,15 +85,15 @@ void test('the commands of the manual set an ensemble up', async t => {
     assert.match(logged, /"event":"vote".*"event":"serving"/s)
   })
 
-  // All settings share one rolling restart. Member 1 gets SASL, and member 3 TLS.
+  // All settings share one rolling restart. Only member 1 requires a login, and member 3 has TLS.
   const [certificates, enableTls, connectWithTls] = commandBlocks(TLS, 'For clients')
   const [enableSasl, logIn] = commandBlocks(SASL, 'Clients')
   const [requireLogin] = commandBlocks(SASL, 'Clients', 'properties')
   const [enableReconfig, becomeSuperUser] = commandBlocks(RECONFIG, 'Enable reconfig')
-  await on(1, `${enableSasl}echo '${requireLogin}' >> /etc/zookeeper/zoo.cfg`)
+  await on(1, `echo '${requireLogin}' >> /etc/zookeeper/zoo.cfg`)
   await on(3, `${certificates}${enableTls}`, { zk1: 'localhost' })
   for (const id of [1, 2, 3]) {
-    await on(id, enableReconfig)
+    await on(id, `${enableSasl}${enableReconfig}`)
     await on(id, `kill \${pids[${id}]}; wait \${pids[${id}]}; ${startCommand(id)}`)
     for (const each of [1, 2, 3]) await serves(each)
   }
@@ -157,6 +157,15 @@ void test('the commands of the manual set an ensemble up', async t => {
     assert.equal(code, 1)
     assert.match(stderr, /ZK_AUTH/)
   })
+  await t.test('the leader hands over', async () => {
+    const [handOver] = commandBlocks(SYSTEMD, 'Stopping and restarting')
+    for (const id of [3, 2]) {
+      await shell.run(handOver, { '--to 1': `--to ${id}` })
+      await serves(id, 'leader')
+      for (const each of [1, 2, 3]) await serves(each)
+    }
+  })
+  // Member 2 leads now, so it validates the ACLs that clients send to member 1.
   await t.test('the super user undoes the deletion of a protected znode', async () => {
     const [connect] = commandBlocks('operate/undo.md', 'Connect')
     const asSuper = (commands: string): Promise<string> => on(1, `(set -e; ${connect}${commands})`)
@@ -165,14 +174,6 @@ void test('the commands of the manual set an ensemble up', async t => {
     await asSuper('zk -waitforconnection undo /app --from /var/lib/zookeeper')
     assert.equal(await asSuper('zk get /app'), 'saved')
     assert.match(await asSuper('zk getAcl /app'), /^'sasl,'bob$/m)
-  })
-  await t.test('the leader hands over', async () => {
-    const [handOver] = commandBlocks(SYSTEMD, 'Stopping and restarting')
-    for (const id of [3, 2]) {
-      await shell.run(handOver, { '--to 1': `--to ${id}` })
-      await serves(id, 'leader')
-      for (const each of [1, 2, 3]) await serves(each)
-    }
   })
   const [start, add] = commandBlocks(RECONFIG, 'Add a member')
   await t.test('a new member replaces the third one', async () => {
