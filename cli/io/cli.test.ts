@@ -141,6 +141,19 @@ void describe('the command line', () => {
     assert.equal(kept, 'mine\n0 created, 1 changed, 2 as they are\n')
   })
 
+  void test('the advice for an invalid ACL covers each common cause', async () => {
+    for (const [acl, advice] of [
+      ['auth::cdrwa', /log in.*ZK_AUTH/],
+      ['digest:ann:cdrwa', /digest:user:hash:cdrwa/],
+      ['sasl:bob:cdrwa', /sasl.*authProvider on every server/],
+      ['x509:CN=bob:cdrwa', /x509.*authProvider on every server/],
+    ] as const) {
+      const { err } = await typed(other!.connectString, [`create /invalid x ${acl}`])
+      assert.match(err, /^Acl is not valid : \/invalid\n/)
+      assert.match(err, advice)
+    }
+  })
+
   void test('a subtree whose ACL is partly hidden is not copied', async () => {
     const owned = ['addauth digest ann:secret', 'create /team x auth::cdrwa,world:anyone:r']
     await typed(at(), owned)

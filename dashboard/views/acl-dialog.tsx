@@ -26,7 +26,8 @@ const SCHEMES: Readonly<Record<string, string>> = {
 const FAULTS = {
   badVersion: 'Another client has changed this ACL. Open the dialog again to see it.',
   noAuth: 'You may not change this ACL. Log in as a user with the permission admin.',
-  invalidAcl: 'The server refuses an id. The scheme auth needs a log-in.',
+  invalidAcl:
+    'The server rejected this ACL. Check the format of each id. The auth scheme needs a login, and the sasl and x509 schemes need their authProvider on every server.',
 } as const
 
 interface AclProps {
