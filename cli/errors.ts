@@ -74,7 +74,8 @@ const ADVICE: Readonly<Partial<Record<ZkErrorCode, string>>> = {
     'this server has no quorum, or a disk or the memory is nearly full: `zk doctor` says which',
   invalidAcl:
     'check that each entry has a form like world:anyone:r or digest:user:hash:cdrwa. For auth::cdrwa, log in first with addauth or ZK_AUTH. The sasl and x509 schemes need their authProvider on every server',
-  noAuth: 'log in first: addauth digest user:password, or ZK_AUTH=digest:user:password',
+  noAuth:
+    'log in as a user that the ACL allows. For a digest ACL, use addauth or ZK_AUTH=digest:user:password. For a sasl ACL, use a JAAS file in CLIENT_JVMFLAGS, or ZK_KERBEROS=true',
   badVersion: 'run `stat` to see the current version of the znode',
   quotaExceeded: 'run `listquota` to see the usage, or `setquota` to change the limits',
   sessionClosedRequireSaslAuth:

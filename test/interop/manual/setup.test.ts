@@ -175,6 +175,14 @@ void test('the commands of the manual set an ensemble up', async t => {
     assert.equal(await asSuper('zk get /app'), 'saved')
     assert.match(await asSuper('zk getAcl /app'), /^'sasl,'bob$/m)
   })
+  await t.test('a digest login for a sasl ACL gets advice that works', async () => {
+    const refused = await shell.capture(
+      'ZK_AUTH=digest:bob:bobs-password zk -server zk2:2181 get /app',
+    )
+    assert.equal(refused.code, 1)
+    assert.match(refused.stderr, /sasl.*JAAS file in CLIENT_JVMFLAGS/)
+    assert.equal(await shell.run(logIn, { whoami: 'get /app' }), 'saved')
+  })
   const [start, add] = commandBlocks(RECONFIG, 'Add a member')
   await t.test('a new member replaces the third one', async () => {
     await shell.run(becomeSuperUser)
