@@ -4,7 +4,7 @@
  * cores with little other work.
  * UPDATE_TRANSCRIPTS=1 redraws the chart of that page.
  *
- * Add-ons: nodes.
+ * Add-ons: netpol, nodes.
  */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -48,6 +48,8 @@ function smallSpec(): object {
     resources,
     config: { maxClientCnxns: '0' },
     observers: { resources, autoscaling },
+    // The test reads the members' figures from outside the cluster.
+    networkPolicy: { adminFrom: [{ ipBlock: { cidr: '0.0.0.0/0' } }] },
   }
 }
 
