@@ -17,7 +17,7 @@ FROM scratch AS content
 COPY --from=build /src/build/images/ /
 
 FROM ${BASE} AS operator
-ARG VERSION=0.3.0
+ARG VERSION=0.4.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="zkcluster-operator" \
       org.opencontainers.image.description="Runs ZooKeeper ensembles on Kubernetes" \
@@ -33,7 +33,7 @@ ENTRYPOINT ["node", "/app/dist/operator/main.js"]
 CMD []
 
 FROM ${BASE} AS member
-ARG VERSION=0.3.0
+ARG VERSION=0.4.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="zkcluster" \
       org.opencontainers.image.description="A ZooKeeper 3.9 member" \

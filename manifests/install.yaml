@@ -15,9 +15,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 spec:
   podSelector:
     matchLabels:
@@ -40,9 +40,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 ---
 # Source: zk-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -4869,9 +4869,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 rules:
   # The objects that users write.
   - apiGroups: [zkcluster.dev]
@@ -4955,9 +4955,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -4979,9 +4979,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -4998,9 +4998,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -5019,9 +5019,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5039,9 +5039,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5061,9 +5061,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -5078,9 +5078,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5099,9 +5099,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 spec:
   selector:
     app.kubernetes.io/name: zkcluster-operator
@@ -5120,9 +5120,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 spec:
   replicas: 1
   selector:
@@ -5134,9 +5134,9 @@ spec:
       labels:
         app.kubernetes.io/name: zkcluster-operator
         app.kubernetes.io/instance: zk-operator
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: zk-operator-0.3.0
+        helm.sh/chart: zk-operator-0.4.0
     spec:
       serviceAccountName: zk-operator
       securityContext:
@@ -5145,7 +5145,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "zkcluster-operator:0.3.0"
+          image: "zkcluster-operator:0.4.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -5159,7 +5159,7 @@ spec:
             - name: ZKCLUSTER_LEASE
               value: "zkcluster-operator"
             - name: ZKCLUSTER_NODE_IMAGE
-              value: "zkcluster-node:0.3.0"
+              value: "zkcluster-node:0.4.0"
             - name: ZKCLUSTER_CLUSTER_DOMAIN
               value: "cluster.local"
             # OpenShift assigns the users of pods.

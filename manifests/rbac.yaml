@@ -9,9 +9,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 ---
 # Source: zk-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -21,9 +21,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 rules:
   # The objects that users write.
   - apiGroups: [zkcluster.dev]
@@ -107,9 +107,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -131,9 +131,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -151,9 +151,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -173,9 +173,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -190,9 +190,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.3.0
+    helm.sh/chart: zk-operator-0.4.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
