@@ -9,6 +9,8 @@ export interface BenchOptions {
   readonly beside: string | undefined
   /** For paired rounds: the entry point of another build of ours. */
   readonly against: string | undefined
+  /** For the application workloads: leaves Apache out, and stores no results. */
+  readonly isAlone: boolean
   /** Regular expressions for the names of loads and scenarios. Empty: all. */
   readonly only: readonly RegExp[]
   readonly rounds: number
@@ -43,6 +45,10 @@ export const HELP = `npm run bench -- [options]
   --nodes N          znodes of the data set (default 1000000)
   --work FOLDER      where the servers keep their data (default test/bench/.work)
   --out FOLDER       where the results go (default test/bench/results)
+npm run bench -- apps [options]
+  workloads modelled on applications; takes --quick, --only, --rounds, --seconds, --work and --out
+  --alone            leaves Apache out and stores no results, which is useful for profiling
+  --against FILE     also measures the dist/node/main.js of another build
 npm run bench -- paired [options]
   light loads in 8 alternating rounds of 10 seconds, with intervals and a control
   --against FILE     compares with the dist/node/main.js of another build instead
@@ -63,6 +69,7 @@ export function parseOptions(args: readonly string[], folder: string): BenchOpti
     options: {
       quick: { type: 'boolean', default: false },
       floor: { type: 'boolean', default: false },
+      alone: { type: 'boolean', default: false },
       beside: { type: 'string' },
       against: { type: 'string' },
       only: { type: 'string', default: '' },
@@ -80,6 +87,7 @@ export function parseOptions(args: readonly string[], folder: string): BenchOpti
   return {
     isQuick,
     hasFloor: values.floor,
+    isAlone: values.alone,
     beside: values.beside,
     against: values.against,
     only: values.only

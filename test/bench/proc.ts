@@ -52,6 +52,21 @@ export function workOfMainThread(pid: number): number {
   return Number(nanoseconds) / 1e6
 }
 
+/** The CPU time of a JVM's just-in-time compilers since its start. It is 0 for other programs. */
+export function jvmCompilerUs(pid: number): number {
+  let nanoseconds = 0
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    const read = (file: string): string =>
+      readFileSync(`/proc/${pid}/task/${thread}/${file}`, 'latin1')
+    try {
+      if (/^C\d Compiler/.test(read('comm'))) nanoseconds += Number(read('schedstat').split(' ')[0])
+    } catch {
+      // The thread has ended since the folder was read.
+    }
+  }
+  return nanoseconds / 1000
+}
+
 /**
  * Number of voluntary context switches of a process's threads. Each one is followed by a wake-up.
  */

@@ -10,7 +10,7 @@ import type { Figures } from './scenarios.ts'
 import type { Kind, LoadedKind } from './servers.ts'
 import { median } from './statistics.ts'
 
-interface Machine {
+export interface Machine {
   readonly cpu: string
   readonly cores: number
   readonly memoryGb: number
@@ -52,17 +52,20 @@ export function thisMachine(): Machine {
   }
 }
 
-export function toMarkdown(results: Results): string {
-  const { machine } = results
+export function describeMachine(machine: Machine): string {
   const facts = [
     `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGb} GB`,
     `Linux ${machine.kernel}`,
     `Node.js ${machine.node}`,
   ]
+  return `${facts.join('; ')}.`
+}
+
+export function toMarkdown(results: Results): string {
   return [
     `## \`${results.command}\``,
     '',
-    `${facts.join('; ')}.`,
+    describeMachine(results.machine),
     '',
     ...loadTable(results),
     ...floorTable(results),

@@ -51,6 +51,10 @@ async function main(args: readonly string[]): Promise<void> {
     const all = [...PAIRED_DEFAULTS, ...args.slice(1)]
     return await benchPaired(parseOptions(all, import.meta.dirname), command)
   }
+  if (args[0] === 'apps') {
+    const { benchApps } = await import('./apps/run.ts')
+    return await benchApps(parseOptions(args.slice(1), import.meta.dirname), command)
+  }
   if (args[0] === 'etcd') {
     const all = ['--members', '3', ...args.slice(1)]
     return await benchEtcd(parseOptions(all, import.meta.dirname), command)

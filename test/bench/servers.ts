@@ -1,7 +1,7 @@
 /** The compared servers: they have the same zoo.cfg, keep data on disk and sync every write. */
 
 import type { ChildProcess } from 'node:child_process'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { freePorts } from '../../tools/free-ports.ts'
@@ -90,6 +90,12 @@ export class BenchServer {
       writeFileSync(join(server.dataDir, 'myid'), `${membership.id}\n`)
     }
     return server
+  }
+
+  /** Adds settings to zoo.cfg, for the next start. */
+  configure(settings: Readonly<Record<string, string | number>>): void {
+    const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`)
+    appendFileSync(join(this.folder, 'zoo.cfg'), lines.join(''))
   }
 
   get dataDir(): string {

@@ -22,8 +22,10 @@ export interface Frame {
 /** The value of a znode without data. */
 export const NOTHING: Uint8Array = new Uint8Array(0)
 
-function frame(type: number, body?: Write): Frame {
-  return { bytes: new RequestFrames().request(0, type, body).take(), digitsEnd: 0 }
+const FRAMES = new RequestFrames()
+
+export function frame(type: number, body?: Write): Frame {
+  return { bytes: FRAMES.request(0, type, body).take(), digitsEnd: 0 }
 }
 
 /** Appends the frame with this xid and, if its path has one, this number. */

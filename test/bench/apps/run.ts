@@ -1,0 +1,153 @@
+/** `npm run bench -- apps`: the servers take turns at workloads that are modelled on applications. */
+import { rmSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { createSecureContext } from 'node:tls'
+import { LOCALHOST } from '../../../tools/certificates.ts'
+import { freePorts } from '../../../tools/free-ports.ts'
+import { AUTHORITY, pemStores } from '../../interop/harness/tls-files.ts'
+import { BenchEnsemble } from '../ensemble.ts'
+import { prime } from '../load/run-load.ts'
+import type { BenchOptions } from '../options.ts'
+import { jvmCompilerUs, timesOf } from '../proc.ts'
+import { digits, thisMachine } from '../report.ts'
+import { build } from '../servers.ts'
+import { writeSummaries } from '../summary.ts'
+import { Bystander } from './bystander.ts'
+import { type AppResult, appsTable, type Contender, type Round, storeApp } from './results.ts'
+import type { Address } from './session.ts'
+import { Stage, type Step } from './stage.ts'
+import { APP_WORKLOADS, type AppWorkload } from './workloads.ts'
+
+/** Apache's default of 1,000 MB is too small for the largest workloads. */
+const APACHE_HEAP_MB = 3000
+
+interface Servers {
+  readonly name: Contender
+  readonly ensemble: BenchEnsemble
+  readonly addresses: readonly Address[]
+  readonly bystander: Bystander
+}
+
+export async function benchApps(options: BenchOptions, command: string): Promise<void> {
+  const { only, isAlone, against, work, out } = options
+  const wanted = APP_WORKLOADS.filter(
+    ({ name }) => only.length === 0 || only.some(pattern => pattern.test(name)),
+  )
+  if (wanted.length === 0) {
+    throw new Error(`--only matches none of ${APP_WORKLOADS.map(({ name }) => name).join(', ')}.`)
+  }
+  const names: Contender[] = isAlone ? ['ours'] : ['ours', 'apache']
+  if (against !== undefined) names.push('other')
+  const machine = thisMachine()
+  await build()
+  rmSync(work, { recursive: true, force: true })
+  const results: AppResult[] = []
+  // Workloads share their servers where they can, which keeps the compiled code warm.
+  for (const group of Map.groupBy(wanted, each => `${each.members} ${each.hasTls}`).values()) {
+    const all: Servers[] = []
+    for (const name of names) all.push(await start(name, group[0]!, options))
+    for (const workload of group) {
+      const rounds = await takeTurns(workload, all, options)
+      const result = { name: workload.name, command, machine, rounds }
+      results.push(result)
+      if (!isAlone) storeApp(out, result)
+    }
+    for (const { bystander } of all) bystander.end()
+    await Promise.all(all.map(({ ensemble }) => ensemble.remove()))
+  }
+  for (const other of names.slice(1)) process.stdout.write(`\n${appsTable(results, other)}\n`)
+  if (!isAlone) writeSummaries()
+}
+
+async function start(
+  name: Contender,
+  { members, hasTls }: AppWorkload,
+  { work, against, isQuick, primeMs }: BenchOptions,
+): Promise<Servers> {
+  const kind = name === 'apache' ? 'apache' : 'ours'
+  const ensemble = await BenchEnsemble.make(kind, join(work, name), members)
+  for (const member of ensemble.members) {
+    member.heapMb = APACHE_HEAP_MB
+    if (name === 'other' && against !== undefined) member.entry = resolve(against)
+    // With Java's default of 50, a reconnect storm would mostly wait for TCP to try again.
+    member.configure({ clientPortListenBacklog: 1024 })
+  }
+  const addresses = hasTls ? await enableTls(ensemble) : ensemble.ports.map(port => ({ port }))
+  await ensemble.start()
+  if (!isQuick) await prime(ensemble, primeMs)
+  return { name, ensemble, addresses, bystander: new Bystander(ensemble.ports) }
+}
+
+/** Both sides present a certificate, as ZooKeeper demands by default. */
+async function enableTls({ members }: BenchEnsemble): Promise<Address[]> {
+  const own = AUTHORITY.issue({ name: 'localhost', ...LOCALHOST })
+  const ports = await freePorts(members.length)
+  for (const [i, member] of members.entries()) {
+    member.configure({
+      ...pemStores('ssl.', `server-${ports[i]}`, own),
+      secureClientPort: ports[i]!,
+      secureClientPortAddress: '127.0.0.1',
+      serverCnxnFactory: 'org.apache.zookeeper.server.NettyServerCnxnFactory',
+    })
+  }
+  const tls = createSecureContext({
+    ca: AUTHORITY.certificate,
+    key: own.key,
+    cert: own.certificate,
+  })
+  return ports.map(port => ({ port, tls }))
+}
+
+async function takeTurns(
+  workload: AppWorkload,
+  all: readonly Servers[],
+  { rounds, timeMs }: BenchOptions,
+): Promise<Round[]> {
+  const turns: { servers: Servers; stage: Stage; step: Step }[] = []
+  for (const servers of all) {
+    const stage = await Stage.open(`/${workload.name}`, servers.addresses)
+    const step = await workload.setUp(stage)
+    // The warm-up lasts as long as all rounds together.
+    await measure(servers, step, rounds * timeMs)
+    turns.push({ servers, stage, step })
+  }
+  const results: Round[] = []
+  for (let round = 0; round < rounds; round++) {
+    for (const { servers, step } of round % 2 === 0 ? turns : turns.toReversed()) {
+      const result = await measure(servers, step, timeMs)
+      results.push(result)
+      process.stderr.write(
+        `${workload.name} ${servers.name}: ${digits(result.cpuMs)} ms of CPU per ${workload.unit}, ` +
+          `took ${digits(result.stepMs)} ms, longest stall ${digits(result.stallMs)} ms\n`,
+      )
+    }
+  }
+  for (const { stage } of turns) await stage.close()
+  return results
+}
+
+/** Runs whole steps, one after the other, for at least `timeMs`. */
+async function measure(
+  { name, ensemble: { pids }, bystander }: Servers,
+  step: Step,
+  timeMs: number,
+): Promise<Round> {
+  // A JVM keeps compiling for minutes. That work ends eventually, so it isn't held against Apache.
+  const cpuUs = (): number => pids.reduce((us, pid) => us - jvmCompilerUs(pid), timesOf(pids).cpuUs)
+  const beforeUs = cpuUs()
+  let steps = 0
+  let tookMs = 0
+  const stallMs = await bystander.watch(async () => {
+    for (const startedMs = performance.now(); tookMs < timeMs; steps++) {
+      await step()
+      tookMs = performance.now() - startedMs
+    }
+  })
+  return {
+    server: name,
+    cpuMs: (cpuUs() - beforeUs) / 1000 / steps,
+    stepMs: tookMs / steps,
+    stallMs,
+    rssBytes: timesOf(pids).rssBytes / pids.length,
+  }
+}

@@ -1,0 +1,168 @@
+/** The workloads of `npm run bench -- apps`. */
+import { countZnodes, ephemerals, largeValues, protectedMultis } from './bursts.ts'
+import { reconnect } from './reconnect.ts'
+import { replicatedLog } from './replicated-log.ts'
+import type { SetUp } from './stage.ts'
+import { clusterState, registry } from './watchers.ts'
+
+export interface AppWorkload {
+  readonly name: string
+  readonly title: string
+  /** The work of one step, for which the CPU time is given. */
+  readonly unit: string
+  readonly members: number
+  readonly hasTls?: boolean
+  readonly setUp: SetUp
+}
+
+/** Each application at a usual size, and at ten times that size. */
+export const PROFILES: readonly AppWorkload[] = [
+  {
+    name: 'registry',
+    title: 'Service registry: 100 providers, 30 consumers',
+    unit: 'change',
+    members: 3,
+    setUp: registry(100, 700, 30),
+  },
+  {
+    name: 'registry-x10',
+    title: 'Service registry: 1,000 providers, 300 consumers',
+    unit: 'change',
+    members: 3,
+    setUp: registry(1000, 700, 300),
+  },
+  {
+    name: 'log',
+    title: 'Replicated log: 10 tables on 3 servers',
+    unit: '10 inserts',
+    members: 3,
+    setUp: replicatedLog(1),
+  },
+  {
+    name: 'log-x10',
+    title: 'Replicated log: 100 tables on 30 servers',
+    unit: '100 inserts',
+    members: 3,
+    setUp: replicatedLog(10),
+  },
+  {
+    name: 'state',
+    title: 'Cluster state: 50 kB, 20 watchers',
+    unit: 'change',
+    members: 3,
+    setUp: clusterState(50_000, 20),
+  },
+  {
+    name: 'state-x10',
+    title: 'Cluster state: 500 kB, 200 watchers',
+    unit: 'change',
+    members: 3,
+    setUp: clusterState(500_000, 200),
+  },
+  {
+    name: 'reconnect',
+    title: 'Reconnect storm: 100 clients',
+    unit: 'storm',
+    members: 3,
+    setUp: reconnect(100, 100),
+  },
+  {
+    name: 'reconnect-x10',
+    title: 'Reconnect storm: 1,000 clients',
+    unit: 'storm',
+    members: 3,
+    setUp: reconnect(1000, 100),
+  },
+  {
+    name: 'reconnect-tls',
+    title: 'Reconnect storm with TLS: 100 clients',
+    unit: 'storm',
+    members: 3,
+    hasTls: true,
+    setUp: reconnect(100, 100),
+  },
+  {
+    name: 'reconnect-tls-x10',
+    title: 'Reconnect storm with TLS: 1,000 clients',
+    unit: 'storm',
+    members: 3,
+    hasTls: true,
+    setUp: reconnect(1000, 100),
+  },
+]
+
+/** Extreme cases. Workloads leave their znodes behind, so those with large trees come last. */
+export const STRESS_TESTS: readonly AppWorkload[] = [
+  {
+    name: 'value-100k',
+    title: '300 watchers read a changed value of 100 kB',
+    unit: 'change',
+    members: 3,
+    setUp: clusterState(100_000, 300),
+  },
+  {
+    name: 'write-900k',
+    title: 'Clients write values of 900 kB',
+    unit: '6 writes',
+    members: 3,
+    setUp: largeValues(900_000),
+  },
+  {
+    name: 'multi-acl',
+    title: 'Multis of 100 operations, with an ACL of three entries',
+    unit: '12 multis',
+    members: 1,
+    setUp: protectedMultis(100),
+  },
+  {
+    name: 'ephemerals',
+    title: 'A session creates 5,000 ephemeral znodes and closes',
+    unit: 'session',
+    members: 1,
+    setUp: ephemerals(5000),
+  },
+  {
+    name: 'sessions-10k',
+    title: '10,000 sessions watch one small znode',
+    unit: 'change',
+    members: 1,
+    setUp: clusterState(100, 10_000),
+  },
+  {
+    name: 'set-watches',
+    title: '100 clients reconnect with 1,000 watches each',
+    unit: 'storm',
+    members: 1,
+    setUp: reconnect(100, 1000),
+  },
+  {
+    name: 'long-names',
+    title: '300 watchers list 1,000 names of 700 bytes',
+    unit: 'change',
+    members: 1,
+    setUp: registry(1000, 700, 300),
+  },
+  {
+    name: 'children-10k',
+    title: '50 watchers list 10,000 children',
+    unit: 'change',
+    members: 1,
+    setUp: registry(10_000, 20, 50),
+  },
+  {
+    name: 'children-100k',
+    title: '50 watchers list 100,000 children',
+    unit: 'change',
+    members: 1,
+    setUp: registry(100_000, 20, 50),
+  },
+  {
+    name: 'count-2m',
+    title: 'A client counts 2 million znodes',
+    unit: 'request',
+    members: 1,
+    setUp: countZnodes(2_000_000),
+  },
+]
+
+export const APP_WORKLOADS: readonly AppWorkload[] = [...PROFILES, ...STRESS_TESTS]
