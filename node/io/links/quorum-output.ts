@@ -256,7 +256,6 @@ function packetsOf(entries: readonly Entry[]): Uint8Array {
   return out.written()
 }
 
-const zstd = promisify(zlib.zstdCompress)
 /**
  * For histories. Their entries are small and similar, so the default level would save little more.
  */
@@ -264,6 +263,6 @@ const QUICK = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 
 /** Compresses a chunk of a tree or history as a separate block. */
 async function compressedBlock(chunk: Uint8Array, options: ZstdOptions = {}): Promise<Uint8Array> {
-  const block = await zstd(chunk, options)
+  const block = await promisify(zlib.zstdCompress)(chunk, options)
   return new Writer(4 + block.length).buffer(block).written()
 }
