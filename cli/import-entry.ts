@@ -1,6 +1,7 @@
 /** One znode of a file that `export` has written. */
 import type { Znode, ZnodeJson } from '../client/subtree/export-file.ts'
 import type { AclJson } from '../client/subtree/znode-json.ts'
+import { orLostAcl } from '../lib/wire/lost-acl.ts'
 import { pathFault } from '../lib/wire/paths.ts'
 import { parsePerms } from './acl-text.ts'
 import { dataOf } from './data-text.ts'
@@ -21,17 +22,22 @@ export function parseZnode(entry: unknown): Znode {
     [Number.isSafeInteger(ttlMs ?? 0), '"ttlMs" is no number'],
     [Number.isSafeInteger(sequence ?? 0), '"sequence" is no number'],
     [quota === undefined || isQuota(quota), '"quota" is no object with numbers'],
-    [
-      Array.isArray(acl) && acl.length > 0 && acl.every(isAcl),
-      '"acl" is no list of scheme, id and perms',
-    ],
+    [Array.isArray(acl) && acl.every(isAcl), '"acl" is no list of scheme, id and perms'],
   ] as const
   const fault = pathFault(path) ?? checks.find(([isGood]) => !isGood)?.[1]
   if (fault !== undefined) throw new CommandError(fault)
   const entries = (acl ?? []).map(({ scheme, id, perms }) => {
     return { scheme, id, perms: parsePerms(perms) }
   })
-  return { path, data: dataOf({ data, base64 }), acl: entries, mode, ttlMs, sequence, quota }
+  return {
+    path,
+    data: dataOf({ data, base64 }),
+    acl: orLostAcl(entries),
+    mode,
+    ttlMs,
+    sequence,
+    quota,
+  }
 }
 
 function isQuota(quota: unknown): boolean {

@@ -80,7 +80,7 @@ test("ZooNavigator's trees are imported below the path", async () => {
 })
 
 test('errors in an edited export name the position', async () => {
-  const hidden = { content: '', acls: [{ id: { scheme: 'digest', id: 'ann:x' } }] }
+  const hidden = { content: '', acls: [{ perms: 1, id: { scheme: 'digest', id: 'ann:x' } }] }
   const wrong: readonly (readonly [string, RegExp])[] = [
     ['{', /not valid JSON/],
     [exported(TOP).slice(0, -2), /ends too early/],
@@ -93,16 +93,25 @@ test('errors in an edited export name the position', async () => {
     [exported({ ...TOP, path: 'b' }), /does not start with/],
     [exported({ ...TOP, data: 5 }), /neither "data" nor "base64"/],
     [exported({ path: '/', base64: 'a', acl: ACL }), /not valid Base64/],
-    [exported({ ...TOP, acl: [] }), /"acl"/],
+    [exported({ ...TOP, acl: undefined }), /"acl"/],
     [exported({ ...TOP, acl: [null] }), /"acl"/],
     [exported({ ...TOP, ttlMs: 'x' }), /"ttlMs"/],
     [exported({ ...TOP, sequence: 'x' }), /"sequence"/],
     [exported({ ...TOP, quota: null }), /"quota"/],
     [JSON.stringify({ '/a': hidden }), /has no hashes/],
+    [JSON.stringify({ '/a': { content: '', acls: [{ perms: 1 }] } }), /each ACL entry needs/],
+    [
+      JSON.stringify({ '/a': { content: '', acls: [{ id: { scheme: 'ip', id: '::1' } }] } }),
+      /each ACL entry needs/,
+    ],
   ]
   for (const [text, reason] of wrong) {
     const isExpected = (error: unknown) =>
       error instanceof CommandError && reason.test(error.message)
     await assert.rejects(read(text), isExpected, text)
   }
+})
+
+test('an empty ACL in the export of an earlier release grants nothing', async () => {
+  assert.deepEqual(await summary(exported({ ...TOP, acl: [] })), ['/a 120 zkcluster:acl-lost:0'])
 })

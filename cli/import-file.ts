@@ -106,9 +106,15 @@ function fromZkShell(top: string, to: string | undefined): Convert {
     if (content === undefined || !Array.isArray(acls)) {
       throw new CommandError(`${path}: expected "content" and a list "acls"`)
     }
-    const entries = (acls as NonNullable<ZkShellZnode['acls']>).map(({ perms = 31, id }) => {
-      return { perms, scheme: id?.scheme ?? 'world', id: id?.id ?? 'anyone' }
+    const entries = (acls as NonNullable<ZkShellZnode['acls']>).map(({ perms, id }) => {
+      if (typeof perms !== 'number' || id?.scheme === undefined || id.id === undefined) {
+        throw new CommandError(
+          `${path}: each ACL entry needs "perms", and "id" with a scheme and an id`,
+        )
+      }
+      return { perms, scheme: id.scheme, id: id.id }
     })
+    // In this format, an empty list is the way to ask for the open ACL.
     const acl = aclJson(entries.length === 0 ? OPEN : entries)
     const znode = foreignZnode(path, content, acl, top)
     if (znode === undefined || to === undefined) return znode

@@ -5,6 +5,7 @@ import { unlessSkipped } from '../client/subtree/job.ts'
 import { type Branch, pathsOf, readSubtree } from '../client/subtree/paths.ts'
 import { mapMany, valueBatches } from '../client/subtree/requests.ts'
 import { shownName } from '../lib/base/shown.ts'
+import { isLostAcl } from '../lib/wire/lost-acl.ts'
 import type { Command, Given, Result, World } from './command.ts'
 import { integerOf } from './given.ts'
 import { flag, valued } from './options.ts'
@@ -61,7 +62,17 @@ async function containing(
   return found
 }
 
-async function find({ words, values }: Given, world: World): Promise<Result> {
+async function withLostAcl(world: World, paths: readonly string[]): Promise<readonly string[]> {
+  const found: string[] = []
+  const check = async (path: string): Promise<void> => {
+    const answer = await unlessSkipped(world, path, world.zk.getAcl(path))
+    if (answer !== undefined && isLostAcl(answer.acl)) found.push(path)
+  }
+  await mapMany(paths, check, done => world.progress('reading', done, paths.length))
+  return found
+}
+
+async function find({ words, flags, values }: Given, world: World): Promise<Result> {
   const [path = ''] = words
   const name = values.get('name')
   const data = values.get('data')
@@ -69,7 +80,8 @@ async function find({ words, values }: Given, world: World): Promise<Result> {
   const named = paths.filter(path => {
     return name === undefined || matches(path.slice(path.lastIndexOf('/') + 1), name)
   })
-  const result = (data === undefined ? named : await containing(world, named, data)).toSorted()
+  const chosen = flags.has('lost-acl') ? await withLostAcl(world, named) : named
+  const result = (data === undefined ? chosen : await containing(world, chosen, data)).toSorted()
   return {
     text: result.length === 0 ? undefined : result.map(shownName).join('\n'),
     json: { paths: result },
@@ -104,11 +116,12 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
     },
   },
   find: {
-    usage: '[--name pattern] [--data text] path',
+    usage: '[--name pattern] [--data text] [--lost-acl] path',
     does: 'lists znodes by name (* stands for any text) and by text in their data',
     options: {
       name: valued('pattern', 'only znodes with this name; * stands for any text'),
       data: valued('text', 'only znodes whose data contains this text'),
+      'lost-acl': flag('only znodes that have lost their ACL; run this as the super user'),
     },
     words: [1, 1],
     pathAt: 0,

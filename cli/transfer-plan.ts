@@ -9,6 +9,7 @@ import { sequenceAfter, sequenceOf } from '../client/subtree/sequence.ts'
 import type { AclEntry } from '../client/znodes.ts'
 import { isSameBytes } from '../lib/base/bytes.ts'
 import { shownName } from '../lib/base/shown.ts'
+import { isLostAcl, LOST_ACL_REMEDY, lostAclsText } from '../lib/wire/lost-acl.ts'
 import { parentOf } from '../lib/wire/paths.ts'
 import { CommandError } from './errors.ts'
 
@@ -48,7 +49,8 @@ export interface Plan {
 export const UNFINISHED: AclEntry = { scheme: 'digest', id: 'zk-copy:unfinished', perms: 0 }
 
 /** Rejects with CommandError if a znode cannot be compared. */
-export async function planOf({ zk, progress }: Job, source: Source): Promise<Plan> {
+export async function planOf({ zk, note, progress }: Job, source: Source): Promise<Plan> {
+  const lost: string[] = []
   const states = new Map<string, State>()
   const parents = new Set<string>()
   const counters = new Map<string, Counter>()
@@ -60,7 +62,8 @@ export async function planOf({ zk, progress }: Job, source: Source): Promise<Pla
       zk,
       batch.filter(({ path }) => states.get(folderOf(path)) !== 'missing'),
     )
-    for (const { path, sequence } of batch) {
+    for (const { acl, path, sequence } of batch) {
+      if (isLostAcl(acl)) lost.push(path)
       if (states.has(path) || parents.has(path)) {
         const fault = states.has(path) ? 'occurs twice' : 'must come before its children'
         throw new CommandError(`${shownName(path)} ${fault}`, 'nothing was changed')
@@ -84,6 +87,9 @@ export async function planOf({ zk, progress }: Job, source: Source): Promise<Pla
       }
       states.set(path, state)
     }
+  }
+  if (lost.length > 0) {
+    note(`Warning: ${lostAclsText({ count: lost.length, paths: lost.sort() })} ${LOST_ACL_REMEDY}`)
   }
   return { states, parents: [...parents], counters }
 }

@@ -4,6 +4,7 @@ import { ArchiveError } from '../../archive/errors.ts'
 import { newDatabase } from '../../archive/replay.ts'
 import { type Scope, WHOLE_TREE } from '../../archive/scope.ts'
 import { hex } from '../../lib/wire/ids.ts'
+import { LOST_ACL_REMEDY, type LostAcls, lostZnodesText } from '../../lib/wire/lost-acl.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import type { ByteSource, Compression, Disk } from '../../node/storage/disk.ts'
 import { fileSource } from '../../node/storage/disk.ts'
@@ -17,6 +18,7 @@ import {
 import { StorageError } from '../../node/storage/storage-error.ts'
 import type { TreeTarget } from '../../node/storage/tree-stream.ts'
 import type { Database } from '../../node/tree/database.ts'
+import { findLostAcls } from '../../node/tree/lost-acls.ts'
 
 export interface SnapshotRead {
   readonly file: string
@@ -106,6 +108,8 @@ export interface SnapshotReport {
   /** Bytes of paths and values. */
   readonly dataBytes: number
   readonly lastZxid: string
+  /** The znodes whose ACL is not in the file. */
+  readonly lostAcls: LostAcls
   readonly readableBytes: number
   readonly problem: string | undefined
 }
@@ -121,12 +125,24 @@ export function snapshotReport(read: SnapshotRead): SnapshotReport {
     ephemerals: tree.ephemerals.count,
     dataBytes: tree.approximateDataSize,
     lastZxid: hex(newest > lastZxid ? newest : lastZxid),
+    lostAcls: findLostAcls(tree, Number.POSITIVE_INFINITY),
     readableBytes,
     problem,
   }
 }
 
 export function snapshotReportText(report: SnapshotReport): string {
+  if (report.lostAcls.count === 0) return summaryText(report)
+  return [
+    summaryText(report),
+    `Warning: this file lacks the ACL of ${lostZnodesText(report.lostAcls)}.`,
+    'ACLs that were set while the snapshot was written are in the transaction log, so restore the log with it.',
+    'Where an ACL is still missing after a restore, only the super user has access.',
+    LOST_ACL_REMEDY,
+  ].join('\n  ')
+}
+
+function summaryText(report: SnapshotReport): string {
   const { file, znodes, sessions, ephemerals, dataBytes, lastZxid, readableBytes, problem } = report
   const sum = `${znodes} znodes (${ephemerals} ephemeral, ${dataBytes} bytes), ${sessions} sessions`
   if (problem === undefined) return `${file}: whole; ${sum}, up to ${lastZxid}`

@@ -10,6 +10,7 @@ import {
   shortageText,
   UNLOCATED,
 } from '../status.ts'
+import { checkReportedAcls } from './lost-acls.ts'
 import { type Check, type Finding, levelIn, type Report } from './report.ts'
 import type { Servers } from './znodes.ts'
 
@@ -193,6 +194,7 @@ export function checkMembers(members: readonly Examined[], nowMs: number): Repor
       checkDisk(member, name),
       checkDescriptors(member, name),
       checkWatches(member, name),
+      checkReportedAcls(outlook['lost_acls'], name),
       certificate && checkCertificate(`The certificate of ${name}`, certificate, nowMs),
     ].filter(each => each !== undefined)
   })

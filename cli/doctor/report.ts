@@ -13,6 +13,7 @@ export type Check =
   | 'watches'
   | 'quota'
   | 'root-acl'
+  | 'lost-acl'
   | 'memory'
   | 'disk'
   | 'purging'

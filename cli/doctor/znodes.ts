@@ -12,6 +12,7 @@ import { hex } from '../../lib/wire/ids.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { isQuotaEnforced } from '../quotas.ts'
 import { type SeenZnode, serverSurvey, utf8Length } from '../survey.ts'
+import { LostAclCheck } from './lost-acls.ts'
 import { type Check, type Finding, levelIn, type Report } from './report.ts'
 
 /** What the checks know about the members. */
@@ -161,6 +162,7 @@ export class ZnodeChecks {
 /** Reads every znode. */
 export async function checkTree(job: Job, servers: Servers, nowMs: number): Promise<Report> {
   const checks = new ZnodeChecks(servers, nowMs)
+  const acls = new LostAclCheck()
   let firstDenied: string | undefined
   let denied = 0
   const skip = (path: string): void => {
@@ -171,14 +173,14 @@ export async function checkTree(job: Job, servers: Servers, nowMs: number): Prom
   await walkSubtree('/', {
     enter: async path => {
       const found = await read(path)
-      if (found !== undefined) checks.znode(found)
+      if (found !== undefined) for (const check of [checks, acls]) check.znode(found)
       return { state: null, children: found?.children }
     },
     progress,
   })
   const more = denied > 1 ? ` and ${shownCount(denied - 1)} more` : ''
   const unchecked = denied === 0 ? [] : [`${firstDenied}${more}, which you may not read.`]
-  return { findings: checks.findings(), unchecked }
+  return { findings: [...acls.findings(), ...checks.findings()], unchecked }
 }
 
 const CHANGES: number = Perms.write | Perms.create | Perms.delete | Perms.admin

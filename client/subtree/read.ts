@@ -1,6 +1,7 @@
 /** Reads all that a copy needs of a subtree. */
 
 import { shownName } from '../../lib/base/shown.ts'
+import { orLostAcl } from '../../lib/wire/lost-acl.ts'
 import {
   isWithin,
   LIMITS_NAME,
@@ -75,7 +76,7 @@ async function readZnode(
     if (stat.ephemeralOwner !== 0n) return 'ephemeral'
     if (acl.some(isHidden)) return 'hidden'
     const sequence = sequenceOf(stat) || undefined
-    return { path, data, acl, sequence, quota, version: stat.version }
+    return { path, data, acl: orLostAcl(acl), sequence, quota, version: stat.version }
   } catch (error) {
     if (hasCode(error, 'noAuth')) return 'denied'
     throw error

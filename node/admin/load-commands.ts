@@ -20,7 +20,7 @@ export const LOAD_COMMANDS: readonly Command[] = [
 
 function outlookFields(view: AdminView): JsonObject {
   const outlook = view.outlook()
-  const { mostWatches, mostEphemerals } = outlook
+  const { lostAcls, mostWatches, mostEphemerals } = outlook
   const { watchesBytes, watchesMaxBytes } = view.memory()
   const [volume, certificate] = [view.volume(), view.certificate()]
   return {
@@ -37,6 +37,7 @@ function outlookFields(view: AdminView): JsonObject {
     certificate_not_after: certificate?.untilMs ?? null,
     most_watches: mostWatches === undefined ? null : { ...mostWatches },
     most_ephemerals: mostEphemerals === undefined ? null : { ...mostEphemerals },
+    lost_acls: lostAcls === undefined ? null : { ...lostAcls },
   }
 }
 

@@ -4,6 +4,7 @@ import { hex } from '../../lib/wire/ids.ts'
 import { watchCount } from '../pipeline/limits/session-limits.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import { writeReserve } from '../storage/space.ts'
+import { findLostAcls } from '../tree/lost-acls.ts'
 import { Trend } from './trend.ts'
 import type { AdminView, OutlookView } from './view.ts'
 
@@ -56,6 +57,7 @@ export class Outlook {
         count: watchCount(watches, watcher),
       },
       mostEphemerals: owner && { session: hex(owner[0]), count: owner[1].size },
+      lostAcls: this.#pipeline.isServing ? findLostAcls(database.tree) : undefined,
     }
   }
 

@@ -8,6 +8,7 @@ import type { LogLevel } from '../../lib/base/ports.ts'
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { ServerStats } from '../../lib/base/server-stats.ts'
 import type { PeerId, SessionId, Zxid } from '../../lib/wire/ids.ts'
+import { type LostAcls } from '../../lib/wire/lost-acl.ts'
 import type { MemberTop } from '../../lib/wire/top.ts'
 import type { ObserverLink } from '../member/ports.ts'
 import type { VolumeSpace } from '../storage/space.ts'
@@ -142,6 +143,8 @@ export interface OutlookView {
   /** Only clients of this member are compared. */
   readonly mostWatches: SessionCount | undefined
   readonly mostEphemerals: SessionCount | undefined
+  /** Undefined while the member doesn't serve, because replay may still repair ACLs. */
+  readonly lostAcls: LostAcls | undefined
 }
 
 interface SessionCount {

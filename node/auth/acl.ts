@@ -10,7 +10,7 @@ const LONG_ACL = 20
 
 /**
  * Whether `acl` gives one of `ids` one of the permissions `perm` (client.md "Permission check").
- * An empty list allows everything.
+ * An empty list admits only the super user.
  */
 export function mayAccess(
   schemes: Schemes,
@@ -18,7 +18,7 @@ export function mayAccess(
   perm: number,
   ids: readonly Id[],
 ): boolean {
-  if (acl === OPEN_ACL || acl.length === 0 || schemes.skipAcl) return true
+  if (acl === OPEN_ACL || schemes.skipAcl) return true
   for (const id of ids) if (id.scheme === 'super') return true
   if (acl.length > LONG_ACL) {
     return (schemes.longAcls.perms(acl, ids, entry => grants(schemes, entry, -1, ids)) & perm) !== 0

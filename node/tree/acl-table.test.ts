@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { TestRandom } from '../../lib/base/testing/random.ts'
+import { LOST_ACL } from '../../lib/wire/lost-acl.ts'
 import { JuteError, Reader } from '../../lib/wire/reader.ts'
 import { type Acl, OPEN_ACL, READ_ONLY_ACL } from '../../lib/wire/records/data.ts'
 import { Writer } from '../../lib/wire/writer.ts'
@@ -20,7 +21,7 @@ const LISTS: readonly (readonly Acl[])[] = [
   [acl(31, 'digest', 'a 1 1 x 1 y ')],
   [acl(1, 'x', 'y'), acl(31, 'digest', 'a')],
   [acl(31, '', ''), acl(31, '', '')],
-  [],
+  LOST_ACL,
   [acl(31, 'world', 'anyone'), acl(31, 'world', 'anyone')],
 ]
 
@@ -73,8 +74,8 @@ test('the ACL section of a snapshot is read back, without unused lists', () => {
   const again = new AclTable()
   again.read(new Reader(writer.copy()))
   for (const [i, list] of LISTS.entries()) assert.deepEqual(again.list(ids[i]!), list)
-  again.addUser(ids[2]!)
-  again.addUser(ids[4]!)
+  again.acquireStored(ids[2]!)
+  again.acquireStored(ids[4]!)
   again.dropUnused()
   assert.equal(again.size, 2)
   assert.equal(again.acquire(LISTS[2]!), ids[2])
@@ -82,14 +83,15 @@ test('the ACL section of a snapshot is read back, without unused lists', () => {
   assert.ok(!ids.includes(again.acquire(LISTS[0]!)))
 })
 
-test('an unknown id has an empty list, and is never given to another list', () => {
+test('a missing or empty list is lost, even if another list has taken its id', () => {
   const table = new AclTable()
-  table.addUser(1)
-  table.addUser(70)
-  assert.deepEqual(table.list(70), [])
-  assert.equal(table.acquire(READ_ONLY_ACL), 71)
-  table.release(70)
-  assert.deepEqual(table.list(71), READ_ONLY_ACL)
+  table.read(new Reader(new Writer().vector([{ id: 2, list: [] }], writeAclEntry).copy()))
+  const taken = table.acquire(READ_ONLY_ACL)
+  for (const id of [-2, 0, 1, 2, taken, taken + 1, 70]) {
+    assert.deepEqual(table.list(table.acquireStored(id)), LOST_ACL, `id ${id}`)
+  }
+  assert.deepEqual(table.list(table.acquire([])), LOST_ACL)
+  assert.equal(table.usageOf(LOST_ACL)?.users, 8)
 })
 
 test('a negative count is refused', () => {

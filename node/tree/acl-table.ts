@@ -1,5 +1,6 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import { SteadyMap } from '../../lib/base/steady-map.ts'
+import { LOST_ACL } from '../../lib/wire/lost-acl.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import { type Acl, OPEN_ACL, readAcl, writeAcl } from '../../lib/wire/records/data.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
@@ -33,6 +34,8 @@ export class AclTable {
   readonly #byId = new Map<number, Entry>()
   readonly #byKey = new SteadyMap<string, number>()
   #nextId = 1
+  /** The lists of the loaded snapshot have lower ids than this. */
+  #storedBelowId = 0
   #footprintBytes = 0
   /** While a snapshot is loaded, a list without users may belong to a znode that comes later. */
   #isLoading = false
@@ -62,6 +65,7 @@ export class AclTable {
   /** The id of a list, which gains a user. */
   acquire(list: readonly Acl[]): number {
     if (isOpen(list)) return OPEN_ACL_ID
+    if (list.length === 0) return this.acquire(LOST_ACL)
     const key = keyOf(list)
     const known = this.#byKey.get(key)
     if (known !== undefined) {
@@ -74,14 +78,21 @@ export class AclTable {
   }
 
   /**
-   * Counts one more user of an id that came from a snapshot. Unknown ids are tolerated (disk.md
-   * "Snapshot layout"), but never given to another list: the znode would have that list until
-   * replay repairs it (ZOOKEEPER-4689).
+   * Counts one more user of an id from a snapshot, and returns the id that the znode gets. If the
+   * snapshot lacks the list, the znode has `LOST_ACL` unless replay repairs it (disk.md "Lost ACLs").
    */
-  addUser(id: number): void {
-    const entry = this.#byId.get(id)
-    if (entry !== undefined) entry.users++
-    else this.#nextId = Math.max(this.#nextId, id + 1)
+  acquireStored(id: number): number {
+    if (id === OPEN_ACL_ID) return id
+    // A list that was added after `read` may have taken a missing id (ZOOKEEPER-4689).
+    const entry = id < this.#storedBelowId ? this.#byId.get(id) : undefined
+    if (entry === undefined) return this.acquire(LOST_ACL)
+    entry.users++
+    return id
+  }
+
+  /** The id of a list and the number of its znodes, if it is in the table. */
+  usageOf(list: readonly Acl[]): { readonly id: number; readonly users: number } | undefined {
+    return this.#byId.get(this.#byKey.get(keyOf(list)) ?? OPEN_ACL_ID)
   }
 
   release(id: number): void {
@@ -93,13 +104,9 @@ export class AclTable {
     if (entry.users === 0 && !this.#isLoading) this.#drop(entry)
   }
 
-  /**
-   * The list of an id. An unknown id, from a fuzzy snapshot, has an empty list, which allows
-   * everything.
-   */
   list(id: number): readonly Acl[] {
     if (id === OPEN_ACL_ID) return OPEN_ACL
-    return this.#byId.get(id)?.list ?? []
+    return this.#byId.get(id)?.list ?? LOST_ACL
   }
 
   /** All lists with their ids, as they are now. */
@@ -115,9 +122,10 @@ export class AclTable {
     for (let i = 0; i < count; i++) {
       const id = reader.longAsNumber()
       const list = reader.vector(readAcl) ?? []
-      this.#add({ id, list, key: keyOf(list), users: 0 })
+      if (list.length > 0) this.#add({ id, list, key: keyOf(list), users: 0 })
       this.#nextId = Math.max(this.#nextId, id + 1)
     }
+    this.#storedBelowId = this.#nextId
   }
 
   /** After a load: drops the lists that no znode uses. */

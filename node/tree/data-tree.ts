@@ -318,11 +318,11 @@ export class DataTree extends Znodes {
     parent: number,
     dataStart: number,
     dataLength: number,
-    aclId: number,
+    storedAclId: number,
     words: Int32Array,
   ): void {
     // Before the old list is released: if both are the same list, it must not be dropped.
-    this.acls.addUser(aclId)
+    const aclId = this.acls.acquireStored(storedAclId)
     const hash = this.hashOf(view, pathStart, pathLength)
     let id = this.findHashed(hash, view, pathStart, pathLength)
     if (id === NOT_FOUND) {

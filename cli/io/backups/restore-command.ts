@@ -16,6 +16,8 @@ import { readSnapshotObject } from '../../../archive/io/snapshot-object.ts'
 import { newDatabase } from '../../../archive/replay.ts'
 import { NEWEST } from '../../../archive/target.ts'
 import { shownName } from '../../../lib/base/shown.ts'
+import { LOST_ACL_REMEDY, lostAclsText } from '../../../lib/wire/lost-acl.ts'
+import { findLostAcls } from '../../../node/tree/lost-acls.ts'
 import type { Given, Result } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import { integerOf } from '../../given.ts'
@@ -47,6 +49,8 @@ export async function restore(given: Given, { terminal }: ToolWorld): Promise<Re
   }
   const keepsSessions = flags.has('keep-sessions')
   const restored = await writeDataDirectory(dataDir, state, { keepsSessions, myid })
+  const lost = findLostAcls(state.database.tree)
+  if (lost.count > 0) terminal.printError(`Warning: ${lostAclsText(lost)}\n  ${LOST_ACL_REMEDY}`)
   return reported(given, restored, [
     `${shownName(dataDir)} holds ${stateText(restored)}`,
     `It is from ${sourceText(location, state)}.`,

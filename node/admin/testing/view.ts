@@ -219,6 +219,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     resetConnectionStats: () => {},
     top: () => ({ seconds: 0, clients: [], paths: [] }),
     outlook: () => ({
+      lostAcls: undefined,
       isPurging: true,
       memoryGrowth: [],
       watchesGrowth: [],

@@ -1,0 +1,46 @@
+/** What `zk doctor` says about znodes that have lost their ACL. */
+import {
+  isLostAcl,
+  LOST_ACL_REMEDY,
+  LOST_NAMED_MAX,
+  type LostAcls,
+  lostAclsText,
+  lostZnodesText,
+} from '../../lib/wire/lost-acl.ts'
+import type { Listing } from '../survey.ts'
+import type { Finding } from './report.ts'
+
+/** `reported`: the field `lost_acls` in a member's outlook, which needs no login. */
+export function checkReportedAcls(reported: unknown, member: string): Finding | undefined {
+  const { count = 0, paths } = (reported ?? {}) as Partial<LostAcls>
+  if (count === 0 || !Array.isArray(paths)) return undefined
+  const znodes = lostZnodesText({ count, paths: paths.map(String) })
+  return finding(`On ${member}, the ACL of ${znodes} is lost, so only the super user has access.`)
+}
+
+/** Finds lost ACLs while the tree is read, which also works with Apache and earlier releases. */
+export class LostAclCheck {
+  readonly #lost = { count: 0, paths: [] as string[] }
+  #hasEmptyList = false
+
+  znode({ acl, path }: Pick<Listing, 'acl' | 'path'>): void {
+    if (!isLostAcl(acl)) return
+    this.#hasEmptyList ||= acl.length === 0
+    if (this.#lost.count++ < LOST_NAMED_MAX) this.#lost.paths.push(path)
+  }
+
+  findings(): readonly Finding[] {
+    if (this.#lost.count === 0) return []
+    if (!this.#hasEmptyList) return [finding(lostAclsText(this.#lost))]
+    return [
+      finding(
+        `The ACL of ${lostZnodesText(this.#lost)} is lost, and this server gives every client full access. ` +
+          'From zkcluster 0.4.0 on, only the super user has access, so repair this before you upgrade.',
+      ),
+    ]
+  }
+}
+
+function finding(text: string): Finding {
+  return { level: 'problem', check: 'lost-acl', text, remedy: LOST_ACL_REMEDY }
+}

@@ -1,0 +1,48 @@
+/** Znodes whose ACL is unknown (disk.md "Lost ACLs"), and what we tell users about them. */
+import { shownCount } from '../base/amounts.ts'
+import { shownName } from '../base/shown.ts'
+import type { Acl, Id } from './records/data.ts'
+
+type Entry = Id & { readonly perms: number }
+
+/**
+ * Takes the place of an unknown ACL, and grants nothing. It is an ordinary entry, so it survives
+ * snapshots and exports, and Apache and earlier releases enforce it too.
+ */
+export const LOST_ENTRY: Entry = { scheme: 'digest', id: 'zkcluster:acl-lost', perms: 0 }
+export const LOST_ACL: readonly Acl[] = [
+  { perms: LOST_ENTRY.perms, id: { scheme: LOST_ENTRY.scheme, id: LOST_ENTRY.id } },
+]
+
+/** Servers before 0.4.0 show a lost ACL as an empty list. */
+export function isLostAcl(acl: readonly Entry[]): boolean {
+  return acl.every(({ scheme, id }) => scheme === LOST_ENTRY.scheme && id === LOST_ENTRY.id)
+}
+
+/** The ACL for a copy of a znode. Servers refuse an empty list. */
+export function orLostAcl(acl: readonly Entry[]): readonly Entry[] {
+  return acl.length === 0 ? [LOST_ENTRY] : acl
+}
+
+/** How many znodes have lost their ACL, and the paths of some or all of them. */
+export interface LostAcls {
+  readonly count: number
+  readonly paths: readonly string[]
+}
+
+/** A message names at most this many znodes. */
+export const LOST_NAMED_MAX = 10
+
+export const LOST_ACL_REMEDY =
+  'As the super user, list these znodes with `zk find / --lost-acl`, and give each its ACL with `zk setAcl` (docs/troubleshooting/lost-acls.md).'
+
+/** `12 znodes (/a, /b and 10 more)` */
+export function lostZnodesText({ count, paths }: LostAcls): string {
+  const named = paths.slice(0, LOST_NAMED_MAX).map(shownName)
+  const more = count > named.length ? ` and ${shownCount(count - named.length)} more` : ''
+  return `${shownCount(count)} ${count === 1 ? 'znode' : 'znodes'} (${named.join(', ')}${more})`
+}
+
+export function lostAclsText(lost: LostAcls): string {
+  return `The ACL of ${lostZnodesText(lost)} is lost, so only the super user has access.`
+}

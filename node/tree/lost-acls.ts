@@ -1,0 +1,15 @@
+import { LOST_ACL, LOST_NAMED_MAX, type LostAcls } from '../../lib/wire/lost-acl.ts'
+import { Field } from './columns.ts'
+import { type DataTree, ROOT } from './data-tree.ts'
+
+/** Finds the znodes whose ACL is lost. A tree that has none is not scanned. */
+export function findLostAcls(tree: DataTree, pathsMax: number = LOST_NAMED_MAX): LostAcls {
+  const lost = tree.acls.usageOf(LOST_ACL)
+  if (lost === undefined) return { count: 0, paths: [] }
+  const paths: string[] = []
+  const wanted = Math.min(lost.users, pathsMax)
+  for (let id = ROOT; id !== -1 && paths.length < wanted; id = tree.nextInScan(id)) {
+    if (tree.columns.get(id, Field.aclId) === lost.id) paths.push(tree.path(id) || '/')
+  }
+  return { count: lost.users, paths: paths.sort() }
+}
