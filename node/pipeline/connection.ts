@@ -14,7 +14,9 @@ import type { Session } from '../sessions/tracker.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Watches } from '../tree/watches.ts'
 import { ConnectionStats } from './connection-stats.ts'
+import { ReadAhead } from './limits/read-ahead.ts'
 import type { Holder } from './memory/holdings.ts'
+import { SMALL_OUTPUT_BYTES } from './memory/policy.ts'
 import type { Ranking } from './observe/ranking.ts'
 import { Output, type OutputOwner } from './output.ts'
 import { Pause } from './pause.ts'
@@ -108,6 +110,8 @@ const EVENTS_LEAVE_BYTES = 64 << 10
 const PLAIN_BYTES: number = 10 << 10
 const TLS_BYTES: number = 64 << 10
 const ID_BYTES = 64
+/** Clients ping after a third of their session timeout. After this part, a ping is overdue. */
+const SILENT_PART = 0.4
 
 /** The state of a connection. */
 export const Phase = {
@@ -164,6 +168,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   weight = 0
   /** A set of `Pause` bits. */
   #pauses = 0
+  #isSocketPaused = false
+  /** Set while it holds bytes. They follow those in the cutter. */
+  #readAhead: ReadAhead | undefined = undefined
   #isHungUp = false
   readonly #cutter: FrameCutter
   readonly #owner: ConnectionOwner
@@ -201,7 +208,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   /** Received bytes that wait until frames are taken again. */
   get unreadBytes(): number {
-    return this.#cutter.waitingBytes
+    return this.#cutter.waitingBytes + (this.#readAhead?.bytes ?? 0)
   }
 
   addId(id: Id): void {
@@ -212,7 +219,14 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   /** Bytes from the socket. */
   receive(chunk: Uint8Array): void {
-    if (this.isOpen) this.#cutter.push(chunk)
+    if (!this.isOpen) return
+    if (this.#readAhead === undefined && (this.#pauses === 0 || this.#isSocketPaused)) {
+      this.#cutter.push(chunk)
+      return
+    }
+    this.#readAhead ??= new ReadAhead()
+    this.#readAhead.add(chunk, this.#takenBytes)
+    this.adjustReading()
   }
 
   frame(bytes: Uint8Array, start: number, end: number): boolean {
@@ -232,6 +246,11 @@ export class Connection implements Watcher, FrameHandler, Holder {
   resumeFrames(): void {
     if (!this.isOpen || this.isPaused || this.phase === Phase.attaching) return
     this.#cutter.resume()
+    while (this.#readAhead !== undefined && !this.#cutter.isPaused) {
+      const chunk = this.#readAhead.take()
+      if (this.#readAhead.bytes === 0) this.#readAhead = undefined
+      this.#cutter.push(chunk)
+    }
     if (this.#isHungUp) this.hangUp()
   }
 
@@ -248,10 +267,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.#isHungUp
   }
 
-  /** Takes no further request and stops reading from the socket. Repeating a reason is harmless. */
+  /** Takes no further request. Repeating a reason is harmless. */
   pause(reason: Pause): void {
-    if (!this.isPaused && this.isOpen) this.transport.pause()
     this.#pauses |= reason
+    this.adjustReading()
     this.#cutter.pause()
   }
 
@@ -259,9 +278,35 @@ export class Connection implements Watcher, FrameHandler, Holder {
   resume(reason: Pause): void {
     if (!this.isPausedFor(reason)) return
     this.#pauses &= ~reason
+    this.adjustReading()
     if (this.isPaused || !this.isOpen) return
-    this.transport.resume()
     this.#owner.turn(() => this.resumeFrames())
+  }
+
+  /** The socket of a paused connection is paused too, unless the member has to read ahead. */
+  adjustReading(): void {
+    const mustPause = this.isPaused && !this.#mayReadAhead
+    if (mustPause === this.#isSocketPaused || !this.isOpen) return
+    this.#isSocketPaused = mustPause
+    if (mustPause) this.transport.pause()
+    else this.transport.resume()
+  }
+
+  /** Only a full socket makes the member wait for the client. Other pauses end by themselves. */
+  get #mayReadAhead(): boolean {
+    if (this.#pauses !== Pause.backPressure || this.session === undefined) return false
+    if (this.socketBytes() < SMALL_OUTPUT_BYTES || !this.#owner.memory.mayReadAhead) return false
+    return this.#readAhead?.isFull(this.#takenBytes) !== true
+  }
+
+  get #takenBytes(): number {
+    return this.sentBytes() - this.socketBytes()
+  }
+
+  #closeInput(): void {
+    this.#cutter.close()
+    this.#readAhead?.close()
+    this.#readAhead = undefined
   }
 
   get isPaused(): boolean {
@@ -303,7 +348,14 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.keepSession()
   }
 
-  /** Stands in for the client's pings, which the member does not read during back-pressure. */
+  endangeredTimeoutMs(nowMs: number): number | undefined {
+    const { session } = this
+    if (session === undefined || !this.isPausedFor(Pause.backPressure)) return undefined
+    const { timeoutMs } = session
+    return nowMs - this.heardAtMs >= timeoutMs * SILENT_PART ? timeoutMs : undefined
+  }
+
+  /** Stands in for the client's pings, which the member does not execute during back-pressure. */
   keepSession(): void {
     const { session } = this
     if (session === undefined || session.isGone || !this.isOpen) return
@@ -394,7 +446,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     if (!this.isOpen) return
     this.output.end(this.#owner.config.limits.maxBufferBytes)
     this.phase = Phase.ending
-    this.#cutter.close()
+    this.#closeInput()
     this.transport.end()
     this.#owner.closed(this, reason, false)
   }
@@ -424,7 +476,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     if (!this.isOpen) return
     this.phase = Phase.closed
     this.output.close()
-    this.#cutter.close()
+    this.#closeInput()
     if (this.#owner.memory.areSocketsLarge) this.transport.reset?.()
     this.transport.destroy()
     this.#owner.closed(this, reason, isRefused)

@@ -65,14 +65,14 @@ test('above the global limit a connection waits, and gets all replies in order',
   member.checkQuiet()
 })
 
-test('the member reads no requests from a client that does not read its replies', () => {
+test('the member executes no requests from a client that does not read its replies', () => {
   const member = new TestMember()
   const client = member.connect()
   client.create('/big', new Uint8Array(100_000))
   member.settle()
   client.isReading = false
   for (let i = 0; i < 10; i++) pushAll(client, reads(client, '/big', 20))
-  assert.ok(client.isPaused)
+  assert.ok(client.connection.isPaused)
   const limit = UNREAD_REPLIES_PAUSE_BYTES + 2 * 100_000
   assert.ok(client.queuedBytes() < limit, `${client.queuedBytes()} bytes wait`)
   const other = member.connect()
@@ -229,13 +229,13 @@ test('auth requests are throttled like others, and the number of ids is limited'
         auth: new TextEncoder().encode(`u${i % 50}:p`),
       }),
     )
-  for (let i = 0; i < 200 && !client.isPaused; i++) {
+  for (let i = 0; i < 200 && !client.connection.isPaused; i++) {
     pushAll(
       client,
       Array.from({ length: 1000 }, (_, j) => auth(i * 1000 + j)),
     )
   }
-  assert.ok(client.isPaused)
+  assert.ok(client.connection.isPaused)
   assert.equal(client.connection.ids.length, 51)
 
   const greedy = member.connect()

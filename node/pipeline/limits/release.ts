@@ -28,6 +28,7 @@ export function release(pipeline: Pipeline): void {
   for (const connection of limits.heldBack) {
     // Without a role no request is taken. The connection is checked again when there is one.
     if (connection.isPausedFor(Pause.noRole)) continue
+    connection.adjustReading()
     if (limits.waitsForRoom(connection)) {
       // This wait is caused by the member, so it must not cost the client its session.
       if (!isUnread(connection)) connection.keepSession()

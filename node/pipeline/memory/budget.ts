@@ -11,6 +11,7 @@ import type { Config } from '../../config/config.ts'
 import { type MemoryShares, memoryShares } from '../../config/memory.ts'
 import type { Database } from '../../tree/database.ts'
 import { type Holder, Holding } from './holdings.ts'
+import { KernelChecks } from './kernel-checks.ts'
 import { Offenders } from './offenders.ts'
 import { type Decision, type Drop, decide } from './policy.ts'
 import { SessionCount } from './session-count.ts'
@@ -23,8 +24,6 @@ const UNREAD_PART: number = 1 / 8
 const REPLY_LEAST_BYTES: number = 3 << 19
 /** While reads wait, there may be no traffic that would lead to the next review. */
 const RETRY_MS = 50
-/** How often the kernel is asked about clients whose sockets show no progress. */
-const KERNEL_CHECK_MS = 500
 const EMPTY_QUEUES: SocketQueues = { sendBytes: 0, receiveBytes: 0 }
 
 interface Ports {
@@ -57,8 +56,7 @@ export class MemoryBudget {
   #decision: Decision<Holding>
   /** By how much the process is larger than `safeBytes`. */
   #excessBytes = 0
-  #hasStillClients = false
-  #kernelCheckedAtMs = Number.NEGATIVE_INFINITY
+  readonly #kernelChecks = new KernelChecks()
   #willRetry = false
   #areSocketsLarge = false
 
@@ -125,6 +123,10 @@ export class MemoryBudget {
   /** The unsent output that one connection may have. */
   get allowanceBytes(): number {
     return this.#decision.allowanceBytes
+  }
+
+  get mayReadAhead(): boolean {
+    return this.#decision.mayReadAhead
   }
 
   /** Large reads have to wait. */
@@ -236,17 +238,21 @@ export class MemoryBudget {
     const { memory } = this.#ports
     const socketBytes = memory.socketBytes()
     this.#areSocketsLarge = socketBytes > this.#decision.maxBytes / 4
-    const isCheckDue = this.#hasStillClients && nowMs - this.#kernelCheckedAtMs >= KERNEL_CHECK_MS
+    const checks = this.#kernelChecks
+    const isContested =
+      this.#areSocketsLarge || this.isShortOfRoom || checks.holdMuchOf(this.clientsMaxBytes)
+    const isCheckDue = checks.isDue(isContested, nowMs)
     const byPeer = this.#areSocketsLarge || isCheckDue ? memory.socketBytesByPeer() : undefined
-    if (byPeer !== undefined) this.#kernelCheckedAtMs = nowMs
-    this.#hasStillClients = false
+    const behind: Holding[] = []
     let kernelBytes = 0
     for (const each of this.#holdings.values()) {
       const queues = byPeer && (byPeer.get(each.holder.client) ?? EMPTY_QUEUES)
       if (each.measure(queues, this.#areSocketsLarge, nowMs)) each.holder.onSignOfLife?.()
-      this.#hasStillClients ||= each.isBehind && each.stillMs >= KERNEL_CHECK_MS
+      if (each.isBehind) behind.push(each)
       kernelBytes += each.kernelBytes
     }
+    if (isContested) for (const each of behind) each.checkForStall(nowMs)
+    checks.measured(behind, byPeer !== undefined, nowMs)
     const processMaxBytes = this.#shares.safeBytes - Math.max(socketBytes, kernelBytes)
     this.#excessBytes = memory.usedBytes(processMaxBytes) - processMaxBytes
   }

@@ -21,6 +21,8 @@ export interface Holder {
   socketBytes(): number
   /** The client has taken output that had to wait, or has sent bytes that wait now. */
   onSignOfLife?(): void
+  /** The timeout of its session, if only a sign of life can keep that session from expiring. */
+  endangeredTimeoutMs?(nowMs: number): number | undefined
   /** There may be room for more of its output. */
   continueLongReply?(): void
   /** Frees its buffers at once. This may happen while a write is being applied. */
@@ -46,6 +48,8 @@ export class Holding implements Usage {
   /** Output waits for the client. What the member itself withholds does not count. */
   #isBehind = false
   #movedAtMs = 0
+  /** The first `checkForStall` since the output last moved. */
+  #suspectedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(holder: Holder) {
     this.holder = holder
@@ -86,8 +90,13 @@ export class Holding implements Usage {
     this.stillMs = nowMs - this.#movedAtMs
     if (hasRead) this.reader = 'reading'
     else if (!this.#isBehind) this.reader = 'unknown'
-    else if (this.stillMs >= STALLED_MS) this.reader = 'stalled'
     return hasRead || this.requestBytes > requestBytes
+  }
+
+  /** Call this only while the kernel is asked regularly. Otherwise a slow reader looks stalled. */
+  checkForStall(nowMs: number): void {
+    if (this.#suspectedAtMs < this.#movedAtMs) this.#suspectedAtMs = nowMs
+    if (nowMs - this.#suspectedAtMs >= STALLED_MS) this.reader = 'stalled'
   }
 
   /**

@@ -34,7 +34,7 @@ function crowded(count: number, system: Partial<SystemMemory> = {}, config: Keys
     member.advance(ms)
     member.timers.ring()
     member.pipeline.turn(() => memory.review())
-    for (const client of [other, ...clients]) if (!client.isPaused) client.ping()
+    for (const client of [other, ...clients]) if (!client.connection.isPaused) client.ping()
     member.settle()
   }
   /** 300 kB take longer than the session timeout. */

@@ -23,6 +23,8 @@ const STOPPED_PART: number = 3 / 4
  */
 const REFUSED_PART: number = 5 / 8
 const RETAINED_PART: number = 3 / 4
+/** Requests that can't be executed yet are read only while clients use less than this part. */
+const READ_AHEAD_PART: number = 1 / 2
 /** A client, an address or all stalled clients count as the cause of a shortage above this part. */
 const CAUSE_PART: number = 1 / 4
 /** A size is small beside another one if it is less than this part of it. */
@@ -92,6 +94,8 @@ export interface Decision<Client> {
   /** The unsent output that one connection may have. */
   readonly allowanceBytes: number
   readonly largeReads: 'served' | 'delayed' | 'stopped'
+  /** See `limits/read-ahead.ts`. */
+  readonly mayReadAhead: boolean
   /** The longest reply that may be put together in memory. */
   readonly replyMaxBytes: number
   /** Above this, disconnecting further clients would free their output too late. */
@@ -142,6 +146,7 @@ export function decide<Client extends Usage>(measured: Measurements<Client>): De
     maxBytes,
     allowanceBytes: Math.max(SMALL_OUTPUT_BYTES, freeBytes),
     largeReads: filled > STOPPED_PART ? 'stopped' : filled > DELAYED_PART ? 'delayed' : 'served',
+    mayReadAhead: all + pinned < allMaxBytes * READ_AHEAD_PART,
     replyMaxBytes: roomBytes() * (1 - STOPPED_PART),
     pinnedMaxBytes: Math.max(shares.clientBytes * CAUSE_PART, -excessBytes),
     admission: admit(clients, maxBytes, smallBytes),

@@ -29,4 +29,13 @@ suite('kazoo', {}, item => {
       SCENARIOS.map(name => `ok ${name}`),
     )
   })
+
+  item(
+    'a client that writes large values while its reads are pending finishes',
+    async ({ server }) => {
+      const words = [join(import.meta.dirname, 'kazoo_copy.py'), server.connectString]
+      const output = await run(await kazooPython(), words, { timeoutMs: 120_000 })
+      assert.equal(output.trim(), 'copied 60, state changes []')
+    },
+  )
 })

@@ -1,0 +1,47 @@
+/**
+ * Requests that the member takes from a socket although it doesn't execute them yet. A client with
+ * one thread, such as kazoo, can't read its replies while it is in the middle of sending a request.
+ * If the member stopped reading because of those replies, each side would wait for the other.
+ */
+import { Writer } from '../../../lib/wire/writer.ts'
+import { ByteStream } from '../../tree/streams.ts'
+
+/** A client that sends this much without taking any output is not waiting for one request. */
+export const READ_AHEAD_MAX_BYTES: number = 64 << 20
+/** As much as one read from a socket returns. */
+const CHUNK_BYTES: number = 64 << 10
+
+export class ReadAhead {
+  readonly #stream = new ByteStream()
+  /** The output that the client had taken at the last `add`, and its input since that changed. */
+  #takenBytes = 0
+  #addedBytes = 0
+
+  get bytes(): number {
+    return this.#stream.leftBytes
+  }
+
+  /** `takenBytes`: all output that has ever left the client's socket. */
+  isFull(takenBytes: number): boolean {
+    return takenBytes === this.#takenBytes && this.#addedBytes >= READ_AHEAD_MAX_BYTES
+  }
+
+  add(chunk: Uint8Array, takenBytes: number): void {
+    if (takenBytes !== this.#takenBytes) this.#addedBytes = 0
+    this.#takenBytes = takenBytes
+    this.#addedBytes += chunk.length
+    this.#stream.append(chunk, 0, chunk.length)
+  }
+
+  /** Removes and returns the oldest bytes. */
+  take(): Uint8Array {
+    const length = Math.min(CHUNK_BYTES, this.bytes)
+    const chunk = new Writer(length)
+    this.#stream.writeTo(chunk, length)
+    return chunk.written()
+  }
+
+  close(): void {
+    this.#stream.close()
+  }
+}

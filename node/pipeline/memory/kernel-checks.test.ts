@@ -1,0 +1,37 @@
+/** Reading the kernel's socket table delays all clients, so it needs a reason. */
+import { equal, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { TestMember } from '../testing/member.ts'
+import { fixedMemory } from './system-memory.ts'
+
+/** A minute with a client whose socket is full. Only the kernel's queue shows that it reads. */
+function checksInAMinute(pings: boolean) {
+  let checks = 0
+  const socketBytesByPeer = () =>
+    new Map([[client.connection.client, { sendBytes: 1e6 - ++checks, receiveBytes: 0 }]])
+  const member: TestMember = new TestMember({
+    ports: { memory: { ...fixedMemory(2 ** 30), socketBytesByPeer } },
+  })
+  const client = member.connect(30_000)
+  client.create('/big', new Uint8Array(300_000))
+  member.settle()
+  client.isReading = false
+  for (let i = 0; i < 9; i++) client.read(OpCode.getData, '/big')
+  for (let second = 1; second <= 60; second++) {
+    member.advance(1000)
+    if (pings && second % 10 === 0) client.ping()
+    member.pipeline.turn(() => member.pipeline.memory.review())
+  }
+  ok(client.isOpen)
+  return checks
+}
+
+test('the kernel is not asked about a client that pings, while there is free memory', () => {
+  equal(checksInAMinute(true), 0)
+})
+
+test('the kernel is asked a few times per session timeout about a silent client', () => {
+  const checks = checksInAMinute(false)
+  ok(checks > 0 && checks <= 8, `${checks}`)
+})
