@@ -3,6 +3,10 @@
  *
  * Replies can wait, so they are slowed down long before memory runs out. Clients are disconnected
  * only for what cannot wait: watches, connections, notifications and requests that have arrived.
+ *
+ * Each call of `clients.limit` in `decide` is one reason for a disconnect. Two more can't wait for
+ * a review: `limitUnread` for the output of a single client, and `MemoryBudget.beforeLargeOutput`
+ * when disconnecting other clients would free their memory too late.
  */
 import type { MemoryShares } from '../../config/memory.ts'
 
@@ -27,7 +31,13 @@ const RETAINED_PART: number = 3 / 4
 const READ_AHEAD_PART: number = 1 / 2
 /** A client, an address or all stalled clients count as the cause of a shortage above this part. */
 const CAUSE_PART: number = 1 / 4
-/** A size is small beside another one if it is less than this part of it. */
+/** Clients are disconnected until the sum is this part below its limit, so that it stays there. */
+const HYSTERESIS_PART: number = 1 / 8
+/** The next review comes when clients have added this part of their memory. */
+const CREDIT_PART: number = 1 / 8
+/** Watches may use this part of the clients' memory, however many connections there are. */
+const WATCHES_LEAST_PART: number = 1 / 8
+/** When clients are compared, a size or a difference below this part of the larger one is minor. */
 const MINOR_PART: number = 1 / 8
 /** The watches of a small session need at most this part of `clientBytes`. */
 const SMALL_PART: number = 1 / 128
@@ -152,8 +162,8 @@ export function decide<Client extends Usage>(measured: Measurements<Client>): De
     admission: admit(clients, maxBytes, smallBytes),
     isCritical,
     creditBytes: Math.min(
-      Math.min(shares.clientBytes, repliesMaxBytes) * MINOR_PART,
-      Math.max(nextLimitBytes, buffersLeastBytes * MINOR_PART),
+      Math.min(shares.clientBytes, repliesMaxBytes) * CREDIT_PART,
+      Math.max(nextLimitBytes, buffersLeastBytes * CREDIT_PART),
       Math.max(unreadMaxBytes - unread, unreadMaxBytes * SMALL_PART),
     ),
   }
@@ -200,7 +210,7 @@ class Clients<Client extends Usage> {
       this.drops.push({ client, allBytes, maxBytes })
       this.#count(client, -1)
       left.delete(client)
-      if (this.sums[kind] <= maxBytes * (1 - MINOR_PART)) break
+      if (this.sums[kind] <= maxBytes * (1 - HYSTERESIS_PART)) break
     }
     this.left = [...left]
   }
@@ -267,7 +277,9 @@ function admit({ left, sums }: Clients<Usage>, maxBytes: number, smallBytes: num
     if (client.watchBytes <= smallBytes) ofSmallBytes += BYTES.retained(client)
   }
   const freeBytes = maxBytes * REFUSED_PART - sums.retained
-  const watchesMaxBytes = Math.floor(Math.max(maxBytes * MINOR_PART, watchesBytes + freeBytes))
+  const watchesMaxBytes = Math.floor(
+    Math.max(maxBytes * WATCHES_LEAST_PART, watchesBytes + freeBytes),
+  )
   // Far from the limits nothing is refused, so most reviews need no sums by address.
   const addresses = freeBytes <= 0 || watchesBytes >= watchesMaxBytes / 2 ? byAddress(left) : []
   const where = (applies: (sums: AddressSums) => boolean): ReadonlySet<string> =>
