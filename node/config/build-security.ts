@@ -16,6 +16,7 @@ export function buildAuth(
   read: Read,
   sections: SaslSections,
   hasSecurePort: boolean,
+  given: Given,
   findings: Findings,
 ): AuthConfig {
   const { auth, client } = read
@@ -27,6 +28,8 @@ export function buildAuth(
   const isKerberos = sections.isKerberos(sasl.section)
   return {
     ...auth,
+    // Up to 3.9.5, Apache accepts passwords by default, so working configurations lack this key.
+    fipsMode: auth.fipsMode && given.has('fips-mode'),
     digest: {
       ...digest,
       algorithm:

@@ -45,7 +45,7 @@ function read(
   const properties = Object.entries({ ...(jaas === undefined ? {} : file), ...more })
   try {
     const config = parseZooCfg({
-      text: `dataDir=/d\nclientPort=1\nfips-mode=false\n${lines}`,
+      text: `dataDir=/d\nclientPort=1\n${lines}`,
       path: undefined,
       systemProperties: new Map(properties),
       readFile: path => files[path],
@@ -219,7 +219,14 @@ test('rules for Kerberos names do not stop a member without Kerberos', () => {
   deepEqual(read('security.auth_to_local=none', SERVER).problems, [])
 })
 
-test('FIPS mode, the default, refuses DIGEST-MD5', () => {
+test('passwords work without fips-mode, and host names of members stay unchecked', () => {
+  const config = configOf(`${QUORUM}quorum.auth.learnerRequireSasl=true`, SERVER + MEMBERS)
+  deepEqual([config.auth.fipsMode, config.tls.quorum.hostnameVerification], [false, false])
+  ok(!config.warnings.join().includes('fips-mode'))
+})
+
+test('fips-mode=true refuses DIGEST-MD5', () => {
+  ok(read('', SERVER, { 'zookeeper.fips-mode': 'true' }).config?.auth.fipsMode)
   const fips = `${QUORUM}fips-mode=true\n`
   const [forMembers = '', forClients = ''] = configOf(fips, SERVER + MEMBERS).warnings.slice(-2)
   match(forMembers, /^quorum.auth.enableSasl=true with fips-mode=true/)

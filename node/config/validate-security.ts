@@ -32,8 +32,8 @@ function fipsMode(config: Config, findings: Findings): void {
   const sasl = config.quorum?.sasl
   if (sasl?.login !== undefined && sasl.learnerRequired) {
     findings.problem(
-      'quorum.auth.learnerRequireSasl=true: expected fips-mode=false, because FIPS mode, ' +
-        'the default, refuses DIGEST-MD5',
+      'quorum.auth.learnerRequireSasl=true: expected fips-mode=false, because FIPS mode ' +
+        'refuses DIGEST-MD5',
     )
   } else if (sasl !== undefined && sasl.users.size > 0) {
     findings.warn(

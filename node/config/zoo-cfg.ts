@@ -74,7 +74,7 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
     storage: buildStorage(read),
     limits: buildLimits(read),
     throttle: read.throttle,
-    auth: buildAuth(read, sections, secure !== undefined, findings),
+    auth: buildAuth(read, sections, secure !== undefined, given, findings),
     admin: buildAdmin(read),
     metrics: buildMetrics(read, given, findings),
     audit: read.audit,

@@ -47,7 +47,7 @@ export function withStandInDefaults(
 ): ReadonlyMap<string, string> {
   if (standsInFor(environment) === undefined) return properties
   const defaults = new Map([['zookeeper.ruok.failsInConflict', 'true']])
-  // The replaced server may be one of the many versions that accept DIGEST-MD5 by default.
+  // Passwords work without this too, but removing it would turn off members' host name checks.
   if (properties.has(JAAS_KEY)) defaults.set('zookeeper.fips-mode', 'false')
   return new Map([...defaults, ...properties])
 }

@@ -141,7 +141,10 @@ export class AuthKeys {
   skipAcl: Key<boolean> = property('skipACL', yesNo('no'))
   /** The member that receives a write checks ACLs before it forwards it. */
   eagerAclCheck: Key<boolean> = property('enableEagerACLCheck', booleanValue(false))
-  /** Refuse the SASL mechanism DIGEST-MD5. */
+  /**
+   * If you set this to `true`, SASL logins with a password (DIGEST-MD5) are refused. If you leave it
+   * out, they work. `false` also makes members verify each other's host names with TLS.
+   */
   fipsMode: Key<boolean> = property('fips-mode', booleanValue(true))
 }
 

@@ -134,7 +134,9 @@ suite('SASL DIGEST-MD5 required', {
   })
 })
 
-suite('SASL DIGEST-MD5 in FIPS mode, the default', { cfg: PROVIDER, ...OPTIONS }, item => {
+const FIPS = { ...PROVIDER, 'fips-mode': true }
+
+suite('SASL DIGEST-MD5 in FIPS mode', { cfg: FIPS, ...OPTIONS }, item => {
   item('188: DIGEST-MD5 is refused', async ({ connect }) => {
     await refused(await connect(), new Uint8Array(0), ErrorCode.authFailed)
   })
