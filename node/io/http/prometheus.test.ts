@@ -174,12 +174,22 @@ test('metrics of process and runtime are exported if configured', async t => {
   for (const name of ['process_cpu_seconds_total', 'process_resident_memory_bytes']) {
     assert.match(text, new RegExp(`\\n${name} [\\d.E-]+\\n`), name)
   }
-  assert.match(text, /\njvm_memory_bytes_used\{area="heap",\} /)
-  assert.match(text, /\njvm_memory_bytes_max\{area="heap",\} /)
+  assert.match(text, /\njvm_memory_bytes_used\{area="nonheap",\} /)
+  assert.match(text, /\njvm_memory_bytes_max\{area="nonheap",\} /)
   assert.match(text, /\nnodejs_version_info\{version="/)
   const names = new Set(Array.from(exporter.processSamples(), sample => sample.name))
   assert.ok(names.has('process_open_fds'))
   assert.equal(names.has('znode_count'), false)
+})
+
+test("Apache's heap metrics show how close the member is to refusing writes", async t => {
+  const view = fakeView()
+  const exporter = await makePrometheusExporter(view.metrics, systemClock, systemTimers, true, view)
+  t.after(() => exporter.close())
+  const text = [...(await exporter.scrape([]))].join('')
+  const { treeBytes, treeMaxBytes } = view.memory()
+  assert.ok(text.includes(`\njvm_memory_bytes_used{area="heap",} ${treeBytes}.0\n`))
+  assert.ok(text.includes(`\njvm_memory_bytes_max{area="heap",} ${treeMaxBytes}.0\n`))
 })
 
 test('only /metrics is served', async t => {

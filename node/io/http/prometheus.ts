@@ -108,7 +108,7 @@ export class PrometheusExporter implements PrometheusView {
         await new Promise<void>(resolve => this.#timers.after(0, resolve))
       }
     }
-    if (families.length > 0) families.push(...runtimeFamilies(families))
+    if (families.length > 0) families.push(...runtimeFamilies(families, this.#view))
     this.#process = families
     if (this.#lag === undefined) return
     for (const { name, help, value } of this.#lag.samples(this.#window)) {
@@ -176,18 +176,24 @@ function stateFamilies(view: AdminView): Family[] {
  * Adds metrics under their Java names, which alerts and dashboards use, where the
  * meaning is the same.
  */
-function runtimeFamilies(process: readonly Family[]): Family[] {
-  const heap = getHeapStatistics()
-  const memory = (kind: string, bytes: number): Family => ({
-    name: `jvm_memory_bytes_${kind}`,
-    help: `${kind} bytes of the JavaScript heap`,
-    type: 'gauge',
-    samples: [{ name: `jvm_memory_bytes_${kind}`, labels: [['area', 'heap']], value: bytes }],
-  })
+function runtimeFamilies(process: readonly Family[], view: AdminView | undefined): Family[] {
+  // Alerts for Apache watch the area `heap` to learn that the znodes will soon no longer fit. Our
+  // znodes are outside the JavaScript heap, which therefore counts as the runtime's own memory.
+  const tree = view?.memory()
+  const runtime = getHeapStatistics()
+  const memory = (kind: string, heap: number | undefined, nonheap: number): Family => {
+    const name = `jvm_memory_bytes_${kind}`
+    const samples = Object.entries({ heap, nonheap }).flatMap(
+      ([area, value]): PrometheusSample[] =>
+        value === undefined ? [] : [{ name, labels: [['area', area]], value }],
+    )
+    const help = `${kind} bytes for znodes (heap) and for JavaScript objects (nonheap)`
+    return { name, help, type: 'gauge', samples }
+  }
   const families = [
-    memory('used', heap.used_heap_size),
-    memory('committed', heap.total_heap_size),
-    memory('max', heap.heap_size_limit),
+    memory('used', tree?.treeBytes, runtime.used_heap_size),
+    memory('committed', tree?.treeBytes, runtime.total_heap_size),
+    memory('max', tree?.treeMaxBytes, runtime.heap_size_limit),
   ]
   const pauses = process.find(family => family.name === 'nodejs_gc_duration_seconds')
   if (pauses !== undefined) families.push(garbageFamily(pauses))
