@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { judge, type MemberAnswer, statusText } from './status.ts'
+import { allVotersServe, judge, type MemberAnswer, statusText } from './status.ts'
 
 function srvr(mode: string, zxid: string): string {
   return `Zookeeper version: 3.9.6\nConnections: 2\nZxid: ${zxid}\nMode: ${mode}\nNode count: 5\n`
@@ -25,7 +25,7 @@ test('status shows the lag of each member, and how many voters may fail', () => 
   )
   assert.deepEqual([status.voters, status.hasQuorum, status.margin], [3, true, 1])
   const lines = statusText(status).split('\n')
-  assert.equal(lines[2], '2       zk2:2181  follower  4       0x50000000c  2')
+  assert.equal(lines[2], '2       zk2:2181  follower  4       0x50000000c  2        Apache 3.9.6')
   assert.equal(lines.at(-1), 'Quorum: 3 of 3 voters serve; 1 of them may fail.')
 })
 
@@ -101,4 +101,21 @@ test('a voter that observes the present epoch counts as a voter', () => {
     return { id: i + 1, server: `host${i}:2181`, isVoter: true, srvr: `Mode: ${mode}\n` }
   })
   assert.match(statusText(judge(answers, { voterIds: [1, 2, 3] })), /^Quorum: 3 of 3 voters/m)
+})
+
+test('status tells our members from those of Apache', () => {
+  const stated = ['3.8.0-5a02a05', '3.9.6-zkcluster-0.3.0-1a2b', '3.9.6-zkcluster-1.0.0-rc.1']
+  const answers = stated.map((text, i) => member(i, `Zookeeper version: ${text}, built on 2026\n`))
+  assert.deepEqual(
+    judge([...answers, member(3, OUT)]).members.map(({ version }) => version),
+    ['Apache 3.8.0', 'zkcluster 0.3.0', 'zkcluster 1.0.0-rc.1', undefined],
+  )
+})
+
+test('a rolling restart continues only when all voters are known to serve one ensemble', () => {
+  const two = [member(1, srvr('leader', '0x1')), member(2, srvr('follower', '0x1'))]
+  assert.ok(allVotersServe(judge([...two, member(3, OUT, { isVoter: false })])))
+  assert.ok(!allVotersServe(judge([...two, member(3, OUT)])))
+  assert.ok(!allVotersServe(judge(two, { gap: 'the others are unknown' })))
+  assert.ok(!allVotersServe(judge([...two, member(3, srvr('leader', '0x1'))])))
 })

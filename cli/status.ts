@@ -71,6 +71,8 @@ export interface MemberStatus {
   /** Number of the leader's transactions that the member lacks. Undefined if unknown. */
   readonly behind: number | undefined
   readonly connections: number | undefined
+  /** Such as `zkcluster 1.2.3` or `Apache 3.9.5`. A member states it only while it serves. */
+  readonly version?: string | undefined
   readonly refusal: ReportedProblem | undefined
   readonly disk?: DiskStatus | undefined
   /** What the member refuses for lack of memory. */
@@ -115,6 +117,14 @@ export function roleOf({ srvr, failure }: Pick<MemberAnswer, 'srvr' | 'failure'>
 
 export function zxidOf({ srvr }: Pick<MemberAnswer, 'srvr'>): bigint | undefined {
   return zxidFrom(srvrField(srvr, 'Zxid'))
+}
+
+function versionOf(srvr: string): string | undefined {
+  const text = srvrField(srvr, 'Zookeeper version') ?? ''
+  const ours = /-zkcluster-(\d+\.\d+\.\d+(?:-[a-z]+\.\d+)?)/.exec(text)?.[1]
+  if (ours !== undefined) return `zkcluster ${ours}`
+  const apache = /^\d+\.\d+\.\d+/.exec(text)?.[0]
+  return apache === undefined ? undefined : `Apache ${apache}`
 }
 
 /** A member in an earlier epoch lacks at least the transactions of the leader's current epoch. */
@@ -168,6 +178,7 @@ export function judge(
       zxid: zxid === undefined ? undefined : `0x${zxid.toString(16)}`,
       behind: behindOf(zxid, leaderZxid),
       connections: connections === undefined ? undefined : Number(connections),
+      version: versionOf(srvr),
       refusal,
       ...(disk === undefined ? {} : { disk }),
       ...(memory === undefined ? {} : { memory }),
@@ -190,6 +201,12 @@ export function judge(
     margin: isCounted ? serving - majority : undefined,
     gap,
   }
+}
+
+/** Whether the next member of a rolling restart may be stopped. */
+export function allVotersServe(status: EnsembleStatus): boolean {
+  const { hasQuorum, gap, split, servingVoters, voters } = status
+  return hasQuorum && gap === undefined && split === undefined && servingVoters === voters
 }
 
 /** While the network is still cut, only the roles show a split. */
@@ -222,12 +239,13 @@ export function standaloneText(server: string): string {
   )
 }
 
-const HEAD = ['MEMBER', 'SERVER', 'ROLE', 'BEHIND', 'ZXID', 'CLIENTS']
+const HEAD = ['MEMBER', 'SERVER', 'ROLE', 'BEHIND', 'ZXID', 'CLIENTS', 'VERSION']
 
 export function statusText(status: EnsembleStatus): string {
   const { members } = status
-  const rows = members.map(({ id, server, role, behind, zxid, connections }) => {
-    return [id, server, role, behind, zxid, connections].map(cell => shownName(String(cell ?? '-')))
+  const rows = members.map(({ id, server, role, behind, zxid, connections, version }) => {
+    const cells = [id, server, role, behind, zxid, connections, version]
+    return cells.map(cell => shownName(String(cell ?? '-')))
   })
   const lines = tableOf([HEAD, ...rows])
   const refusals = members.flatMap(({ refusal }) => {

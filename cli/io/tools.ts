@@ -2,13 +2,17 @@
  * Commands that do not always need a session: they query members, files or Kubernetes. Each loads
  * its code only when it runs.
  */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { clusterText } from '../cluster-status.ts'
 import type { Given, Result } from '../command.ts'
+import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
 import { choice, flag, valued } from '../options.ts'
-import { statusText } from '../status.ts'
+import { allVotersServe, statusText } from '../status.ts'
 import { BACKUP_TOOLS } from './backups/backup-tools.ts'
 import type { Tool } from './tool.ts'
+
+const STATUS_POLL_MS = 500
 
 /** One port for all members, or one for each. */
 function adminPortsOf({ values }: Given): readonly number[] | undefined {
@@ -46,20 +50,40 @@ async function statusOfCluster(name: string, given: Given): Promise<Result> {
 export const TOOLS: Readonly<Record<string, Tool>> = {
   ...BACKUP_TOOLS,
   status: {
-    usage: '[--admin-port port,port] [zoo.cfg] | --cluster name [-n namespace]',
-    does: 'lists the members with their lag, and how many may fail',
-    options: PLACES,
+    usage: '[--wait seconds] [--admin-port port,port] [zoo.cfg] | --cluster name [-n namespace]',
+    does: 'lists the members with their lag and version, and how many may fail',
+    options: {
+      wait: valued('seconds', 'waits until all voters serve, and fails if that takes longer'),
+      ...PLACES,
+    },
     words: [0, 1],
-    run: async (given, { settings }) => {
+    run: async (given, { settings, signal }) => {
       const cluster = given.values.get('cluster')
+      const wait = given.values.get('wait')
+      if (cluster !== undefined && wait !== undefined) {
+        throw new CommandError('--wait does not work with --cluster', 'use `kubectl wait`')
+      }
       if (cluster !== undefined) return await statusOfCluster(cluster, given)
       const { adminPortOf, ensembleStatus } = await import('./members/members.ts')
       const { withUnlisted } = await import('./members/unlisted-observers.ts')
       const zooCfg = given.words[0]
       const ports = adminPortsOf(given)
-      const listed = await ensembleStatus(settings, zooCfg, ports)
+      const endMs = performance.now() + 1000 * integerOf('--wait', wait ?? '0', 0)
+      let listed = await ensembleStatus(settings, zooCfg, ports)
+      while (!allVotersServe(listed) && performance.now() < endMs && !signal.aborted) {
+        await sleep(STATUS_POLL_MS)
+        listed = await ensembleStatus(settings, zooCfg, ports)
+      }
       const status = await withUnlisted(listed, ports ?? [adminPortOf(zooCfg)])
-      return { text: statusText(status), json: status, exitCode: exitCodeOf(status) }
+      const text = statusText(status)
+      if (wait === undefined || allVotersServe(listed)) {
+        return { text, json: status, exitCode: exitCodeOf(status) }
+      }
+      return {
+        text: `${text}\nGave up waiting for all voters to serve.`,
+        json: status,
+        exitCode: 1,
+      }
     },
   },
   top: {

@@ -108,8 +108,8 @@ void describe('observers without a server line', () => {
   void test('status and doctor include them, and name the one that cannot be asked', async () => {
     const status = await printed('status')
     deepEqual(idsIn(status), ALL)
-    match(status, /^20 +127.0.0.1 +observer +\d+ +0x\w+ +0$/m)
-    match(status, /^21 +127.0.0.1 +observer +- +- +-$/m)
+    match(status, /^20 +127.0.0.1 +observer +\d+ +0x\w+ +0 +-$/m)
+    match(status, /^21 +127.0.0.1 +observer +- +- +- +-$/m)
     match(status, /^Not checked: observer 21\. .*\nQuorum: 3 of 3 voters serve; 1 of them/m)
     deepEqual(idsIn(await printed('status', REACHABLE)), ALL)
     const doctor = await printed('doctor --quick')
