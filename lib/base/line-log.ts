@@ -6,6 +6,9 @@ type Facts = Readonly<Record<string, LogValue>>
 
 const RANKS: Readonly<Record<LogLevel, number>> = { trace: 0, debug: 1, info: 2, warn: 3, error: 4 }
 
+/** The priorities of syslog, as sd-daemon(3) lists them. */
+const PRIORITIES: typeof RANKS = { trace: 7, debug: 7, info: 6, warn: 4, error: 3 }
+
 /** Parses a level in any letter case. Java's `fatal` and `off` become `error`. */
 export function parseLogLevel(text: string): LogLevel | undefined {
   const name = text.trim().toLowerCase()
@@ -16,6 +19,8 @@ export function parseLogLevel(text: string): LogLevel | undefined {
 interface LogOptions {
   readonly level: LogLevel
   readonly isTerminal: boolean
+  /** Lines begin with their priority, which systemd's journal reads and removes. */
+  readonly isJournal?: boolean
   /** Gets one line, including its line end. */
   readonly write: (line: string) => void
   /** The present time in milliseconds since 1970. */
@@ -69,7 +74,7 @@ export class LineLog implements Log {
   }
 
   #write(level: LogLevel, event: string, facts: Facts = {}): void {
-    const { isTerminal, wallMs, write } = this.#options
+    const { isTerminal, isJournal, wallMs, write } = this.#options
     const time = new Date(wallMs()).toISOString()
     if (isTerminal) {
       const name = level.toUpperCase().padEnd(5)
@@ -77,7 +82,8 @@ export class LineLog implements Log {
       return
     }
     const head = `{"ts":"${time}","level":"${level}","event":${JSON.stringify(event)}`
-    write(`${head}${this.#fixedFacts}${jsonFacts(facts)}}\n`)
+    const priority = isJournal === true ? `<${PRIORITIES[level]}>` : ''
+    write(`${priority}${head}${this.#fixedFacts}${jsonFacts(facts)}}\n`)
   }
 }
 

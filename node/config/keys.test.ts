@@ -72,7 +72,8 @@ const REFERENCE: Readonly<Record<KeySource, string>> = {
   jvm: `
     jute.maxbuffer readonlymode.enabled znode.container.checkIntervalMs
     znode.container.maxPerMinute znode.container.maxNeverUsedIntervalMs leader.nodelay
-    follower.nodelay java.security.auth.login.config java.security.krb5.conf
+    follower.nodelay
+    java.net.preferIPv4Stack java.security.auth.login.config java.security.krb5.conf
     java.security.krb5.realm java.security.krb5.kdc`,
 }
 

@@ -38,7 +38,8 @@ import {
   type OpenMember,
 } from './listening.ts'
 import { AuditFile, AuditLog, LoggedAudit } from './log/audit-log.ts'
-import { lineWriter, standardOutput } from './log/log-output.ts'
+import { lineWriter, standardOutput, writesToJournal } from './log/log-output.ts'
+import { IP_STACK } from './net/member-lookup.ts'
 import { followOwnLine, type MovingPort } from './net/moving-port.ts'
 import { cpuTimes } from './process/cpu-times.ts'
 import {
@@ -52,10 +53,11 @@ import { collectAfterDeletions, collectRarely } from './process/full-collections
 import { onHangUp } from './process/hang-up.ts'
 import { HotSettings } from './process/hot-settings.ts'
 import type { MemberSettings } from './process/member-config.ts'
-import { memberSecurity } from './process/member-security.ts'
+import { memberKerberos, memberSecurity } from './process/member-security.ts'
 import { memoryOfProcess, watchMemory } from './process/memory-watch.ts'
 import { maxMemoryBytes } from './process/process-memory.ts'
 import { type PresentLogins, watchSaslUsers } from './process/sasl-user-file.ts'
+import { reportStarted } from './process/service-manager.ts'
 import { systemInfo, userName } from './process/system-info.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
 
@@ -68,6 +70,8 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   const { config, isLaptop } = settings
   const log = makeLog()
   stopOnMistakes(log)
+  log.info('starting', { version, node: process.versions.node, config: config.configPath })
+  IP_STACK.isIpv4Only = config.features.isIpv4Only
   for (const warning of config.warnings) log.warn('configuration', { warning })
   if (settings.logLevel !== undefined) log.setLevel(settings.logLevel)
   // Set before the data is loaded, which may take long: the kernel drops signals that the first
@@ -185,6 +189,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   }
   announce(member, listeners)
   if (settings.pod === undefined) signalReadiness(member, listeners)
+  reportStarted(log)
 }
 
 /** A broken invariant stops the member, and the log shows the reason. */
@@ -201,6 +206,7 @@ function makeLog(): LineLog {
   const log: LineLog = new LineLog({
     level: level ?? 'info',
     isTerminal: process.stdout.isTTY,
+    isJournal: writesToJournal(),
     write: lineWriter(standardOutput(), lines => log.warn('log lines were lost', { lines })),
     wallMs: () => Date.now(),
     facts: {},
@@ -300,12 +306,9 @@ async function secure(config: Config, log: Log): Promise<MemberSecurity> {
   }
 }
 
-/** Undefined: no JAAS section asks for Kerberos, and none of its code is loaded. */
 async function kerberosOf(config: Config, log: Log): Promise<MemberKerberos | undefined> {
-  const { service, kerberosLogin } = config.quorum?.sasl ?? {}
-  if ((config.auth.sasl.service ?? service ?? kerberosLogin) === undefined) return undefined
   try {
-    return (await import('./kerberos/load.ts')).loadKerberos(config, log)
+    return await memberKerberos(config, log)
   } catch (error) {
     log.error('Kerberos cannot be used', { error: (error as Error).message })
     process.exit(EXIT_INVALID)

@@ -27,6 +27,8 @@ Several on this machine:
   ${NAME} ${IS_COMMAND ? '' : '--laptop '}[--voters 3] [--observers 1] [--data folder]
 Hands the leadership over, to member 2 or to any synchronised voter (credentials in ZK_ADMIN_AUTH):
   ${NAME} --hand-over 127.0.0.1:8081,127.0.0.1:8082,127.0.0.1:8083 [--to 2]
+Checks a configuration without changing anything, also beside a running server:
+  ${NAME} --check path/to/zoo.cfg
 Whether a member serves, by its configuration or as that of this container (exit code 0 or 1):
   ${NAME} --health [path/to/zoo.cfg]
 `
@@ -37,7 +39,13 @@ if (!IS_COMMAND && !isStartScript(process.argv.slice(2))) runIfProgram(process.a
 const { values, positionals } = parseOrExplain()
 
 // Each kind of start loads only the modules that it needs.
-if (values.health) {
+if (values.check) {
+  const { checkConfig } = await import('./check/check-config.ts')
+  const { config } = loadMemberConfig(positionals, environmentOf(process.env))
+  const { text, isValid } = await checkConfig(config)
+  // The timers that watch certificates would keep the process alive.
+  process.stdout.write(text, () => process.exit(isValid ? 0 : EXIT_INVALID))
+} else if (values.health) {
   const { memberArguments, healthProblem } = await import('./process/health-check.ts')
   const args =
     positionals.length > 0 ? argumentsOf(positionals) : await memberArguments(process.argv[1] ?? '')
@@ -85,6 +93,7 @@ function parseOrExplain() {
         data: { type: 'string' },
         pod: { type: 'boolean', default: false },
         prepare: { type: 'boolean', default: false },
+        check: { type: 'boolean', default: false },
         health: { type: 'boolean', default: false },
         'hand-over': { type: 'string' },
         to: { type: 'string' },
@@ -96,6 +105,9 @@ function parseOrExplain() {
     const { voters = '3', observers, data = 'data' } = values
     if (!/^[1-9]$/.test(voters)) throw new Error('--voters is a number from 1 to 9')
     if (!/^\d$/.test(observers ?? '1')) throw new Error('--observers is a number up to 9')
+    if (values.check && positionals.length !== 1) {
+      throw new Error('--check needs the path of a zoo.cfg')
+    }
     if (values.laptop && positionals.length > 0) {
       const [word] = positionals
       throw new Error(`${word} is no option; npm wants them behind --: npm start -- --voters 5`)

@@ -1,4 +1,5 @@
 /** `zk archive`: runs the archiver until a signal ends it. */
+
 import { Archiver } from '../../../archive/io/archiver.ts'
 import { parseSchedule, type Schedule } from '../../../archive/io/maintenance.ts'
 import { type Members, membersAt, membersOf } from '../../../archive/io/members.ts'
@@ -9,7 +10,7 @@ import { LineLog } from '../../../lib/base/line-log.ts'
 import type { Log } from '../../../lib/base/ports.ts'
 import { shownName } from '../../../lib/base/shown.ts'
 import { type HostPort, parseHostPort } from '../../../lib/wire/config-string.ts'
-import { lineWriter, standardOutput } from '../../../node/io/log/log-output.ts'
+import { lineWriter, standardOutput, writesToJournal } from '../../../node/io/log/log-output.ts'
 import type { Given, Result } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import { integerOf } from '../../given.ts'
@@ -39,7 +40,14 @@ export async function archive({ words, values }: Given, world: ToolWorld): Promi
   }
   const write = lineWriter(standardOutput(), () => {})
   const isTerminal = process.stdout.isTTY && !world.wantsJson
-  const log = new LineLog({ level: 'info', isTerminal, write, wallMs: Date.now, facts: {} })
+  const log = new LineLog({
+    level: 'info',
+    isTerminal,
+    isJournal: writesToJournal(),
+    write,
+    wallMs: Date.now,
+    facts: {},
+  })
   const store = await openStore(location, process.env)
   const ensemble = await membersIn(where, log)
   const archiver = new Archiver({ ...settings, store, ensemble, onMembers: ensemble.learn, log })

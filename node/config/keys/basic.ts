@@ -115,5 +115,7 @@ export class FeatureKeys {
   emulate353TtlNodes: Key<boolean> = property('emulate353TTLNodes', booleanValue(false))
   /** Serve reads while there is no quorum. */
   readOnlyMode: Key<boolean> = jvm('readonlymode.enabled', booleanValue(false))
+  /** Listen on IPv4 only instead of all addresses, and look up only IPv4 addresses of members. */
+  isIpv4Only: Key<boolean> = jvm('java.net.preferIPv4Stack', booleanValue(false))
   pauseMonitor: PauseMonitorKeys = new PauseMonitorKeys()
 }

@@ -20,15 +20,21 @@ export async function listenForLinks(
   const server = createServer({ noDelay: true }, socket => {
     if (DESCRIPTORS.take(socket, LEFT_BY.members)) onSocket(socket)
   })
+  const at = await linkHost(host, log)
+  return {
+    port: await bind(server, { port, host: at }),
+    stopAccepting: () => void server.close(),
+    drained: () => Promise.resolve(),
+  }
+}
+
+/** Like `bindHost`, with a warning if other machines could not connect there. */
+export async function linkHost(host: string, log?: Log): Promise<string | undefined> {
   const at = await bindHost(host)
   if (at !== undefined && isLoopback(at) && !isLoopback(host)) {
     // Debian's /etc/hosts maps the machine's own name to 127.0.1.1.
     const advice = `another address for ${host} in /etc/hosts, or quorumListenOnAllIPs=true`
     log?.warn('other machines cannot reach this member', { host, address: at, advice })
   }
-  return {
-    port: await bind(server, { port, host: at }),
-    stopAccepting: () => void server.close(),
-    drained: () => Promise.resolve(),
-  }
+  return at
 }

@@ -19,6 +19,12 @@ export function standardOutput(): Output {
   return { writableLength: 0, write: (line: string) => writeSync(STDOUT, line) > 0 }
 }
 
+/** Whether standard output goes to systemd's journal. A redirected child inherits the variable too. */
+export function writesToJournal(): boolean {
+  const { dev, ino } = fstatSync(STDOUT, { bigint: true })
+  return process.env['JOURNAL_STREAM'] === `${dev}:${ino}`
+}
+
 /** Limit for lines that a slow reader has not read yet. Further lines are dropped. */
 const UNREAD_BYTES_MAX: number = 16 * 1024 * 1024
 

@@ -1,7 +1,7 @@
 import { type AddressInfo, isIP, type ListenOptions, type Server } from 'node:net'
-import { ANY_HOST } from '../../../lib/wire/config-string.ts'
+import { ANY_HOST, isAnyHost } from '../../../lib/wire/config-string.ts'
 import { CLIENT_WORK } from '../clock.ts'
-import { resolveMember } from './member-lookup.ts'
+import { IP_STACK, resolveMember } from './member-lookup.ts'
 
 /**
  * The host for `listen` of node:net. Undefined means all addresses, also of IPv6, as Java does for
@@ -10,6 +10,7 @@ import { resolveMember } from './member-lookup.ts'
  * when a newly elected leader opens its port. Rejects if the name does not exist.
  */
 export async function bindHost(host: string): Promise<string | undefined> {
+  if (IP_STACK.isIpv4Only && isAnyHost(host)) return ANY_HOST
   if (host === ANY_HOST) return undefined
   if (isIP(host) !== 0) return host
   const all = await resolveMember(host)

@@ -19,6 +19,9 @@ const known = new Map<string, readonly LookupAddress[]>()
  */
 const open = new Map<string, Promise<readonly LookupAddress[]>>()
 
+/** `java.net.preferIPv4Stack`. As in Java, it is set once at the start, for the whole process. */
+export const IP_STACK: { isIpv4Only: boolean } = { isIpv4Only: false }
+
 /** The `lookup` option for sockets to other members. */
 export const lookupMember: LookupFunction = (name, { all }, callback) => {
   resolveMember(name).then(
@@ -45,7 +48,7 @@ function ask(name: string): Promise<readonly LookupAddress[]> {
   const asked = open.get(name)
   if (asked !== undefined) return asked
   const question = new Promise<readonly LookupAddress[]>((resolve, reject) => {
-    dns.lookup(name, { all: true }, (error, addresses) => {
+    dns.lookup(name, { all: true, family: IP_STACK.isIpv4Only ? 4 : 0 }, (error, addresses) => {
       open.delete(name)
       if (error !== null) {
         reject(error)

@@ -58,7 +58,11 @@ export function loadMemberConfig(
     const readAgain = (): Config => readConfig(args, withFlags)
     let config = args.length === 0 ? writeImageFiles(withFlags) : readAgain()
     if (standsInFor(environment) === undefined) {
-      config = { ...config, warnings: [...config.warnings, ...shellFilesBeside(config.configPath)] }
+      // The tarball's zkServer.sh has run these files already.
+      const unread = environment.has('ZK_SHELL_FILES_RUN')
+        ? []
+        : shellFilesBeside(config.configPath)
+      config = { ...config, warnings: [...config.warnings, ...unread] }
     } else if (args.length > 0) config = checked(config, environment)
     return {
       config,

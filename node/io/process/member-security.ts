@@ -2,6 +2,7 @@
 import type { Log } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
 import { systemTimers } from '../clock.ts'
+import type { MemberKerberos } from '../kerberos/load.ts'
 import { PLAINTEXT } from '../links/link-security.ts'
 import type { MemberSecurity } from '../tls/member-tls.ts'
 
@@ -27,4 +28,14 @@ export async function memberSecurity(config: Config, log: Log): Promise<MemberSe
   // Imported only if needed, because it takes long to load.
   const { loadMemberTls } = await import('../tls/member-tls.ts')
   return loadMemberTls(config, systemTimers, log)
+}
+
+/** Undefined if no JAAS section asks for Kerberos. None of its code is loaded then. */
+export async function memberKerberos(
+  config: Config,
+  log: Log,
+): Promise<MemberKerberos | undefined> {
+  const { service, kerberosLogin } = config.quorum?.sasl ?? {}
+  if ((config.auth.sasl.service ?? service ?? kerberosLogin) === undefined) return undefined
+  return (await import('../kerberos/load.ts')).loadKerberos(config, log)
 }

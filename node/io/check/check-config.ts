@@ -1,0 +1,85 @@
+/**
+ * `zkcluster --check`: runs the steps of a start that only read, and reports what they find. It
+ * writes no file, takes no lock and opens no port, so it is safe beside a running server.
+ */
+import { accessSync, constants, readdirSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Log } from '../../../lib/base/ports.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import type { Config } from '../../config/config.ts'
+import { Findings } from '../../config/problems.ts'
+import { dataDirs } from '../../storage/file-names.ts'
+import { IP_STACK } from '../net/member-lookup.ts'
+import { memberKerberos, memberSecurity } from '../process/member-security.ts'
+import { userName } from '../process/system-info.ts'
+import { describePorts } from './ports.ts'
+import { compareWithApache } from './running-apache.ts'
+
+export async function checkConfig(config: Config): Promise<{ text: string; isValid: boolean }> {
+  const findings = new Findings()
+  const log = logInto(findings)
+  IP_STACK.isIpv4Only = config.features.isIpv4Only
+  for (const warning of config.warnings) findings.warn(warning)
+  for (const [name, load] of Object.entries({ TLS: memberSecurity, Kerberos: memberKerberos })) {
+    await load(config, log).catch((error: unknown) =>
+      findings.problem(`${name} cannot be used: ${(error as Error).message}`),
+    )
+  }
+  checkDataAccess(config, findings)
+  compareWithApache(config, findings)
+  const ports = await describePorts(config, findings, log)
+  const isValid = findings.problems.length === 0
+  const member = config.quorum ? `Member ${config.quorum.serverId}` : 'A standalone server'
+  const lines = [
+    ...[...new Set(findings.problems)].map(problem => `Error: ${problem}`),
+    ...findings.listed.map(warning => `Warning: ${warning}`),
+    `${member} would keep its data in ${config.dataDir}, and listen on these ports:`,
+    ...ports.map(line => `  ${line}`),
+    `${config.configPath} ${isValid ? 'is valid' : 'cannot be used'} for the user ${userName()}.`,
+  ]
+  return { text: lines.map(line => `${shownName(line)}\n`).join(''), isValid }
+}
+
+/** Collects the warnings that the start would log. */
+function logInto(findings: Findings): Log {
+  const ignore = (): void => {}
+  const warn: Log['warn'] = (event, facts = {}) => {
+    const details = Object.entries(facts).flatMap(([name, value]) =>
+      typeof value === 'string' || typeof value === 'number' ? [`${name}: ${value}`] : [],
+    )
+    findings.warn([event, ...details].join('; '))
+  }
+  return { trace: ignore, debug: ignore, info: ignore, warn, error: warn }
+}
+
+function checkDataAccess({ dataDir, dataLogDir, storage }: Config, findings: Findings): void {
+  const { snapshots, logs } = dataDirs(dataDir, dataLogDir)
+  for (const folder of [snapshots, logs]) {
+    try {
+      const existing = nearestExisting(folder)
+      accessSync(existing, constants.W_OK | constants.X_OK)
+      if (existing === folder) checkReadable(folder)
+      else if (!storage.createDataDir) {
+        findings.problem(`${folder} does not exist, and datadir.autocreate is false.`)
+      }
+    } catch (error) {
+      findings.problem(`The data directory is not accessible: ${(error as Error).message}`)
+    }
+  }
+}
+
+function nearestExisting(path: string): string {
+  const exists = statSync(path, { throwIfNoEntry: false }) !== undefined
+  return exists ? path : nearestExisting(dirname(path))
+}
+
+function checkReadable(folder: string): void {
+  for (const name of readdirSync(folder)) {
+    try {
+      accessSync(join(folder, name), constants.R_OK)
+    } catch (error) {
+      // The running server may have purged the file meanwhile.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
+  }
+}

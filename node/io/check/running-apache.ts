@@ -1,0 +1,52 @@
+/** Finds the settings that a running Apache ZooKeeper has only on its command line. */
+import { existsSync, readdirSync, realpathSync } from 'node:fs'
+import { isAbsolute } from 'node:path'
+import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
+import type { Config } from '../../config/config.ts'
+import { gather } from '../../config/gather.ts'
+import { findKey } from '../../config/keys.ts'
+import { Findings } from '../../config/problems.ts'
+import { parseProperties } from '../../config/properties.ts'
+import { judgeUse } from '../../config/settings.ts'
+import { PROPERTY_PREFIX } from '../../config/unread-keys.ts'
+
+const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeer|ZooKeeperServer)Main$/
+
+/** Warns about the -D flags that a member would lack. Secrets are neither shown nor compared. */
+export function compareWithApache(config: Config, findings: Findings): void {
+  const flags = config.configPath === undefined ? undefined : flagsOfApache(config.configPath)
+  if (flags === undefined) return
+  const { given, properties } = gather(new Map(), flags, new Findings())
+  const unused = new Findings()
+  judgeUse(given, unused)
+  for (const text of unused.problems) findings.warn(`The running Apache server has ${text}`)
+  const inZooCfg = parseProperties(config.configText).entries
+  for (const name of given.keys()) {
+    const key = findKey(name)
+    const flag = key?.source === 'jvm' ? name : PROPERTY_PREFIX + name
+    const isOverridden = flag !== name && inZooCfg.has(name)
+    const value = properties.get(flag)
+    if (key?.use !== 'honoured' || isOverridden || value === config.properties.get(flag)) continue
+    findings.warn(`The running Apache server has -D${flag}=${value}. Add it to SERVER_JVMFLAGS.`)
+  }
+}
+
+/** The system properties of the server that was started with this zoo.cfg, if one is visible. */
+function flagsOfApache(zooCfg: string): ReadonlyMap<string, string> | undefined {
+  const pids = existsSync('/proc') ? readdirSync('/proc').filter(name => /^\d+$/.test(name)) : []
+  for (const pid of pids) {
+    const words = readSystemFile(`/proc/${pid}/cmdline`).split('\0')
+    const main = words.findIndex(word => MAIN_CLASS.test(word))
+    if (main === -1) continue
+    const named = words[main + 1] ?? ''
+    const path = isAbsolute(named) ? named : `/proc/${pid}/cwd/${named}`
+    if (!existsSync(path) || realpathSync.native(path) !== realpathSync.native(zooCfg)) continue
+    return new Map(
+      words.slice(0, main).flatMap(word => {
+        const [, name, value = ''] = /^-D([^=]+)(?:=(.*))?$/s.exec(word) ?? []
+        return name === undefined ? [] : [[name, value] as const]
+      }),
+    )
+  }
+  return undefined
+}
