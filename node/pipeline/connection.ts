@@ -11,6 +11,7 @@ import type { Schemes } from '../auth/schemes.ts'
 import type { Subtrees } from '../auth/subtrees.ts'
 import type { Config } from '../config/config.ts'
 import type { Session } from '../sessions/tracker.ts'
+import type { AnyPath } from '../tree/encoded-path.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Watches } from '../tree/watches.ts'
 import { ConnectionStats } from './connection-stats.ts'
@@ -29,6 +30,12 @@ export interface Transport {
   yieldIfBusy?(): boolean
   /** Sends bytes[0, length). True when the bytes may be reused at once. */
   send(bytes: Uint8Array, length: number): boolean
+  /**
+   * Sends the parts in one write without copying them, and returns as `send` does. It is only
+   * called while nothing is queued. If it returns false, `Pipeline.drained` follows. A transport
+   * that has to copy anyway, as for TLS, leaves it out.
+   */
+  readonly sendParts?: ((parts: readonly Uint8Array[]) => boolean) | undefined
   /**
    * Bytes handed over that the operating system has not taken yet. If they reach
    * `SMALL_OUTPUT_BYTES`, its owner calls `Pipeline.drained` when they have left.
@@ -78,7 +85,7 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
       readonly watchRefusal: (
         connection: Connection,
         watches: Watches,
-        path: string,
+        path: AnyPath,
         wanted: WantedWatch,
         isRestored: boolean,
       ) => ErrorCode
@@ -380,7 +387,12 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /** Whether it may set this watch: `ok`, or the error. `isRestored`: by setWatches. */
-  watchRefusal(watches: Watches, path: string, wanted: WantedWatch, isRestored = false): ErrorCode {
+  watchRefusal(
+    watches: Watches,
+    path: AnyPath,
+    wanted: WantedWatch,
+    isRestored = false,
+  ): ErrorCode {
     return this.#owner.limits.sessions.watchRefusal(this, watches, path, wanted, isRestored)
   }
 

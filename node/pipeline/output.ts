@@ -7,6 +7,7 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
+import { type SharedBytes, SharedStream } from '../tree/shared-bytes.ts'
 import { ByteStream, type Stream } from '../tree/streams.ts'
 import type { MemoryBudget } from './memory/budget.ts'
 import type { Holder } from './memory/holdings.ts'
@@ -15,11 +16,14 @@ import { type Outputs, takenBytes } from './turn.ts'
 
 /** The queue goes to the socket in pieces of at most this size, which fit into one TLS write. */
 export const PIECE_BYTES: number = 63 << 10
+/** Shared bytes need no buffer. This limit only lets a slow reader show its progress. */
+const SHARED_PIECE_BYTES: number = 256 << 10
 /** The memory of the objects that a stream needs in the queue. Shorter values are just copied. */
 export const STREAM_BYTES = 1024
 
 interface Sink {
   send(bytes: Uint8Array, length: number): boolean
+  readonly sendParts?: ((parts: readonly Uint8Array[]) => boolean) | undefined
   yieldIfBusy?(): boolean
 }
 
@@ -58,6 +62,12 @@ export class Output<Client extends Holder> {
   #longestBytes = 0
   /** The last piece, if the socket could not take all of it at once. */
   #lentPiece: Writer | undefined = undefined
+  /** Shared bytes that the socket has not finished sending. */
+  #lentShared: SharedBytes | undefined = undefined
+  /** Their size after `close`, when the cache no longer counts them. */
+  #abandonedBytes = 0
+  /** The buffer has only notifications, which wait for the connection's turn. */
+  #isPostponed = false
   #isClosed = false
 
   constructor(owner: OutputOwner<Client>, client: Client, sink: Sink) {
@@ -107,7 +117,8 @@ export class Output<Client extends Holder> {
 
   /** The memory of the queue. */
   get heldBytes(): number {
-    let bytes = 0
+    let bytes = this.#isPostponed ? this.length : 0
+    if (this.#abandonedBytes > 0 && this.#client.socketBytes() > 0) bytes += this.#abandonedBytes
     for (let i = 0; i < (this.#queue?.length ?? 0); i++) {
       const stream = this.#queue!.at(i)!
       bytes += stream.heldBytes + (stream instanceof ByteStream ? 0 : STREAM_BYTES)
@@ -117,12 +128,42 @@ export class Output<Client extends Holder> {
 
   /** The buffer for the next reply. */
   writer(): Writer {
+    if (this.#isPostponed) this.endPostponement()
     return (this.#buffer ??= this.#owner.outputs.borrow(this.#client))
   }
 
   addEvent(frame: Uint8Array, length: number): void {
-    this.writer().raw(frame, 0, length)
+    const buffer = this.#buffer ?? this.writer()
+    buffer.raw(frame, 0, length)
     this.#eventBytes += length
+  }
+
+  get isPostponed(): boolean {
+    return this.#isPostponed
+  }
+
+  /**
+   * Lets notifications wait if the member is busy, and returns whether they do. Later ones join
+   * them, and a reply takes them along, so their order stays the same.
+   */
+  postponeIfBusy(): boolean {
+    const hasOnlyEvents = this.#eventBytes > 0 && this.#eventBytes === this.length
+    if (!hasOnlyEvents || this.#queue !== undefined || this.#isClosed) return false
+    // Its turn would count as a sign of life, which a client that does not read must not get.
+    if (this.#client.socketBytes() > SMALL_OUTPUT_BYTES) return false
+    return (this.#isPostponed = this.#sink.yieldIfBusy?.() === true)
+  }
+
+  endPostponement(): void {
+    this.#isPostponed = false
+    this.#owner.outputs.flushAtEndOfTurn(this.#client)
+  }
+
+  /** Releases shared bytes once the socket has sent them. */
+  releaseSent(): void {
+    if (this.#lentShared === undefined || this.#client.socketBytes() > 0) return
+    this.#lentShared.release()
+    this.#lentShared = undefined
   }
 
   /** The bytes of the stream follow what the buffer has now. */
@@ -150,6 +191,7 @@ export class Output<Client extends Holder> {
     outputs.flushed()
     this.#buffer = undefined
     this.#eventBytes = 0
+    this.#isPostponed = false
     if (buffer.length > this.#longestBytes) this.#longestBytes = buffer.length
     if (buffer.length > SMALL_OUTPUT_BYTES) memory.beforeLargeOutput(this.#client, buffer.length)
     const isDirect = this.#queue === undefined && this.#inserts === undefined
@@ -167,7 +209,7 @@ export class Output<Client extends Holder> {
     while (this.#passedBytes > 0) {
       const maxBytes = Math.min(PIECE_BYTES, memory.allowanceBytes)
       if (memory.socketBytesOf(this.#client) >= SMALL_OUTPUT_BYTES) break
-      this.#sendPiece(maxBytes)
+      if (!this.#sendShared()) this.#sendPiece(maxBytes)
       if (this.#passedBytes > 0 && this.#sink.yieldIfBusy?.() === true) break
     }
   }
@@ -187,6 +229,10 @@ export class Output<Client extends Holder> {
   /** Discards what has not been sent, and all later output. */
   close(): void {
     this.#isClosed = true
+    if (this.#isPostponed) this.endPostponement()
+    this.#abandonedBytes += this.#lentShared?.bytes.length ?? 0
+    this.#lentShared?.abandon()
+    this.#lentShared = undefined
     for (const { stream } of this.#inserts ?? []) stream.close()
     while (this.#queue !== undefined && this.#queue.length > 0) this.#queue.shift()!.close()
     this.#inserts = undefined
@@ -216,7 +262,8 @@ export class Output<Client extends Holder> {
     this.#withholdsReply ||= hasReply
     if (gate.tryOpen(this.#client, this.#withholdsReply)) this.#passGate()
     memory.charge(streamsBytes)
-    this.sendQueued()
+    const mayWait = streamsBytes > 0 && outputs.isCrowded && this.#client.socketBytes() === 0
+    if (!mayWait || this.#sink.yieldIfBusy?.() !== true) this.sendQueued()
   }
 
   /** A borrowed buffer may be far larger than its content, so the queue does not keep it. */
@@ -244,30 +291,71 @@ export class Output<Client extends Holder> {
 
   #sendPiece(maxBytes: number): void {
     const { memory, outputs } = this.#owner
-    const queue = this.#queue!
     const length = Math.min(maxBytes, this.#passedBytes)
     if (this.#lentPiece !== undefined && this.#client.socketBytes() === 0) {
       outputs.keepPiece(this.#lentPiece)
     }
     this.#lentPiece = undefined
     const piece = outputs.takePiece(length)
-    while (piece.length < length) {
-      const stream = queue.peek()!
-      const count = Math.min(length - piece.length, stream.leftBytes)
-      stream.writeTo(piece, count)
-      if (stream instanceof ByteStream) this.#copiedBytes -= count
-      if (stream.leftBytes === 0) queue.shift()!.close()
-    }
-    this.#passedBytes -= length
-    if (queue.length === 0) {
-      const leftBytes = this.#passedBytes + this.#withheldBytes + this.#copiedBytes
-      invariant(leftBytes === 0, 'an empty queue has nothing left to send')
-      this.#queue = undefined
-    }
+    this.#fill(piece, length)
     const isFree = this.#send(piece)
     if (isFree) outputs.keepPiece(piece)
     else if (this.#passedBytes > 0) this.#lentPiece = piece
     memory.charge(length)
+  }
+
+  /**
+   * If shared bytes come next, sends them without a copy, in one write with the header before them
+   * and the Stat behind them. Returns false if the next piece has to be copied instead.
+   */
+  #sendShared(): boolean {
+    const { memory, outputs } = this.#owner
+    const queue = this.#queue!
+    const first = queue.peek()!
+    const stream = first instanceof SharedStream ? first : queue.at(1)
+    if (!(stream instanceof SharedStream) || this.#sink.sendParts === undefined) return false
+    const maxBytes = Math.min(SHARED_PIECE_BYTES, memory.allowanceBytes, this.#passedBytes)
+    const headBytes = stream === first ? 0 : first.leftBytes
+    if (headBytes >= Math.min(PIECE_BYTES, maxBytes) || this.#client.socketBytes() > 0) return false
+    const bodyBytes = Math.min(stream.leftBytes, maxBytes - headBytes)
+    const tailBytes = Math.min(STREAM_BYTES, maxBytes - headBytes - bodyBytes)
+    this.releaseSent()
+    this.#lentShared = stream.shared.retain()
+    const piece = outputs.takePiece(headBytes + tailBytes)
+    this.#fill(piece, headBytes)
+    const parts = headBytes > 0 ? [piece.written()] : []
+    parts.push(stream.take(bodyBytes))
+    this.#taken(stream, bodyBytes)
+    this.#fill(piece, tailBytes)
+    if (tailBytes > 0) parts.push(piece.bytes.subarray(headBytes, piece.length))
+    const length = piece.length + bodyBytes
+    this.#sentBytes += length
+    if (this.#sink.sendParts(parts)) outputs.keepPiece(piece)
+    this.releaseSent()
+    memory.charge(length)
+    return true
+  }
+
+  /** Moves the next bytes of the queue into a piece. */
+  #fill(piece: Writer, length: number): void {
+    for (const end = piece.length + length; piece.length < end; ) {
+      const stream = this.#queue!.peek()!
+      const count = Math.min(end - piece.length, stream.leftBytes)
+      stream.writeTo(piece, count)
+      this.#taken(stream, count)
+    }
+  }
+
+  /** Accounts for bytes that have left the first stream of the queue. */
+  #taken(stream: Stream, count: number): void {
+    const queue = this.#queue!
+    this.#passedBytes -= count
+    if (stream instanceof ByteStream) this.#copiedBytes -= count
+    if (stream.leftBytes === 0) queue.shift()!.close()
+    if (queue.length > 0) return
+    const leftBytes = this.#passedBytes + this.#withheldBytes + this.#copiedBytes
+    invariant(leftBytes === 0, 'an empty queue has nothing left to send')
+    this.#queue = undefined
   }
 
   #send(buffer: Writer, length: number = buffer.length): boolean {

@@ -34,7 +34,7 @@ import { SendGate } from './send-gate.ts'
 import { SentToLeader } from './sent-to-leader.ts'
 import { Sessions } from './sessions.ts'
 import { Traffic } from './traffic.ts'
-import { Outputs, TurnTime } from './turn.ts'
+import { Outputs, SENT_AT_ONCE, TurnTime } from './turn.ts'
 import { type EnsembleState, WriteChecks } from './write-checks.ts'
 
 /** `learner`: follower or observer. */
@@ -90,7 +90,7 @@ export interface Stages {
   /** Asks the leader whether a session lives, without moving it. */
   readonly confirm: (pipeline: Pipeline, connection: Connection, session: Session) => void
   /** A turn ends: resumes connections that need not be held back any more. */
-  readonly release: (pipeline: Pipeline) => void
+  readonly release: (pipeline: Pipeline, subject: Connection | undefined) => void
 }
 
 /** Decides when a session ends (`session-closer.ts`). */
@@ -152,8 +152,8 @@ export class Pipeline implements ConnectionOwner {
   role: RoleName = 'standalone'
   /** False while the member starts, recovers or stops: connections are closed. */
   isServing = false
-  /** A piece in the middle of a reply releases no connection, so its turn need not check them. */
-  #hasOnlyStreamed = false
+  /** Set if this turn only handles the input or output of one connection. */
+  #subject: Connection | undefined = undefined
   /** Set while ConnectRequests wait for an election (`holdConnects`), oldest first. */
   awaitingElection: Map<Connection, ConnectRequest> | undefined = undefined
   readonly lastRole: LastRole = { askedIn: -1, wholeBelow: -1, loss: undefined }
@@ -264,6 +264,7 @@ export class Pipeline implements ConnectionOwner {
   /** Bytes from a client; `cameAtMs` says when they arrived. */
   receive(connection: Connection, chunk: Uint8Array, cameAtMs?: number): void {
     this.time.begin()
+    this.#subject = connection
     connection.heardAtMs = this.time.nowMs
     connection.cameAtMs = cameAtMs ?? this.time.nowMs
     this.metrics.bytes_received_count.value += chunk.length
@@ -276,15 +277,18 @@ export class Pipeline implements ConnectionOwner {
     }
   }
 
-  /** The operating system has taken the pending output of this connection. */
+  /** The operating system has taken the pending output of this connection, or its turn has come. */
   drained(connection: Connection): void {
+    const { output } = connection
+    output.releaseSent()
     const isDue = connection.hasLongReply || this.limits.heldBack.has(connection)
-    if (!isDue) return
-    const isOwnTurn = !this.time.isInTurn
+    if (!isDue && !output.isPostponed) return
+    if (!this.time.isInTurn) this.#subject = connection
     this.turn(() => {
+      if (output.isPostponed) output.endPostponement()
+      if (!isDue) return
       connection.onSignOfLife()
       connection.continueLongReply()
-      this.#hasOnlyStreamed = isOwnTurn && connection.hasLongReply
     })
   }
 
@@ -292,14 +296,15 @@ export class Pipeline implements ConnectionOwner {
   #endTurn(): void {
     this.proposals.flush()
     this.#flushConnections()
-    while (this.limits.heldBack.size > 0 && !this.#hasOnlyStreamed) {
-      this.#stages.release(this)
+    while (this.limits.heldBack.size > 0) {
+      this.#stages.release(this, this.#subject)
       this.proposals.flush()
       if (!this.#flushConnections()) break
     }
     if (this.#hasAsked) this.proposals.flush()
     this.#hasAsked = false
-    this.#hasOnlyStreamed = false
+    this.#subject = undefined
+    this.limits.endTurn()
     this.checkDigest()
     this.time.end()
     this.compactIfDue()
@@ -324,7 +329,9 @@ export class Pipeline implements ConnectionOwner {
   /** Returns whether there was any output. */
   #flushConnections(): boolean {
     const connections = this.outputs.take()
-    for (const connection of connections) {
+    for (let i = 0; i < connections.length; i++) {
+      const connection = connections[i]!
+      if (i >= SENT_AT_ONCE && connection.output.postponeIfBusy()) continue
       connection.output.flush()
       limitUnread(connection)
       this.onFlushed?.(connection)

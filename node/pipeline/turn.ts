@@ -34,6 +34,11 @@ export class TurnTime {
   }
 }
 
+/**
+ * A turn sends notifications and large replies to this many connections at once. On a busy member,
+ * the others wait for a turn of their own.
+ */
+export const SENT_AT_ONCE = 16
 /** Enough for an ordinary reply or notification. A writer that grew keeps its size. */
 const FIRST_BYTES = 1024
 /** A writer that grew beyond this is not reused. */
@@ -58,7 +63,8 @@ export class Outputs<Connection> {
   readonly #free: Writer[] = []
   #freeBytes = 0
   #borrowers = 0
-  #piece: Writer | undefined = undefined
+  /** One spare buffer for each power of two. */
+  readonly #pieces: (Writer | undefined)[] = []
   readonly #bufferBytes: number
 
   /** `bufferBytes`: about this much output may wait for the end of a turn. */
@@ -72,6 +78,11 @@ export class Outputs<Connection> {
     return length > 2 * FIRST_BYTES && length * this.#borrowers > this.#bufferBytes / 2
   }
 
+  /** Whether this turn has made output for so many connections that further ones should wait. */
+  get isCrowded(): boolean {
+    return this.#toFlush.length > SENT_AT_ONCE
+  }
+
   /** The connections with output since the last call. */
   take(): readonly Connection[] {
     const connections = this.#toFlush
@@ -79,8 +90,12 @@ export class Outputs<Connection> {
     return connections
   }
 
-  borrow(connection: Connection): Writer {
+  flushAtEndOfTurn(connection: Connection): void {
     this.#toFlush.push(connection)
+  }
+
+  borrow(connection: Connection): Writer {
+    this.flushAtEndOfTurn(connection)
     this.#borrowers++
     const writer = this.#free.pop()
     if (writer === undefined) return new Writer(FIRST_BYTES)
@@ -90,19 +105,18 @@ export class Outputs<Connection> {
 
   /** A buffer for one piece of a streamed reply. New memory costs more than filling it does. */
   takePiece(length: number): Writer {
-    const piece = this.#piece
-    const sizeBytes = piece?.bytes.length ?? 0
     // The budget counts only the bytes in use, so a waiting piece must not hold much more.
-    if (piece === undefined || sizeBytes < length || sizeBytes > 2 * length)
-      return new Writer(length)
-    this.#piece = undefined
+    const sizeClass = Math.clz32(length)
+    const piece = this.#pieces[sizeClass]
+    if (piece === undefined || piece.bytes.length < length) return new Writer(length)
+    this.#pieces[sizeClass] = undefined
     piece.clear()
     return piece
   }
 
   /** The socket has taken all bytes of the piece, so the next piece can use its buffer. */
   keepPiece(piece: Writer): void {
-    this.#piece = piece
+    this.#pieces[Math.clz32(piece.bytes.length)] = piece
   }
 
   /** A connection has passed its buffer on. */

@@ -14,6 +14,10 @@ export const Field = {
   parent: 4,
   firstChild: 5,
   next: 6,
+  /**
+   * A first child has no previous sibling. Its word holds the number of znodes below it and its
+   * siblings instead, negated.
+   */
   previous: 7,
   aclId: 8,
   childCount: 9,

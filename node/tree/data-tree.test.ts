@@ -16,7 +16,7 @@ import { Writer } from '../../lib/wire/writer.ts'
 import { writeAclEntry } from './acl-table.ts'
 import { DataTree, NOT_FOUND, ROOT } from './data-tree.ts'
 import { Database } from './database.ts'
-import { countDescendants, writeChildNames, writeNodeData, writeNodeStat } from './replies.ts'
+import { writeChildNames, writeNodeData, writeNodeStat } from './replies.ts'
 import { readSnapshotNode, writeSnapshotNode } from './snapshot-node.ts'
 import { Model, type ModelNode, RandomTxns, TREE_OPTIONS } from './testing/model.ts'
 
@@ -180,7 +180,7 @@ test('replies contain the values of the tree', () => {
     assert.deepEqual(reader.buffer(), model.nodes.get(path)!.data)
     assert.deepEqual(reader.strings()!.sort(), model.children(path).sort())
     const below = [...model.nodes.keys()].filter(other => other.startsWith(`${path}/`)).length
-    assert.equal(countDescendants(tree, id), below)
+    assert.equal(tree.descendantCount(id), below)
     checks++
   }
   assert.ok(checks > 20, 'the check found nothing to check')

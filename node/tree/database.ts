@@ -7,7 +7,6 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import { type SessionId, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { parentLength } from '../../lib/wire/path-bytes.ts'
-import { parentOf } from '../../lib/wire/paths.ts'
 import type { CreateTxn } from '../../lib/wire/records/create.ts'
 import type { SetDataRecord } from '../../lib/wire/records/set-data.ts'
 import type {
@@ -20,6 +19,7 @@ import type {
 import { Field } from './columns.ts'
 import { DataTree, NOT_FOUND, ROOT, type TreeOptions } from './data-tree.ts'
 import { isSystem } from './digest.ts'
+import { type AnyPath, EncodedPath } from './encoded-path.ts'
 import { isWrite, newestTrace, SYSTEM_ZNODES } from './last-write.ts'
 import { ownerWords } from './owner.ts'
 import { Watches } from './watches.ts'
@@ -43,6 +43,8 @@ export class Database {
   #writeMs = 0
   /** In a stand-in: the number of znodes in the tree that it stands for. */
   #standsFor: number | undefined = undefined
+  readonly #path = new EncodedPath()
+  readonly #parentPath = new EncodedPath()
   #compaction: Iterator<undefined> | undefined = undefined
   #onMoved: OnMoved | undefined = undefined
 
@@ -197,24 +199,24 @@ export class Database {
     const [ownerHigh, ownerLow] = ownerWords(body, txn.clientId)
     const node = tree.create(parent, body.znode, body.acl, ownerHigh, ownerLow)
     tree.raiseCversion(parent, cversion)
-    // The path is decoded only if quotas or watches need it.
+    // The path is decoded only if quotas need it.
     if (!tree.quotas.isEmpty || isSystem(view, pathStart, pathLength)) {
       tree.quotas.created(body.path, Math.max(0, dataLength))
     }
     if (watches.size > 0) {
-      const { path } = body
-      watches.created(path, body.acl, clientPath(parentOf(path)), tree.acl(parent), txn.zxid)
+      const path = this.#path.ofRange(view, pathStart, pathLength)
+      watches.created(path, body.acl, clientPath(this.#parentOf(path)), tree.acl(parent), txn.zxid)
     }
     return report(applied, body, node, ErrorCode.ok)
   }
 
   #deleteNode(txn: Txn, path: string): ErrorCode {
     const { tree, watches } = this
-    const node = tree.find(path)
-    const parentPath = parentOf(path)
-    const parent = tree.find(parentPath)
+    const encoded = this.#path.of(path)
+    const node = tree.find(encoded)
     if (node === NOT_FOUND || node === ROOT) {
       // Replay: the znode is deleted already, but the parent may have an earlier state.
+      const parent = tree.find(this.#parentOf(encoded))
       if (parent !== NOT_FOUND) tree.raisePzxid(parent)
       return ErrorCode.noNode
     }
@@ -222,19 +224,30 @@ export class Database {
     const dataLength = Math.max(0, tree.columns.get(node, Field.dataLength))
     // Replay over a fuzzy snapshot may find a child that is created later in the log. The child is
     // deleted with its parent, and the log creates it again where it belongs.
-    if (tree.childCount(node) > 0)
+    if (tree.childCount(node) > 0) {
       for (const name of tree.childNames(node)) this.#deleteNode(txn, `${path}/${name}`)
+      // The children's paths have overwritten the encoded one.
+      encoded.of(path)
+    }
+    const parent = tree.parent(node)
     tree.delete(node)
     tree.raisePzxid(parent)
     tree.quotas.deleted(path, dataLength)
-    watches.deleted(path, acl, clientPath(parentPath), tree.acl(parent), txn.zxid)
+    if (watches.size > 0) {
+      watches.deleted(encoded, acl, clientPath(this.#parentOf(encoded)), tree.acl(parent), txn.zxid)
+    }
     return ErrorCode.ok
+  }
+
+  #parentOf({ view, start, length }: EncodedPath): EncodedPath {
+    return this.#parentPath.ofRange(view, start, Math.max(0, parentLength(view, start, length)))
   }
 
   #applySetData(txn: Txn, body: SetDataRecord, applied?: Applied): ErrorCode {
     const { tree, watches } = this
     const { view, pathStart, pathLength, dataStart, dataLength } = body.znode
-    const node = tree.findBytes(view, pathStart, pathLength)
+    const path = this.#path.ofRange(view, pathStart, pathLength)
+    const node = tree.find(path)
     if (node === NOT_FOUND) {
       return report(applied, body, NOT_FOUND, ErrorCode.noNode)
     }
@@ -243,7 +256,7 @@ export class Database {
     if (!tree.quotas.isEmpty) {
       tree.quotas.dataChanged(body.path, Math.max(0, dataLength) - before)
     }
-    if (watches.size > 0) watches.dataChanged(clientPath(body.path), tree.acl(node), txn.zxid)
+    if (watches.size > 0) watches.dataChanged(clientPath(path), tree.acl(node), txn.zxid)
     return report(applied, body, node, ErrorCode.ok)
   }
 
@@ -277,6 +290,6 @@ function report(
 }
 
 /** The root is '' in transactions and '/' to clients. */
-function clientPath(path: string): string {
-  return path === '' ? '/' : path
+function clientPath(path: EncodedPath): AnyPath {
+  return path.length === 0 ? '/' : path
 }

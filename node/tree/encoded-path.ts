@@ -1,18 +1,68 @@
-import { encodeUtf8, utf8MaxLength } from '../../lib/wire/utf8.ts'
-import { viewOf } from '../../lib/wire/views.ts'
+import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../lib/wire/utf8.ts'
+import { bytesIn, NO_VIEW, viewOf } from '../../lib/wire/views.ts'
+import { hashBytes } from './path-index.ts'
 
-/** The bytes of one path at a time, from offset 0 of `view`. */
+/** Hot code passes the bytes that it already has, and other code passes a string. */
+export type AnyPath = string | EncodedPath
+
+/**
+ * A path as a range of bytes. One instance is reused for many paths. It remembers its hash, so that
+ * the tree and the watch tables compute it only once.
+ */
 export class EncodedPath {
-  #bytes = new Uint8Array(256)
-  view: DataView = viewOf(this.#bytes)
+  view: DataView = NO_VIEW
+  start = 0
+  length = 0
+  #ownBytes = new Uint8Array(256)
+  #ownView = viewOf(this.#ownBytes)
+  #hash = 0
+  #hashSeed = 0
+  #isHashed = false
 
-  /** Returns the number of bytes. */
-  set(path: string): number {
+  /** Returns the path itself if it is encoded already, and otherwise encodes it here. */
+  of(path: AnyPath): EncodedPath {
+    if (typeof path !== 'string') return path
     const maxBytes = utf8MaxLength(path)
-    if (maxBytes > this.#bytes.length) {
-      this.#bytes = new Uint8Array(maxBytes * 2)
-      this.view = viewOf(this.#bytes)
+    if (maxBytes > this.#ownBytes.length) {
+      this.#ownBytes = new Uint8Array(maxBytes * 2)
+      this.#ownView = viewOf(this.#ownBytes)
     }
-    return encodeUtf8(path, this.#bytes, 0)
+    return this.ofRange(this.#ownView, 0, encodeUtf8(path, this.#ownBytes, 0))
   }
+
+  /** Refers to well-formed bytes, without copying them. */
+  ofRange(view: DataView, start: number, length: number): this {
+    this.view = view
+    this.start = start
+    this.length = length
+    this.#isHashed = false
+    return this
+  }
+
+  /** Refers to the bytes that a client sent. Malformed UTF-8 is replaced, as Apache does it. */
+  ofRequest(view: DataView, start: number, length: number): EncodedPath {
+    this.ofRange(view, start, length)
+    return isAscii(view, start, start + length) ? this : this.of(this.text)
+  }
+
+  get text(): string {
+    return decodeUtf8(bytesIn(this.view, this.start, this.length), 0, this.length)
+  }
+
+  hash(seed: number): number {
+    if (!this.#isHashed || seed !== this.#hashSeed) {
+      this.#hash = hashBytes(this.view, this.start, this.length, seed)
+      this.#hashSeed = seed
+      this.#isHashed = true
+    }
+    return this.#hash
+  }
+}
+
+function isAscii(view: DataView, start: number, end: number): boolean {
+  let bits = 0
+  let at = start
+  for (; at + 4 <= end; at += 4) bits |= view.getInt32(at, true)
+  for (; at < end; at++) bits |= view.getUint8(at)
+  return (bits & 0x80808080) === 0
 }

@@ -1,8 +1,10 @@
 /** Writes the parts of a znode into replies, straight from the columns and slabs. */
 import { STAT_BYTES } from '../../lib/wire/records/data.ts'
+import { isSameRange } from '../../lib/wire/views.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import { Field } from './columns.ts'
-import { type DataTree, ROOT } from './data-tree.ts'
+import type { DataTree } from './data-tree.ts'
+import type { EncodedPath } from './encoded-path.ts'
 import { Listing, writeName } from './listing.ts'
 import { OwnerKind, ownerKind } from './owner.ts'
 
@@ -52,6 +54,8 @@ export function writeNodeData(tree: DataTree, out: Writer, id: number): void {
 
 /** The size of the vector of child names. The count stops once it is above `mostBytes`. */
 export function childNamesBytes(tree: DataTree, id: number, mostBytes: number): number {
+  const knownBytes = tree.replies.childNamesBytes(id)
+  if (knownBytes !== undefined) return 4 + knownBytes
   const nameAt = tree.columns.get(id, Field.pathLength) + 1
   let bytes = 4
   for (let child = tree.firstChild(id); child >= 0; child = tree.nextSibling(child)) {
@@ -94,7 +98,7 @@ export function writeEphemeralPaths(
   tree: DataTree,
   out: Writer,
   owner: bigint,
-  prefix: string,
+  prefix: EncodedPath,
   mostBytes: number,
 ): Listing | undefined {
   const countAt = out.length
@@ -102,8 +106,7 @@ export function writeEphemeralPaths(
   let rest: Listing | undefined
   out.int(0)
   for (const id of tree.ephemerals.of(owner)) {
-    // A character has at most four bytes.
-    if (!tree.path(id, 4 * prefix.length).startsWith(prefix)) continue
+    if (!startsWith(tree, id, prefix)) continue
     count++
     if (out.length - countAt < mostBytes) writeName(tree, out, id, 0)
     else (rest ??= new Listing(tree, 0)).add(id)
@@ -112,16 +115,9 @@ export function writeEphemeralPaths(
   return rest
 }
 
-/** All descendants, the znode itself not counted. */
-export function countDescendants(tree: DataTree, top: number): number {
-  if (top === ROOT) return tree.nodeCount - 1
-  let count = 0
-  const open = [top]
-  for (let at = open.pop(); at !== undefined; at = open.pop()) {
-    for (let child = tree.firstChild(at); child >= 0; child = tree.nextSibling(child)) {
-      count++
-      if (tree.childCount(child) > 0) open.push(child)
-    }
-  }
-  return count
+function startsWith({ columns, slabs }: DataTree, id: number, prefix: EncodedPath): boolean {
+  const { view, start, length } = prefix
+  if (columns.get(id, Field.pathLength) < length) return false
+  const ref = columns.get(id, Field.pathRef)
+  return isSameRange(slabs.view(ref), slabs.offset(ref), view, start, length)
 }

@@ -8,8 +8,8 @@ import type { Acl } from '../../lib/wire/records/data.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Columns } from './columns.ts'
 import { compactSlabs } from './compaction.ts'
-import { EncodedPath } from './encoded-path.ts'
-import { firstSlot, hashBytes, mixed, nextSlot, PathIndex } from './path-index.ts'
+import { type AnyPath, EncodedPath } from './encoded-path.ts'
+import { firstSlot, mixed, nextSlot, PathIndex } from './path-index.ts'
 import { blockBytes, Slabs } from './slabs.ts'
 
 /** A client connection, as watches see it. */
@@ -45,6 +45,7 @@ const Watch = {
 export const WATCH_BYTES = 112
 
 const NONE = -1
+const LENGTH_MASK = 255
 const REMOVED_PER_STEP = 64
 
 /** A connection that has had a watch. It stays until the connection ends. */
@@ -74,6 +75,9 @@ export class WatchTable {
   readonly #freeSlots: number[] = []
   readonly #hashSeed: number
   readonly #encoded = new EncodedPath()
+  readonly #ancestor = new EncodedPath()
+  /** Counts recursive watches by the length of their path, so that few ancestors are looked up. */
+  readonly #recursiveByLength = new Int32Array(LENGTH_MASK + 1)
   #watcherCount = 0
   #recursive = 0
   /** Sums of `Holder.bytes`. */
@@ -122,27 +126,26 @@ export class WatchTable {
     return this.#holderOf.get(watcher)?.count ?? 0
   }
 
-  add(path: string, watcher: Watcher, mode: number): void {
-    const length = this.#encoded.set(path)
-    const hash = this.#hash(length)
-    const found = this.#findPath(hash, length)
-    const pathId = found === NONE ? this.#addPath(hash, length) : found
+  add(path: AnyPath, watcher: Watcher, mode: number): void {
+    const encoded = this.#encoded.of(path)
+    const found = this.#findPath(encoded)
+    const pathId = found === NONE ? this.#addPath(encoded) : found
     const holder = this.#holderOf.get(watcher) ?? this.#addHolder(watcher)
     let id = found === NONE ? NONE : this.#findWatch(pathId, holder.slot)
     if (id === NONE) id = this.#addWatch(pathId, holder)
     const before = this.#watches.get(id, Watch.modes)
     this.#watches.set(id, Watch.modes, before | mode)
-    if ((mode & ~before & WatchMode.recursive) !== 0) this.#recursive++
+    if ((mode & ~before & WatchMode.recursive) !== 0) this.#countRecursive(id, 1)
   }
 
   /** Modes that this connection has at exactly this path. */
-  modes(path: string, watcher: Watcher): number {
+  modes(path: AnyPath, watcher: Watcher): number {
     const id = this.#find(path, watcher)
     return id === NONE ? 0 : this.#watches.get(id, Watch.modes)
   }
 
   /** Removes modes; those that it did not have are ignored. */
-  remove(path: string, watcher: Watcher, modes: number): void {
+  remove(path: AnyPath, watcher: Watcher, modes: number): void {
     const id = this.#find(path, watcher)
     if (id !== NONE) this.#removeModes(id, modes)
   }
@@ -172,11 +175,11 @@ export class WatchTable {
    * Adds to `out` every connection that has to be notified of a change of `path`, and consumes
    * one-shot registrations. Recursive ones at ancestors count unless `exactOnly`.
    */
-  collect(path: string, out: Set<Watcher>, exactOnly: boolean): void {
+  collect(path: AnyPath, out: Set<Watcher>, exactOnly: boolean): void {
     if (this.size === 0) return
     const watches = this.#watches
-    let length = this.#encoded.set(path)
-    for (let id = this.#firstWatch(length); id !== NONE; ) {
+    const encoded = this.#encoded.of(path)
+    for (let id = this.#firstWatch(encoded); id !== NONE; ) {
       const modes = watches.get(id, Watch.modes)
       const next = watches.get(id, Watch.nextOfPath)
       if (modes !== WatchMode.recursive || !exactOnly) out.add(this.#holder(id).watcher)
@@ -184,9 +187,12 @@ export class WatchTable {
       id = next
     }
     if (this.#recursive === 0 || exactOnly) return
-    while (length > 1) {
-      length = Math.max(1, parentLength(this.#encoded.view, 0, length))
-      for (let id = this.#firstWatch(length); id !== NONE; id = watches.get(id, Watch.nextOfPath)) {
+    const { view, start } = encoded
+    for (let { length } = encoded; length > 1; ) {
+      length = Math.max(1, parentLength(view, start, length))
+      if (this.#recursiveByLength[length & LENGTH_MASK] === 0) continue
+      const first = this.#firstWatch(this.#ancestor.ofRange(view, start, length))
+      for (let id = first; id !== NONE; id = watches.get(id, Watch.nextOfPath)) {
         const isRecursive = (watches.get(id, Watch.modes) & WatchMode.recursive) !== 0
         if (isRecursive) out.add(this.#holder(id).watcher)
       }
@@ -216,29 +222,26 @@ export class WatchTable {
 
   // ----------------------------------------------------------------------------------- finding
 
-  #hash(length: number): number {
-    return hashBytes(this.#encoded.view, 0, length, this.#hashSeed)
-  }
-
-  #find(path: string, watcher: Watcher): number {
+  #find(path: AnyPath, watcher: Watcher): number {
     const holder = this.#holderOf.get(watcher)
     if (holder === undefined || holder.count === 0) return NONE
-    const length = this.#encoded.set(path)
-    const pathId = this.#findPath(this.#hash(length), length)
+    const pathId = this.#findPath(this.#encoded.of(path))
     return pathId === NONE ? NONE : this.#findWatch(pathId, holder.slot)
   }
 
-  #firstWatch(length: number): number {
-    const pathId = this.#findPath(this.#hash(length), length)
+  #firstWatch(path: EncodedPath): number {
+    const pathId = this.#findPath(path)
     return pathId === NONE ? NONE : this.#paths.get(pathId, Path.first)
   }
 
-  #findPath(hash: number, length: number): number {
+  #findPath(path: EncodedPath): number {
+    const { view, start, length } = path
+    const hash = path.hash(this.#hashSeed)
     const slots = this.#pathIndex.segment(hash)
     for (let at = firstSlot(slots, hash); slots[at + 1] !== 0; at = nextSlot(slots, at)) {
       const id = slots[at + 1]! - 1
       if (slots[at] !== hash || this.#paths.get(id, Path.length) !== length) continue
-      if (this.#slabs.holds(this.#paths.get(id, Path.ref), this.#encoded.view, 0, length)) return id
+      if (this.#slabs.holds(this.#paths.get(id, Path.ref), view, start, length)) return id
     }
     return NONE
   }
@@ -274,10 +277,12 @@ export class WatchTable {
     return holder
   }
 
-  #addPath(hash: number, length: number): number {
+  #addPath(path: EncodedPath): number {
+    const { view, start, length } = path
+    const hash = path.hash(this.#hashSeed)
     const paths = this.#paths
     const id = paths.allocate()
-    paths.set(id, Path.ref, this.#slabs.store(this.#encoded.view, 0, length))
+    paths.set(id, Path.ref, this.#slabs.store(view, start, length))
     paths.set(id, Path.length, length)
     paths.set(id, Path.hash, hash)
     paths.set(id, Path.first, NONE)
@@ -306,7 +311,7 @@ export class WatchTable {
     const paths = this.#paths
     const watches = this.#watches
     const before = watches.get(id, Watch.modes)
-    if ((before & modes & WatchMode.recursive) !== 0) this.#recursive--
+    if ((before & modes & WatchMode.recursive) !== 0) this.#countRecursive(id, -1)
     watches.set(id, Watch.modes, before & ~modes)
     if ((before & ~modes) !== 0) return
     const pathId = watches.get(id, Watch.path)
@@ -323,6 +328,12 @@ export class WatchTable {
     this.#pathIndex.remove(paths.get(pathId, Path.hash), pathId)
     this.#slabs.free(paths.get(pathId, Path.ref), paths.get(pathId, Path.length))
     paths.free(pathId)
+  }
+
+  #countRecursive(id: number, change: 1 | -1): void {
+    const length = this.#paths.get(this.#watches.get(id, Watch.path), Path.length)
+    this.#recursive += change
+    this.#recursiveByLength[length & LENGTH_MASK]! += change
   }
 
   #weigh(holder: Holder, pathId: number, sign: 1 | -1): void {

@@ -1,6 +1,7 @@
 import { EventType, SYNC_CONNECTED, Xid } from '../../lib/wire/opcodes.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
 import { Writer } from '../../lib/wire/writer.ts'
+import type { AnyPath } from './encoded-path.ts'
 import { type Watcher, WatchTable } from './watch-table.ts'
 
 /** For the metrics: how many connections an event reached, and with how many bytes. */
@@ -50,9 +51,9 @@ export class Watches {
   }
 
   created(
-    path: string,
+    path: AnyPath,
     acl: readonly Acl[],
-    parent: string,
+    parent: AnyPath,
     parentAcl: readonly Acl[],
     zxid: bigint,
   ): void {
@@ -61,15 +62,15 @@ export class Watches {
     this.#fire(this.child, EventType.nodeChildrenChanged, parent, parentAcl, zxid)
   }
 
-  dataChanged(path: string, acl: readonly Acl[], zxid: bigint): void {
+  dataChanged(path: AnyPath, acl: readonly Acl[], zxid: bigint): void {
     if (this.size === 0) return
     this.#fire(this.data, EventType.nodeDataChanged, path, acl, zxid)
   }
 
   deleted(
-    path: string,
+    path: AnyPath,
     acl: readonly Acl[],
-    parent: string,
+    parent: AnyPath,
     parentAcl: readonly Acl[],
     zxid: bigint,
   ): void {
@@ -82,22 +83,29 @@ export class Watches {
     this.#fire(this.child, EventType.nodeChildrenChanged, parent, parentAcl, zxid)
   }
 
-  #fire(table: WatchTable, type: EventType, path: string, acl: readonly Acl[], zxid: bigint): void {
+  #fire(
+    table: WatchTable,
+    type: EventType,
+    path: AnyPath,
+    acl: readonly Acl[],
+    zxid: bigint,
+  ): void {
     // Recursive watches get the child's own NodeCreated or NodeDeleted instead.
     table.collect(path, this.#reached, type === EventType.nodeChildrenChanged)
     this.#send(type, path, acl, zxid)
   }
 
-  #send(type: EventType, path: string, acl: readonly Acl[], zxid: bigint): void {
+  #send(type: EventType, path: AnyPath, acl: readonly Acl[], zxid: bigint): void {
     const reached = this.#reached
     if (reached.size === 0) return
     const frame = this.#frame
     frame.clear()
     writeNotification(frame, type, path, zxid)
+    const bytes = frame.written()
     let notified = 0
     for (const watcher of reached) {
       if (!watcher.mayRead(acl)) continue
-      watcher.notify(frame.bytes, frame.length)
+      watcher.notify(bytes, bytes.length)
       notified++
     }
     this.#reached = new Set()
@@ -110,11 +118,13 @@ export class Watches {
 export function writeNotification(
   writer: Writer,
   type: EventType,
-  path: string,
+  path: AnyPath,
   zxid: bigint,
 ): void {
   const mark = writer.beginFrame()
   writer.int(Xid.notification).long(zxid).int(0)
-  writer.int(type).int(SYNC_CONNECTED).string(path)
+  writer.int(type).int(SYNC_CONNECTED)
+  if (typeof path === 'string') writer.string(path)
+  else writer.range(path.view, path.start, path.length)
   writer.endFrame(mark)
 }

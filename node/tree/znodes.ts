@@ -4,8 +4,9 @@ import { javaLength } from '../../lib/wire/path-bytes.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Columns, Field, NO_PARENT, ZNODE_WORDS } from './columns.ts'
 import { compactSlabs } from './compaction.ts'
-import { EncodedPath } from './encoded-path.ts'
+import { type AnyPath, EncodedPath } from './encoded-path.ts'
 import { firstSlot, hashBytes, nextSlot, PathIndex } from './path-index.ts'
+import { ReplyCache } from './reply-cache.ts'
 import { blockBytes, Slabs } from './slabs.ts'
 import { Streams } from './streams.ts'
 
@@ -35,6 +36,7 @@ export class Znodes {
   readonly columns: Columns = new Columns()
   readonly slabs: Slabs = new Slabs()
   readonly streams: Streams = new Streams()
+  readonly replies: ReplyCache = new ReplyCache(this)
   readonly #index = new PathIndex()
   readonly #hashSeed: number
   readonly #encoded = new EncodedPath()
@@ -95,6 +97,7 @@ export class Znodes {
 
   /** Returns all memory at once, unless it is still being read. The tree is unusable afterwards. */
   discard(): void {
+    this.replies.clear()
     if (this.columns.isScanned || this.streams.size > 0) return
     this.#isDiscarded = true
     this.columns.discard()
@@ -103,9 +106,11 @@ export class Znodes {
   }
 
   /** NOT_FOUND when there is none. '' and '/' are the root. */
-  find(path: string): number {
-    const length = this.#encoded.set(path)
-    return this.findBytes(this.#encoded.view, 0, length)
+  find(path: AnyPath): number {
+    const encoded = this.#encoded.of(path)
+    const { view, start, length } = encoded
+    if (length <= 1) return this.findBytes(view, start, length)
+    return this.findHashed(encoded.hash(this.#hashSeed), view, start, length)
   }
 
   findBytes(view: DataView, start: number, length: number): number {
@@ -162,6 +167,21 @@ export class Znodes {
 
   childCount(id: number): number {
     return this.columns.get(id, Field.childCount)
+  }
+
+  /** The number of all znodes below this one. */
+  descendantCount(id: number): number {
+    const first = this.firstChild(id)
+    return first < 0 ? 0 : this.childCount(id) - this.columns.get(first, Field.previous)
+  }
+
+  /** Tells the ancestors of `parent` that it has gained or lost a child. */
+  #countInAncestors(parent: number, change: 1 | -1): void {
+    const { columns } = this
+    for (let id = this.parent(parent); id !== NO_PARENT; id = this.parent(id)) {
+      const first = this.firstChild(id)
+      columns.page(first)[columns.base(first) + Field.previous]! -= change
+    }
   }
 
   parent(id: number): number {
@@ -238,9 +258,14 @@ export class Znodes {
     const parentBase = columns.base(parent)
     const first = parentPage[parentBase + Field.firstChild]!
     page[base + Field.next] = first
-    if (first > 0) columns.set(first - 1, Field.previous, id + 1)
+    if (first > 0) {
+      page[base + Field.previous] = columns.get(first - 1, Field.previous)
+      columns.set(first - 1, Field.previous, id + 1)
+    }
     parentPage[parentBase + Field.firstChild] = id + 1
     parentPage[parentBase + Field.childCount]!++
+    this.#countInAncestors(parent, 1)
+    this.replies.childAdded(parent, id)
     return id
   }
 
@@ -250,6 +275,8 @@ export class Znodes {
     this.streams.beforeIdEnds(id)
     this.#index.remove(this.pathHash(id), id)
     const parent = columns.get(id, Field.parent)
+    this.replies.beforeIdEnds(parent, id)
+    this.#countInAncestors(parent, -1)
     const next = columns.get(id, Field.next)
     const previous = columns.get(id, Field.previous)
     if (previous > 0) columns.set(previous - 1, Field.next, next)
@@ -274,6 +301,7 @@ export class Znodes {
   /** Sets the value to a range of bytes; length -1 is null. */
   storeRange(id: number, view: DataView, start: number, length: number): void {
     this.streams.beforeValueChanges(id)
+    this.replies.valueChanged(id)
     const { columns, slabs } = this
     const page = columns.page(id)
     const base = columns.base(id)
@@ -295,7 +323,9 @@ export class Znodes {
     const { columns } = this
     this.streams.beforeIdEnds(id)
     const hash = this.pathHash(id)
+    this.replies.beforeIdEnds(this.parent(id), id)
     const newId = columns.move(id)
+    this.replies.childAdded(this.parent(newId), newId)
     this.#index.replace(hash, id, newId)
     const next = columns.get(newId, Field.next)
     const previous = columns.get(newId, Field.previous)

@@ -106,6 +106,7 @@ export class ClientListener {
       onPlain: options.isPlaintextAllowed === true ? onPlain : undefined,
       onSecure: socket => this.#take(member, secure, socket, below.get(endsOf(socket))),
       mayBegin: socket => member.beginHandshake(secure, addressOf(socket)),
+      schedule: begin => CLIENT_WORK.handshake(begin),
       onEnd: isAccepted => member.endHandshake(isAccepted),
     })
     const port: Listener = { secure: true }
@@ -170,7 +171,8 @@ export function serveClient(
   socket.allowHalfOpen = true
   socket.on('end', () => {
     if (connection.isOpen) member.metrics.connection_drop_count.value++
-    pipeline.turn(() => connection.hangUp())
+    // Closing a socket takes longer than a read, and thousands of clients may leave together.
+    CLIENT_WORK.run(() => pipeline.turn(() => connection.hangUp()))
   })
   socket.on('error', error => end(member, connection, error.message))
   socket.on('close', () => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
-import { BREAK_MAX_CPU_MS, BREAK_MAX_MS, ClientWork, SLICE_MS } from './client-work.ts'
-import { SocketInput, WAITING_MAX_BYTES } from './socket-input.ts'
+import { BREAK_MAX_MS, ClientWork, SLICE_MS } from './client-work.ts'
+import { LIGHT_AFTER_CHUNKS, SocketInput, WAITING_MAX_BYTES } from './socket-input.ts'
 
 /** An event loop that, like libuv, accepts one connection per round. Every step takes 1 ms. */
 class Loop {
@@ -67,10 +67,7 @@ test('beside new connections, busy clients get a quarter of the time and take tu
   loop.addReaders(200)
   loop.backlog = 1000
   while (loop.backlog > 0) loop.round()
-  assert.ok(
-    Math.abs(loop.served.length - 333) <= BREAK_MAX_CPU_MS,
-    `${loop.served.length} requests`,
-  )
+  assert.ok(Math.abs(loop.served.length - 333) <= 50, `${loop.served.length} requests`)
   assert.ok(loop.served.every((client, i) => client === `${i % 200}`))
   const before = loop.served.length
   loop.round()
@@ -133,13 +130,63 @@ for (const event of ['end', 'error', 'close']) {
   })
 }
 
-test('waiting requests are limited for each client and for all clients', () => {
+test('waiting requests are limited for all clients together', () => {
   const loop = new Loop()
-  const [large, one, two] = [loop.connect(), loop.connect(400), loop.connect(400)]
-  const long = 'x'.repeat(WAITING_MAX_BYTES)
-  large.send('a')
-  large.send(long)
+  const [one, two] = [loop.connect(400), loop.connect(400)]
   one.send('one')
   two.send('two')
-  assert.deepEqual(loop.served.slice(3), [`a${long}`, 'two'])
+  assert.deepEqual(loop.served.slice(2), ['two'])
+})
+
+test('a client that sends much is not read until its turn, and until the pipeline allows it', () => {
+  for (const isHeldBack of [false, true]) {
+    const loop = new Loop()
+    const { input, send, socket } = loop.connect()
+    send('a')
+    assert.equal(socket.isPaused(), false)
+    send('x'.repeat(WAITING_MAX_BYTES))
+    if (isHeldBack) input.pause()
+    else input.resume()
+    assert.deepEqual([socket.isPaused(), loop.served.length], [true, 1])
+    while (loop.due.length > 0) loop.round()
+    assert.deepEqual([socket.isPaused(), loop.served.length], [isHeldBack, 3])
+  }
+})
+
+test('a light client overtakes a burst, unless it takes part in it', () => {
+  for (const isInBurst of [false, true]) {
+    const loop = new Loop()
+    const { input, send } = loop.connect()
+    for (let i = 0; i < LIGHT_AFTER_CHUNKS; i++) send('earlier')
+    while (loop.due.length > 0) loop.round()
+    if (isInBurst) input.markHeavy()
+    for (let i = 0; i < 100; i++) loop.work.run(() => loop.served.push(`${loop.nowMs++}`))
+    loop.served.length = 0
+    send('exists')
+    while (loop.due.length > 0) loop.round()
+    assert.equal(loop.served.at(isInBurst ? -1 : 0), 'exists')
+  }
+})
+
+test('other work neither overtakes light clients nor starves behind them', () => {
+  const loop = new Loop()
+  const { served, work } = loop
+  const ping = () => {
+    served.push(`${loop.nowMs++}`)
+    work.defer(ping, true)
+  }
+  work.run(() => (loop.nowMs += SLICE_MS))
+  for (let i = 0; i < 20; i++) work.defer(ping, true)
+  work.run(() => served.push('expiry'))
+  for (let i = 0; i < 10; i++) loop.round()
+  const place = served.indexOf('expiry')
+  assert.ok(place >= 20 && place <= 20 + SLICE_MS, `${place}`)
+})
+
+test('a single TLS handshake begins at once, and many begin one per round', () => {
+  const loop = new Loop()
+  for (const name of 'abcd') loop.work.handshake(() => loop.served.push(name))
+  const seen = []
+  for (; loop.due.length > 0; loop.round()) seen.push(loop.served.join(''))
+  assert.deepEqual(seen, ['a', 'a', 'ab', 'abc', 'abcd'])
 })

@@ -1,16 +1,21 @@
 /**
  * Keeps the rounds of the event loop short while clients keep the member busy
- * (docs/internals/member.md "Accepting connections under load").
+ * (docs/internals/member.md "Sharing the thread").
  *
  * libuv accepts one connection per port and round, and every step of a handshake needs a further
  * round. If each round served all clients, a busy member would accept a few connections a second.
  * So clients are served in slices, and between two slices the member accepts waiting connections.
+ *
+ * Work that finds no time left waits in order. Only light requests may overtake, so that a burst of
+ * one application does not hold up the others.
  */
 import type { Clock } from '../../../lib/base/ports.ts'
 import { Ring } from '../../../lib/base/ring.ts'
 
 /** Long enough that the cost of a round, and of its write to the log, hardly matters. */
-export const SLICE_MS = 10
+export const SLICE_MS = 5
+/** While others wait, work that can be interrupted stops after this time. */
+const TURN_MS = 0.5
 /**
  * While connections wait, connected clients keep a quarter of the time. They are only slowed down,
  * whereas a client in the backlog may lose its session, and a probe behind it may time out.
@@ -19,8 +24,10 @@ const SLICE_PER_BREAK: number = 1 / 3
 /** A slice makes up for a long break, but new connections wait no longer than this for it. */
 const SLICE_MAX_MS = 500
 /** The break between two slices ends when no connection waits, or at one of these limits. */
-export const BREAK_MAX_CPU_MS = 50
+const BREAK_MAX_CPU_MS = 15
 export const BREAK_MAX_MS = 250
+/** If its first round was long, a break lasts longer, or few connections would be accepted. */
+const BREAK_PER_FIRST_ROUND: number = 1 / 4
 
 interface Clocks extends Pick<Clock, 'monotonicMs'> {
   /**
@@ -37,12 +44,24 @@ interface Rounds {
   readonly afterNextPoll: (callback: () => void) => void
 }
 
+interface Waiting {
+  /** Its place in the order of arrival. */
+  readonly place: number
+  readonly work: () => void
+}
+
 export class ClientWork {
   /** The memory of the requests that wait, which `SocketInput` counts and limits. */
   waitingBytes = 0
   readonly #clock: Clocks
   readonly #rounds: Rounds
-  readonly #waiting = new Ring<() => void>()
+  readonly #light = new Ring<Waiting>()
+  readonly #heavy = new Ring<Waiting>()
+  /** TLS handshakes that have not begun. Like connections in the backlog, each takes a round. */
+  readonly #handshakes = new Ring<() => void>()
+  #hasShakenHands = false
+  #nextPlace = 0
+  #turnEndMs = 0
   /** Unless idle, `#endRound` is scheduled. */
   #state: 'idle' | 'slice' | 'break' = 'idle'
   #sliceEndMs = 0
@@ -62,23 +81,67 @@ export class ClientWork {
     this.#hasAccepted = true
   }
 
-  /** Whether work may be done at once. If not, pass it to `defer`. */
-  mayRun(): boolean {
-    if (this.#state !== 'idle') return this.#waiting.length === 0 && this.#hasTimeLeft()
-    this.#beginSlice(SLICE_MS)
-    this.#rounds.soon(this.#endRound)
-    return true
+  /** Begins one TLS handshake per round, because hundreds may arrive together. */
+  handshake(begin: () => void): void {
+    this.#wake()
+    if (this.#hasShakenHands || this.#handshakes.length > 0) this.#handshakes.push(begin)
+    else {
+      this.#hasShakenHands = true
+      begin()
+    }
   }
 
-  /** Call this only after `mayRun` has returned false. */
-  defer(work: () => void): void {
-    this.#waiting.push(work)
+  /** Whether work may be done at once. If not, pass it to `defer`. */
+  mayRun(): boolean {
+    return this.#wake() || (!this.#hasWaiting && this.#hasTimeLeft())
+  }
+
+  /** As `mayRun`, for the next step of work that has begun. */
+  mayContinue(): boolean {
+    return this.mayRun() || this.#clock.monotonicMs() < this.#turnEndMs
+  }
+
+  /** Call this only after `mayRun` or `mayContinue` has returned false. */
+  defer(work: () => void, isLight: boolean = false): void {
+    const queue = isLight ? this.#light : this.#heavy
+    queue.push({ place: this.#nextPlace++, work })
   }
 
   /** Does the work after all work that is already waiting. */
   run(work: () => void): void {
     if (this.mayRun()) work()
     else this.defer(work)
+  }
+
+  get #hasWaiting(): boolean {
+    return this.#light.length + this.#heavy.length > 0
+  }
+
+  /** Begins a slice if the member was idle, and returns whether it was. */
+  #wake(): boolean {
+    if (this.#state !== 'idle') return false
+    this.#beginSlice(SLICE_MS)
+    this.#rounds.soon(this.#endRound)
+    return true
+  }
+
+  /**
+   * Light work overtakes during half of the time, so heavy work cannot starve. Heavy work never
+   * overtakes: the check for expired sessions relies on that.
+   */
+  #serveWaiting(): void {
+    let nowMs = this.#clock.monotonicMs()
+    const endMs = this.#sliceEndMs
+    const overtakingEndMs = (nowMs + endMs) / 2
+    for (; this.#hasWaiting && nowMs < endMs; nowMs = this.#clock.monotonicMs()) {
+      const light = this.#light.peek()
+      const heavyPlace = this.#heavy.peek()?.place ?? Number.POSITIVE_INFINITY
+      const isLight = light !== undefined && (nowMs < overtakingEndMs || light.place < heavyPlace)
+      const queue = isLight ? this.#light : this.#heavy
+      this.#turnEndMs = nowMs + TURN_MS
+      queue.shift()!.work()
+    }
+    this.#turnEndMs = 0
   }
 
   #beginSlice(lengthMs: number): void {
@@ -92,14 +155,16 @@ export class ClientWork {
 
   /** While every round accepts a connection, slices and breaks last for several rounds. */
   readonly #endRound = (): void => {
-    const hasAccepted = this.#hasAccepted
+    const hasAccepted = this.#hasAccepted || this.#handshakes.length > 0
+    if (!this.#hasShakenHands) this.#handshakes.shift()?.()
+    this.#hasShakenHands = false
     this.#hasAccepted = false
-    if (!hasAccepted && this.#waiting.length === 0) {
+    if (!hasAccepted && !this.#hasWaiting) {
       this.#state = 'idle'
       return
     }
     if (this.#state === 'break') this.#endBreakIfDue(hasAccepted)
-    while (this.#waiting.length > 0 && this.#hasTimeLeft()) this.#waiting.shift()?.()
+    if (this.#state === 'slice') this.#serveWaiting()
     if (this.#state === 'slice' && !this.#hasTimeLeft()) {
       this.#state = 'break'
       this.#breakBeganCpuMs = this.#clock.cpuMs()
@@ -114,7 +179,8 @@ export class ClientWork {
     // The first round handles all that has arrived during the slice, and could use up the break.
     if (this.#breakRounds++ === 0) {
       this.#breakEndMs = nowMs + BREAK_MAX_MS
-      this.#breakEndCpuMs = cpuMs + BREAK_MAX_CPU_MS
+      const firstRoundMs = cpuMs - this.#breakBeganCpuMs
+      this.#breakEndCpuMs = cpuMs + Math.max(BREAK_MAX_CPU_MS, firstRoundMs * BREAK_PER_FIRST_ROUND)
     }
     if (hasAccepted && cpuMs < this.#breakEndCpuMs && nowMs < this.#breakEndMs) return
     const earnedMs = (cpuMs - this.#breakBeganCpuMs) * SLICE_PER_BREAK

@@ -25,6 +25,7 @@ export class SocketTransport implements Transport {
   input: SocketInput | undefined = undefined
   /** Called when output that had to wait has left. */
   onDrained: () => void = () => {}
+  readonly sendParts: Transport['sendParts']
   readonly #socket: Duplex
   readonly #tcp: Socket | undefined
   #gathered: Buffer | undefined
@@ -40,6 +41,7 @@ export class SocketTransport implements Transport {
     this.#tcp = tcp
     this.#socket = socket
     this.#writeMaxBytes = 'encrypted' in socket ? TLS_WRITE_MAX_BYTES : Number.POSITIVE_INFINITY
+    this.sendParts = socket === tcp ? parts => this.#sendParts(parts) : undefined
     socket.on('drain', () => {
       this.#passOn()
       this.#written()
@@ -67,8 +69,10 @@ export class SocketTransport implements Transport {
   }
 
   yieldIfBusy(): boolean {
+    // Only large output and notifications for many clients lead here.
+    this.input?.markHeavy()
     if (this.#hasYielded) return true
-    if (CLIENT_WORK.mayRun()) return false
+    if (CLIENT_WORK.mayContinue()) return false
     this.#hasYielded = true
     CLIENT_WORK.defer(() => {
       this.#hasYielded = false
@@ -86,11 +90,13 @@ export class SocketTransport implements Transport {
   }
 
   pause(): void {
-    this.#socket.pause()
+    const source = this.input ?? this.#socket
+    source.pause()
   }
 
   resume(): void {
-    this.#socket.resume()
+    const source = this.input ?? this.#socket
+    source.resume()
   }
 
   end(): void {
@@ -99,7 +105,7 @@ export class SocketTransport implements Transport {
     this.#socket.end()
     // Discard further input. Unread data would hide that the client has closed its side, and would
     // make the kernel reset the connection before the client has read the last replies.
-    this.#socket.resume()
+    this.resume()
     // A client that does not close its side must not keep this socket open.
     const limit = setTimeout(() => this.reset(), LAST_WORDS_MS)
     this.#socket.once('close', () => clearTimeout(limit))
@@ -119,6 +125,15 @@ export class SocketTransport implements Transport {
     const isShuttingDown = writableEnded && !writableFinished && writableLength === 0
     if (this.#tcp?.destroyed === false && !isShuttingDown) this.#tcp.resetAndDestroy()
     this.destroy()
+  }
+
+  #sendParts(parts: readonly Uint8Array[]): boolean {
+    const socket = this.#socket
+    if (!socket.writable) return true
+    socket.cork()
+    for (const part of parts) socket.write(part, part === parts.at(-1) ? this.#written : undefined)
+    socket.uncork()
+    return socket.writableLength === 0
   }
 
   #write(bytes: Buffer): void {

@@ -26,6 +26,8 @@ export interface ConnectionHandlers {
   readonly onPlain: ((socket: Socket) => void) | undefined
   /** Called before a handshake, which is expensive; false: the connection is closed instead. */
   readonly mayBegin?: (socket: Socket) => boolean
+  /** Decides when a handshake begins. By default it begins at once. */
+  readonly schedule?: (begin: () => void) => void
   /** A handshake has ended. */
   readonly onEnd?: (isAccepted: boolean) => void
 }
@@ -131,9 +133,13 @@ class Acceptor {
     const onFirstBytes = (chunk: Buffer): void => {
       stopWaiting()
       socket.unshift(chunk)
+      const begin = (): void => {
+        if (socket.destroyed || this.#handlers.mayBegin?.(socket) === false) socket.destroy()
+        else this.#handshake(socket, chunk)
+      }
       if (chunk[0] !== HANDSHAKE) this.#takePlain(socket)
-      else if (this.#handlers.mayBegin?.(socket) === false) socket.destroy()
-      else this.#handshake(socket, chunk)
+      else if (this.#handlers.schedule === undefined) begin()
+      else this.#handlers.schedule(begin)
     }
     // A silent client does not speak TLS.
     const limit = setTimeout(() => {

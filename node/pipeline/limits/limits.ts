@@ -38,7 +38,7 @@ const ORPHAN_MAX_MS = 5000
 /** Bytes that may pile up on a connection whose frames are not being taken. */
 export const UNREAD_REQUESTS_PAUSE_BYTES: number = 1 << 20
 
-/** After a request that took longer, other requests get a turn before the next one of this kind. */
+/** Once the long requests of a turn have taken this time together, further ones have to wait. */
 const LONG_MS = 10
 const NOT_TIMED = -1
 
@@ -100,6 +100,8 @@ export class Limits {
   /** Sizes of the large requests in flight. */
   readonly #large = new Map<object, number>()
   #isRoundOver = false
+  /** The time that long requests have taken in this turn. */
+  #longMs = 0
 
   constructor(
     { limits, throttle }: Config,
@@ -287,6 +289,10 @@ export class Limits {
     return this.#isRoundOver
   }
 
+  endTurn(): void {
+    this.#longMs = 0
+  }
+
   /** Starts to time a request; pass the result to `endLong`. */
   beginLong({ mayTakeLong }: Operation): number {
     return mayTakeLong ? this.#clock.monotonicMs() : NOT_TIMED
@@ -296,7 +302,8 @@ export class Limits {
   endLong(beganMs: number): number {
     if (beganMs === NOT_TIMED) return 0
     const tookMs = this.#clock.monotonicMs() - beganMs
-    if (tookMs < LONG_MS || this.#isRoundOver) return tookMs
+    this.#longMs += tookMs
+    if (this.#longMs < LONG_MS || this.#isRoundOver) return tookMs
     this.#isRoundOver = true
     const beginRound = (): void => {
       this.#isRoundOver = false

@@ -9,14 +9,15 @@ import { type Keys, TestClock, TestMember } from '../testing/member.ts'
 
 /** Every timed request seems to take a second. */
 class SlowClock extends TestClock {
+  stepMs = 1000
   override monotonicMs(): number {
-    this.nowMs += 1000
+    this.nowMs += this.stepMs
     return this.nowMs
   }
 }
 
-function slowMember(config: Keys = {}): TestMember {
-  const member = new TestMember({ config, ports: { clock: new SlowClock() } })
+function slowMember(config: Keys = {}, clock = new SlowClock()): TestMember {
+  const member = new TestMember({ config, ports: { clock } })
   member.connect().create('/long'.padEnd(40_000, 'g'))
   member.settle()
   return member
@@ -52,6 +53,17 @@ test('each round of the event loop answers one slow read', () => {
   ])
   member.timers.ring()
   member.checkQuiet()
+})
+
+test('many moderately slow reads end a round together', () => {
+  const clock = new SlowClock()
+  const member = slowMember({}, clock)
+  const clients = Array.from({ length: 20 }, () => member.connect())
+  for (const client of clients) list(client)
+  clock.stepMs = 1
+  member.timers.ring()
+  const answered = counts(clients).reduce((a, b) => a + b)
+  assert.ok(answered > 2 && answered < 8, `${answered} replies`)
 })
 
 test('a short list does not wait behind long ones', () => {

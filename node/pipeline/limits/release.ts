@@ -18,28 +18,46 @@ import { isUnread } from './unread-replies.ts'
  */
 const ALWAYS_SCANNED = 100
 const SCAN_EVERY_MS = 5
+/** The turn of a single connection seldom releases others, so it checks them only this often. */
+const OTHERS_EVERY_MS = 50
 
-/** A turn ends: resumes connections that need not be held back any more. */
-export function release(pipeline: Pipeline): void {
+/**
+ * A turn ends: resumes connections that need not be held back any more. `subject` is the only
+ * connection that the turn has handled, if there is one.
+ */
+export function release(pipeline: Pipeline, subject: Connection | undefined): void {
   const { limits } = pipeline
-  releaseThrottled(pipeline)
-  if (mayDeferScan(limits, pipeline.time.nowMs)) return
-  limits.heldBackSeenAtMs = pipeline.time.nowMs
-  for (const connection of limits.heldBack) {
-    // Without a role no request is taken. The connection is checked again when there is one.
-    if (connection.isPausedFor(Pause.noRole)) continue
-    connection.adjustReading()
-    if (limits.waitsForRoom(connection)) {
-      // This wait is caused by the member, so it must not cost the client its session.
-      if (!isUnread(connection)) connection.keepSession()
-      continue
-    }
-    if (limits.mustHold(connection)) continue
-    limits.heldBack.delete(connection)
-    // Requests that waited for a slow reader come first, and may hold the connection back again.
-    serveWaiting(pipeline, connection)
-    if (!limits.heldBack.has(connection)) connection.resume(Pause.backPressure)
+  const { nowMs } = pipeline.time
+  const isRecent = nowMs - limits.heldBackSeenAtMs < OTHERS_EVERY_MS
+  if (
+    subject?.isOpen === true &&
+    isRecent &&
+    (limits.throttled.size === 0 || subject.hasLongReply)
+  ) {
+    if (limits.heldBack.has(subject)) releaseIfAllowed(pipeline, subject)
+    return
   }
+  releaseThrottled(pipeline)
+  if (mayDeferScan(limits, nowMs)) return
+  limits.heldBackSeenAtMs = nowMs
+  for (const connection of limits.heldBack) releaseIfAllowed(pipeline, connection)
+}
+
+function releaseIfAllowed(pipeline: Pipeline, connection: Connection): void {
+  const { limits } = pipeline
+  // Without a role no request is taken. The connection is checked again when there is one.
+  if (connection.isPausedFor(Pause.noRole)) return
+  connection.adjustReading()
+  if (limits.waitsForRoom(connection)) {
+    // This wait is caused by the member, so it must not cost the client its session.
+    if (!isUnread(connection)) connection.keepSession()
+    return
+  }
+  if (limits.mustHold(connection)) return
+  limits.heldBack.delete(connection)
+  // Requests that waited for a slow reader come first, and may hold the connection back again.
+  serveWaiting(pipeline, connection)
+  if (!limits.heldBack.has(connection)) connection.resume(Pause.backPressure)
 }
 
 /**

@@ -7,6 +7,7 @@ import { fromWords, hex, NO_ZXID, type SessionId } from '../../../lib/wire/ids.t
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Config } from '../../config/config.ts'
 import { NOT_FOUND } from '../../tree/data-tree.ts'
+import type { AnyPath } from '../../tree/encoded-path.ts'
 import { WATCH_BYTES } from '../../tree/watch-table.ts'
 import type { Watches } from '../../tree/watches.ts'
 import type { Connection, WantedWatch } from '../connection.ts'
@@ -74,7 +75,7 @@ export class SessionLimits {
   watchRefusal(
     connection: Connection,
     watches: Watches,
-    path: string,
+    path: AnyPath,
     wanted: WantedWatch,
     isRestored: boolean,
   ): ErrorCode {

@@ -20,6 +20,9 @@ import { TreeLimit } from './tree-limit.ts'
 
 /** The default of `client.unreadMaxBytes`, as a part of the limit. */
 const UNREAD_PART: number = 1 / 8
+/** Shared replies may use this part of the memory that clients leave free, up to a fixed size. */
+const SHARED_PART: number = 1 / 8
+const SHARED_MAX_BYTES: number = 256 << 20
 /** More than one value of the longest usual size. */
 const REPLY_LEAST_BYTES: number = 3 << 19
 /** While reads wait, there may be no traffic that would lead to the next review. */
@@ -206,8 +209,12 @@ export class MemoryBudget {
 
   /** Only within a turn. */
   review(): void {
-    this.#measure(this.#ports.clock.monotonicMs())
-    const decision = this.#decide(this.#owner.database.tree.footprintBytes + this.#sessions.bytes)
+    const { footprintBytes, replies } = this.#owner.database.tree
+    const nowMs = this.#ports.clock.monotonicMs()
+    this.#measure(nowMs)
+    const decision = this.#decide(footprintBytes + replies.heldBytes + this.#sessions.bytes)
+    const freeBytes = decision.isCritical ? 0 : Math.max(0, decision.maxBytes - decision.usedBytes)
+    replies.limit(Math.min(SHARED_MAX_BYTES, freeBytes * SHARED_PART), nowMs)
     this.#decision = decision
     this.#creditBytes = decision.creditBytes
     for (const drop of decision.drops) this.#drop(drop)

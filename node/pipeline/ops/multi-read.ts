@@ -9,11 +9,11 @@ import { STAT_BYTES } from '../../../lib/wire/records/data.ts'
 import type { Writer } from '../../../lib/wire/writer.ts'
 import { Field } from '../../tree/columns.ts'
 import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
-import { childNamesBytes, writeChildNames, writeNodeStat } from '../../tree/replies.ts'
+import { childNamesBytes, writeNodeStat } from '../../tree/replies.ts'
 import type { Connection } from '../connection.ts'
 import { writeErrorResult, writeMultiEnd, writeMultiHeader } from './multi.ts'
 import type { Read } from './operation.ts'
-import { listMaxBytes, writeValue } from './reads.ts'
+import { writeChildren, writeValue } from './reads.ts'
 
 /** Longest reply: the frame of a request can name the same large value many times. */
 const REPLY_MAX_BYTES: number = 64 << 20
@@ -28,29 +28,36 @@ interface Part {
 /** Measures the reply first, so that one which is too long takes no memory. */
 export const multiRead: Read = ({ tree }, connection, reader, out) => {
   const maxBytes = Math.min(REPLY_MAX_BYTES, connection.replyMaxBytes)
-  const bytes = multiReadBytes(tree, connection, reader, maxBytes)
+  const parts: Part[] = []
+  const bytes = multiReadBytes(tree, connection, reader, maxBytes, parts)
   if (bytes > maxBytes) throw new JuteError(`a multiRead of more than ${maxBytes} bytes`)
   out.reserve(Math.min(bytes, connection.output.roomBytes))
-  for (const part of readParts(tree, connection, reader)) writeResult(tree, connection, out, part)
+  for (const part of parts) writeResult(tree, connection, out, part)
   writeMultiEnd(out)
   return ErrorCode.ok
 }
 
 type Rights = Pick<Connection, 'mayRead'>
 
-/** The size of the reply. The count stops above `mostBytes`. The reader stays where it is. */
+/**
+ * The size of the reply. The count stops above `mostBytes`. The reader stays where it is, and the
+ * parts that were looked up are added to `parts`.
+ */
 export function multiReadBytes(
   tree: DataTree,
   rights: Rights,
   reader: Reader,
   mostBytes: number,
+  parts?: Part[],
 ): number {
   const start = reader.position
   let bytes = MULTI_HEADER_BYTES
   try {
-    for (const part of readParts(tree, rights, reader)) {
+    while (bytes <= mostBytes) {
+      const part = readPart(tree, rights, reader)
+      if (part === undefined) break
+      parts?.push(part)
       bytes += MULTI_HEADER_BYTES + resultBytes(tree, part, mostBytes - bytes)
-      if (bytes > mostBytes) break
     }
     return bytes
   } finally {
@@ -58,29 +65,23 @@ export function multiReadBytes(
   }
 }
 
-function* readParts(tree: DataTree, rights: Rights, reader: Reader): Generator<Part> {
-  for (;;) {
-    const type = reader.int()
-    const done = reader.boolean()
-    reader.int()
-    if (done) return
-    if (type !== OpCode.getData && type !== OpCode.getChildren) {
-      throw new JuteError(`operation ${type} inside a multiRead`)
-    }
-    const length = reader.range()
-    const start = reader.rangeStart
-    // The watch flag is read and has no effect.
-    reader.boolean()
-    if (length < 0) throw new JuteError('null path')
-    const node = tree.findBytes(reader.view, start, length)
-    if (node === NOT_FOUND) yield { type, node, err: ErrorCode.noNode }
-    else
-      yield {
-        type,
-        node,
-        err: rights.mayRead(tree.acl(node)) ? ErrorCode.ok : ErrorCode.noAuth,
-      }
+/** Returns undefined after the last part. */
+function readPart(tree: DataTree, rights: Rights, reader: Reader): Part | undefined {
+  const type = reader.int()
+  const done = reader.boolean()
+  reader.int()
+  if (done) return undefined
+  if (type !== OpCode.getData && type !== OpCode.getChildren) {
+    throw new JuteError(`operation ${type} inside a multiRead`)
   }
+  const length = reader.range()
+  const start = reader.rangeStart
+  // The watch flag is read and has no effect.
+  reader.boolean()
+  if (length < 0) throw new JuteError('null path')
+  const node = tree.findBytes(reader.view, start, length)
+  if (node === NOT_FOUND) return { type, node, err: ErrorCode.noNode }
+  return { type, node, err: rights.mayRead(tree.acl(node)) ? ErrorCode.ok : ErrorCode.noAuth }
 }
 
 function resultBytes(tree: DataTree, { type, node, err }: Part, mostBytes: number): number {
@@ -101,7 +102,7 @@ function writeResult(
   }
   writeMultiHeader(out, type, false, ErrorCode.ok)
   if (type === OpCode.getChildren) {
-    connection.output.insert(writeChildNames(tree, out, node, listMaxBytes(tree, connection)))
+    writeChildren(tree, connection, out, node)
     return
   }
   writeValue(tree, connection, out, node)

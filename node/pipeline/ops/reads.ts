@@ -1,25 +1,25 @@
 /**
  * exists (3), getData (4), getACL (6), getChildren (8), getChildren2 (12), getAllChildrenNumber
  * (104), getEphemerals (103), sync (9), ping (11), whoAmI (107): client.md "Rules of each
- * operation". Paths are looked up as bytes, in place; only a watch needs a string.
+ * operation". Paths are looked up as bytes, in place.
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { Perms } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import { writeAcl } from '../../../lib/wire/records/data.ts'
-import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import type { Writer } from '../../../lib/wire/writer.ts'
 import { maskDigests, mayAccess } from '../../auth/acl.ts'
 import { Field } from '../../tree/columns.ts'
 import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
 import type { Database } from '../../tree/database.ts'
+import { EncodedPath } from '../../tree/encoded-path.ts'
 import {
-  countDescendants,
   writeChildNames,
   writeEphemeralPaths,
   writeNodeData,
   writeNodeStat,
 } from '../../tree/replies.ts'
+import { SharedStream } from '../../tree/shared-bytes.ts'
 import { ValueStream } from '../../tree/value-stream.ts'
 import { WatchMode } from '../../tree/watch-table.ts'
 import type { Connection } from '../connection.ts'
@@ -29,20 +29,44 @@ import type { Read } from './operation.ts'
 /** The rest of a longer list of names is written when the client is ready for it. */
 const LIST_MAX_BYTES = 500_000
 
+const requested = new EncodedPath()
+
 /** How much of a list is copied at once. A `Listing` for the rest needs a bit for each znode. */
-export function listMaxBytes({ columns }: DataTree, { output }: Connection): number {
+function listMaxBytes({ columns }: DataTree, { output }: Connection): number {
   return Math.min(LIST_MAX_BYTES, Math.max(output.roomBytes, STREAM_BYTES + columns.idLimit / 8))
 }
 
-/** Copies a short value into the reply if the connection has room. Other values are streamed. */
+/** Short content is copied into the reply if the connection has room. The rest is streamed. */
+function isCopied(output: Connection['output'], length: number): boolean {
+  return length <= STREAM_BYTES || length <= Math.min(PIECE_BYTES, output.roomBytes)
+}
+
 export function writeValue(tree: DataTree, { output }: Connection, out: Writer, id: number): void {
   const length = tree.columns.get(id, Field.dataLength)
-  if (length <= STREAM_BYTES || length <= Math.min(PIECE_BYTES, output.roomBytes)) {
+  if (isCopied(output, length)) {
     writeNodeData(tree, out, id)
     return
   }
   out.int(length)
-  output.insert(new ValueStream(tree, id))
+  const shared = tree.replies.value(id)
+  output.insert(shared === undefined ? new ValueStream(tree, id) : new SharedStream(shared))
+}
+
+export function writeChildren(
+  tree: DataTree,
+  connection: Connection,
+  out: Writer,
+  id: number,
+): void {
+  const { output } = connection
+  const shared = tree.replies.childNames(id)
+  if (shared === undefined) {
+    output.insert(writeChildNames(tree, out, id, listMaxBytes(tree, connection)))
+    return
+  }
+  out.int(tree.childCount(id))
+  if (isCopied(output, shared.length)) out.raw(shared.bytes, 0, shared.length)
+  else output.insert(new SharedStream(shared))
 }
 
 /** Sets a one-shot watch, or returns the error that refuses the whole read. */
@@ -54,7 +78,7 @@ function watch(
   length: number,
   connection: Connection,
 ): ErrorCode {
-  const path = decodeUtf8(reader.bytes, start, start + length)
+  const path = requested.ofRequest(reader.view, start, length)
   const err = connection.watchRefusal(watches, path, table)
   if (err === ErrorCode.ok) watches[table].add(path, connection, WatchMode.standard)
   return err
@@ -114,18 +138,14 @@ export const getData: Read = (database, connection, reader, out) => {
 export const getChildren: Read = (database, connection, reader, out) => {
   const node = askedFor(database, connection, reader, 'child')
   if (node < 0) return node as ErrorCode
-  connection.output.insert(
-    writeChildNames(database.tree, out, node, listMaxBytes(database.tree, connection)),
-  )
+  writeChildren(database.tree, connection, out, node)
   return ErrorCode.ok
 }
 
 export const getChildren2: Read = (database, connection, reader, out) => {
   const node = askedFor(database, connection, reader, 'child')
   if (node < 0) return node as ErrorCode
-  connection.output.insert(
-    writeChildNames(database.tree, out, node, listMaxBytes(database.tree, connection)),
-  )
+  writeChildren(database.tree, connection, out, node)
   writeNodeStat(database.tree, out, node)
   return ErrorCode.ok
 }
@@ -137,7 +157,7 @@ export const getAllChildrenNumber: Read = (database, connection, reader, out) =>
   const node = tree.findBytes(reader.view, reader.rangeStart, length)
   if (node === NOT_FOUND) return ErrorCode.noNode
   if (!connection.mayRead(tree.acl(node))) return ErrorCode.noAuth
-  out.int(countDescendants(tree, node))
+  out.int(tree.descendantCount(node))
   return ErrorCode.ok
 }
 
@@ -165,7 +185,7 @@ export const getEphemerals: Read = (database, connection, reader, out) => {
       database.tree,
       out,
       sessionId,
-      prefix,
+      requested.of(prefix),
       listMaxBytes(database.tree, connection),
     ),
   )

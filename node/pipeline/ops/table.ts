@@ -40,7 +40,7 @@ export const OPERATIONS: ReadonlyMap<number, Operation> = new Map<number, Operat
   [OpCode.getAcl, read('GETA', getAcl)],
   [OpCode.getChildren, longRead('GETC', getChildren)],
   [OpCode.getChildren2, longRead('GETC', getChildren2)],
-  [OpCode.getAllChildrenNumber, longRead('GETACN', getAllChildrenNumber)],
+  [OpCode.getAllChildrenNumber, read('GETACN', getAllChildrenNumber)],
   [OpCode.getEphemerals, longRead('GETE', getEphemerals)],
   [OpCode.multiRead, longRead('MLTR', multiRead)],
   [OpCode.sync, { ...read('SYNC', sync), route: 'sync' }],

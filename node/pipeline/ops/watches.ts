@@ -5,19 +5,29 @@
 
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { AddWatchMode, EventType, WatcherType } from '../../../lib/wire/opcodes.ts'
-import type { Reader } from '../../../lib/wire/reader.ts'
+import { JuteError, type Reader } from '../../../lib/wire/reader.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { mayRead, mayStat } from '../../auth/subtrees.ts'
 import { Field } from '../../tree/columns.ts'
-import { NOT_FOUND } from '../../tree/data-tree.ts'
+import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
 import type { Database } from '../../tree/database.ts'
+import { EncodedPath } from '../../tree/encoded-path.ts'
 import { WatchMode } from '../../tree/watch-table.ts'
 import { writeNotification } from '../../tree/watches.ts'
 import type { Connection, WantedWatch } from '../connection.ts'
 import type { Read } from './operation.ts'
 
+const requested = new EncodedPath()
+
+/** The result is valid until the next call. */
+function readPath(reader: Reader): EncodedPath {
+  const length = reader.range()
+  if (length < 0) throw new JuteError('null path')
+  return requested.ofRequest(reader.view, reader.rangeStart, length)
+}
+
 export const addWatch: Read = (database, connection, reader, out) => {
-  const path = reader.text()
+  const path = readPath(reader)
   const mode = reader.int()
   let err: ErrorCode = ErrorCode.marshallingError
   if (mode === AddWatchMode.persistent) {
@@ -33,7 +43,7 @@ export const addWatch: Read = (database, connection, reader, out) => {
 function add(
   { watches }: Database,
   connection: Connection,
-  path: string,
+  path: EncodedPath,
   wanted: WantedWatch,
   mode: number,
   isRestored: boolean,
@@ -70,7 +80,7 @@ function checkOrRemove(
   reader: Reader,
   remove: boolean,
 ): ErrorCode {
-  const path = reader.text()
+  const path = readPath(reader)
   const modes = MODES.get(reader.int())
   if (modes === undefined) return ErrorCode.marshallingError
   const { data, child } = database.watches
@@ -84,12 +94,47 @@ function checkOrRemove(
   return ErrorCode.ok
 }
 
+/** One of the lists of paths in a setWatches request. */
+interface WatchList {
+  readonly wanted: WantedWatch
+  readonly mode: number
+  /** Whether a confined user may have this watch. */
+  readonly may: typeof mayRead
+  /** The event that the client has missed since that zxid. Persistent watches don't catch up. */
+  readonly missed?: (tree: DataTree, node: number, since: bigint) => EventType | undefined
+}
+
+const ONE_SHOT_LISTS: readonly WatchList[] = [
+  { wanted: 'data', mode: WatchMode.standard, may: mayStat, missed: missedData },
+  { wanted: 'data', mode: WatchMode.standard, may: mayStat, missed: missedCreation },
+  { wanted: 'child', mode: WatchMode.standard, may: mayRead, missed: missedChildren },
+]
+const ALL_LISTS: readonly WatchList[] = [
+  ...ONE_SHOT_LISTS,
+  { wanted: 'both', mode: WatchMode.persistent, may: mayRead },
+  { wanted: 'data', mode: WatchMode.recursive, may: mayRead },
+]
+
+function missedData(tree: DataTree, node: number, since: bigint): EventType | undefined {
+  if (node === NOT_FOUND) return EventType.nodeDeleted
+  return tree.long(node, Field.mzxid) > since ? EventType.nodeDataChanged : undefined
+}
+
+function missedCreation(_tree: DataTree, node: number): EventType | undefined {
+  return node === NOT_FOUND ? undefined : EventType.nodeCreated
+}
+
+function missedChildren(tree: DataTree, node: number, since: bigint): EventType | undefined {
+  if (node === NOT_FOUND) return EventType.nodeDeleted
+  return tree.long(node, Field.pzxid) > since ? EventType.nodeChildrenChanged : undefined
+}
+
 export const setWatches: Read = (database, connection, reader) => {
-  return rearm(database, connection, reader, false)
+  return rearm(database, connection, reader, ONE_SHOT_LISTS)
 }
 
 export const setWatches2: Read = (database, connection, reader) => {
-  return rearm(database, connection, reader, true)
+  return rearm(database, connection, reader, ALL_LISTS)
 }
 
 /** Reads the whole request before it changes anything: a truncated request has no effect. */
@@ -97,67 +142,45 @@ function rearm(
   database: Database,
   connection: Connection,
   reader: Reader,
-  withPersistent: boolean,
+  lists: readonly WatchList[],
 ): ErrorCode {
   const since = reader.long()
-  const { subtrees } = connection
-  const readPaths = (may: typeof mayRead): readonly string[] | null => {
-    const all = reader.strings()
-    return subtrees === undefined || all === null ? all : all.filter(path => may(subtrees, path))
-  }
-  const data = readPaths(mayStat)
-  const exist = readPaths(mayStat)
-  const child = readPaths(mayRead)
-  const persistent = withPersistent ? readPaths(mayRead) : []
-  const recursive = withPersistent ? readPaths(mayRead) : []
-  if (data === null || exist === null || child === null) return ErrorCode.marshallingError
-  if (persistent === null || recursive === null) return ErrorCode.marshallingError
+  const start = reader.position
+  if (!lists.every(() => skipPaths(reader))) return ErrorCode.marshallingError
+  reader.position = start
   const { tree } = database
-  // Clients ignore errors of setWatches. Without its connection, this one tries another member.
-  const restore = (path: string, wanted: WantedWatch, mode: number): void => {
-    if (!connection.isOpen || add(database, connection, path, wanted, mode, true) === ErrorCode.ok)
-      return
-    connection.refuse('this member cannot restore all of its watches')
+  const { subtrees } = connection
+  for (const { wanted, mode, may, missed } of lists) {
+    for (let left = reader.int(); left > 0 && connection.isOpen; left--) {
+      const path = readPath(reader)
+      if (subtrees !== undefined && !may(subtrees, path.text)) continue
+      const node = missed === undefined ? NOT_FOUND : tree.find(path)
+      const event = missed?.(tree, node, since)
+      if (event !== undefined) {
+        if (node === NOT_FOUND || connection.mayRead(tree.acl(node)))
+          catchUp(connection, event, path)
+      } else if (add(database, connection, path, wanted, mode, true) !== ErrorCode.ok) {
+        // Clients ignore errors of setWatches. A disconnected client tries another member.
+        connection.refuse('this member cannot restore all of its watches')
+      }
+    }
   }
-  for (const path of data) {
-    const node = tree.find(path)
-    if (node === NOT_FOUND) deliverEvent(connection, EventType.nodeDeleted, path)
-    else if (tree.long(node, Field.mzxid) > since) {
-      tellReader(database, connection, EventType.nodeDataChanged, path, node)
-    } else restore(path, 'data', WatchMode.standard)
-  }
-  for (const path of exist) {
-    const node = tree.find(path)
-    if (node === NOT_FOUND) restore(path, 'data', WatchMode.standard)
-    else tellReader(database, connection, EventType.nodeCreated, path, node)
-  }
-  for (const path of child) {
-    const node = tree.find(path)
-    if (node === NOT_FOUND) deliverEvent(connection, EventType.nodeDeleted, path)
-    else if (tree.long(node, Field.pzxid) > since) {
-      tellReader(database, connection, EventType.nodeChildrenChanged, path, node)
-    } else restore(path, 'child', WatchMode.standard)
-  }
-  for (const path of persistent) restore(path, 'both', WatchMode.persistent)
-  for (const path of recursive) restore(path, 'data', WatchMode.recursive)
   return ErrorCode.ok
+}
+
+/** Returns false if the list or one of its paths is null. */
+function skipPaths(reader: Reader): boolean {
+  const count = reader.int()
+  for (let i = 0; i < count; i++) if (reader.range() < 0) return false
+  return count >= 0
 }
 
 /** Catch-up events carry zxid -1. */
 const CATCH_UP = -1n
+const frame = new Writer()
 
-function deliverEvent(connection: Connection, type: EventType, path: string): void {
-  const frame = new Writer(64 + path.length * 3)
+function catchUp(connection: Connection, type: EventType, path: EncodedPath): void {
+  frame.clear()
   writeNotification(frame, type, path, CATCH_UP)
   connection.notify(frame.bytes, frame.length)
-}
-
-function tellReader(
-  database: Database,
-  connection: Connection,
-  type: EventType,
-  path: string,
-  node: number,
-): void {
-  if (connection.mayRead(database.tree.acl(node))) deliverEvent(connection, type, path)
 }

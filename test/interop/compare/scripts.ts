@@ -422,6 +422,62 @@ function quotas(): Script {
   ])
 }
 
+/** Both servers cache large replies. Every kind of change is followed by repeated reads. */
+function sharedReplies(): Script {
+  const path = '/shared'
+  const child = (i: number): string => `${path}/${i}-`.padEnd(1800, 'n')
+  const value = (letter: string): string => letter.repeat(70_000)
+  const each = (action: 'create' | 'delete', first: number): PartStep[] =>
+    Array.from({ length: 40 }, (_, i) => ({ do: action, path: child(first + i) }))
+  const changes: RequestStep[] = [
+    { do: 'multi', parts: [{ do: 'create', path, data: value('a') }, ...each('create', 0)] },
+    { do: 'setData', path, data: value('b') },
+    {
+      do: 'multi',
+      parts: [
+        { do: 'delete', path: child(0) },
+        { do: 'create', path: child(40) },
+      ],
+    },
+    {
+      do: 'multi',
+      parts: [
+        { do: 'delete', path: child(1) },
+        { do: 'check', path, version: 9 },
+      ],
+    },
+    {
+      do: 'multi',
+      parts: [
+        ...each('delete', 1),
+        { do: 'delete', path },
+        { do: 'create', path, data: value('c') },
+        ...each('create', 50),
+      ],
+    },
+    create(`${child(60)}/below`),
+    { do: 'setAcl', path, acl: NOTHING },
+  ]
+  const questions: RequestStep[] = [
+    { do: 'getData', path, watch: true },
+    { do: 'getChildren2', path, watch: true },
+    {
+      do: 'multiRead',
+      parts: [
+        { do: 'getChildren', path },
+        { do: 'getData', path },
+      ],
+    },
+    { do: 'getData', path },
+    { do: 'getChildren', path },
+    { do: 'getAllChildrenNumber', path },
+  ]
+  return script(
+    'shared replies',
+    changes.flatMap(change => [change].concat(questions)),
+  )
+}
+
 export const SCRIPTS: readonly Script[] = [
   creates(),
   writes(),
@@ -433,4 +489,5 @@ export const SCRIPTS: readonly Script[] = [
   reconfig(),
   sessions(),
   quotas(),
+  sharedReplies(),
 ]

@@ -1,18 +1,20 @@
 /**
- * Puts a member under memory pressure. Many clients read a large, changing znode over slow links.
- * One stops reading, one leaks watches, and one never completes its large request.
+ * Puts a member under memory pressure. Many clients read a large value and a long list over slow
+ * links, while both keep changing. One client stops reading, one leaks watches, and one never
+ * completes its large request.
  */
 import { isSameBytes } from '../../../lib/base/bytes.ts'
 import { AnswerFrames, RequestFrames, type Write } from '../../../lib/wire/client-frames.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
-import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
-import { createRequest } from '../../../lib/wire/records/proto.ts'
+import { OPEN_ACL, readStat } from '../../../lib/wire/records/data.ts'
+import { createRequest, writeMulti } from '../../../lib/wire/records/proto.ts'
 import type { Machine } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
 import type { World } from '../world.ts'
 import { TIMEOUT_MS } from './client.ts'
+import { checkRegistry, REGISTRY, Registrar } from './registry.ts'
 import { type ClientEnd, Socket } from './socket.ts'
 
 /** With such a process, clients have 4 MiB, and their replies 1 MiB. */
@@ -25,9 +27,12 @@ const PERIOD = 251
 const PATTERN = Uint8Array.from({ length: VALUE_BYTES + PERIOD }, (_, i) => i % PERIOD)
 const READ_XID = 1
 const OTHER_XID = 2
+const LIST_XID = 3
+const REGISTER_XID = 4
 
-/** The first byte determines all others, so a reply that mixes two versions shows. */
-const valueFrom = (first: number): Uint8Array => PATTERN.subarray(first, first + VALUE_BYTES)
+/** The version determines all bytes, so a reply that is stale or mixes two versions shows. */
+const valueFrom = (version: number): Uint8Array =>
+  PATTERN.subarray(version % PERIOD).subarray(0, VALUE_BYTES)
 
 type Manner = 'reads' | 'writes' | 'stalls' | 'leaks' | 'hangs'
 
@@ -61,6 +66,9 @@ class Visitor implements ClientEnd {
   isGone = false
   readonly #world: World
   readonly #socket: Socket
+  readonly #registrar = new Registrar()
+  /** The number of writes of the value that have succeeded, including its creation. */
+  #writes = 0
   readonly #requests = new RequestFrames()
   readonly #answers = new AnswerFrames({
     greeted: () => this.#begin(),
@@ -91,6 +99,7 @@ class Visitor implements ClientEnd {
     const socket = this.#socket
     socket.isGreedy = this.manner !== 'reads' && this.manner !== 'writes'
     if (!socket.isGreedy) this.#keepPinging()
+    socket.busyMs = this.#world.random.int(20)
     // The slowest readers need two session timeouts for one reply.
     if (this.manner === 'reads') socket.bytesPerMs = this.#world.random.pick([15, 30, 100])
     if (this.manner === 'writes') {
@@ -113,23 +122,35 @@ class Visitor implements ClientEnd {
   #ask(): void {
     const { nowMs, random } = this.#world
     if (this.manner === 'writes') {
-      const value = valueFrom(random.int(PERIOD))
+      const value = valueFrom(this.#writes)
+      this.#send(REGISTER_XID, OpCode.multi, out => writeMulti(out, this.#registrar.nextChange()))
       this.#send(OTHER_XID, OpCode.setData, out => out.string(PATH).buffer(value).int(-1))
     } else if (this.manner === 'leaks') {
       const path = `/${nowMs}`.padEnd(200_000, 'w')
       this.#send(OTHER_XID, OpCode.exists, out => out.string(path).boolean(true))
     } else {
       if (random.chance(20)) this.#send(0, OpCode.sync, out => out.string(PATH))
+      if (random.chance(50)) {
+        this.#send(LIST_XID, OpCode.getChildren2, out => out.string(REGISTRY).boolean(true))
+      }
       this.#send(READ_XID, OpCode.getData, out => out.string(PATH).boolean(true))
     }
   }
 
   #answered(xid: number, err: number, reader: Reader): void {
+    if (err === ErrorCode.ok) {
+      if (xid === LIST_XID) checkRegistry(reader)
+      if (xid === REGISTER_XID) this.#registrar.answered(reader)
+      if (xid === OTHER_XID) this.#writes++
+    }
     if (xid !== READ_XID && xid !== OTHER_XID) return
     if (xid === READ_XID && err === ErrorCode.ok) {
       const value = reader.buffer() ?? new Uint8Array(1)
-      if (!isSameBytes(value, valueFrom(value[0]!))) {
-        throw new Violation('a reply shows one moment', `${PATH} has parts of two values`)
+      if (!isSameBytes(value, valueFrom(readStat(reader).version))) {
+        throw new Violation(
+          'a reply shows one moment',
+          `the value of ${PATH} doesn't match its Stat`,
+        )
       }
       this.values++
       if (this.manner === 'stalls') this.#socket.bytesPerMs = 0

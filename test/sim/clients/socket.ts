@@ -23,6 +23,8 @@ export class Socket implements Transport {
   bytesPerMs: number = Number.POSITIVE_INFINITY
   /** The member may disconnect this client to free memory. */
   isGreedy = false
+  /** The member seems busy for this long whenever this client's output could wait. */
+  busyMs = 0
   /** Output that the client is too slow for. The buffers still belong to the member. */
   readonly #queued: Uint8Array[] = []
   readonly #world: World
@@ -96,6 +98,17 @@ export class Socket implements Transport {
     }
     if (this.#queued.push(bytes.subarray(0, length)) === 1) this.#sendQueued()
     return false
+  }
+
+  sendParts(parts: readonly Uint8Array[]): boolean {
+    for (const part of parts) this.send(part, part.length)
+    return this.#queued.length === 0
+  }
+
+  yieldIfBusy(): boolean {
+    if (this.busyMs === 0 || this.#queued.length > 0) return false
+    this.#process?.after(this.busyMs, () => this.#server?.pipeline.drained(this.#connection!))
+    return true
   }
 
   queuedBytes(): number {

@@ -5,9 +5,21 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'events come after the replies of their turn',
     file: 'node/tree/watches.ts',
-    find: 'watcher.notify(frame.bytes, frame.length)',
+    find: 'watcher.notify(bytes, bytes.length)',
     replace: `const late = frame.bytes.slice(0, frame.length)
       void Promise.resolve().then(() => watcher.notify(late, late.length))`,
+  },
+  {
+    name: 'a shared value outlives a setData',
+    file: 'node/tree/znodes.ts',
+    find: 'this.replies.valueChanged(id)',
+    replace: '',
+  },
+  {
+    name: 'a shared list changes while it is being sent',
+    file: 'node/tree/child-list.ts',
+    find: 'names.isExclusive && ',
+    replace: '',
   },
   {
     name: 'the only watch is never notified',

@@ -1,0 +1,173 @@
+/**
+ * The serialized names of a znode's children. In a tree that has been in use for a while, siblings
+ * are scattered over memory, and visiting them all is slow. So the list notes which children come
+ * and go, and applies only those changes when it is read again.
+ */
+import { invariant } from '../../lib/base/invariant.ts'
+import { copyRange, viewOf } from '../../lib/wire/views.ts'
+import { type Columns, Field } from './columns.ts'
+import { type Account, SharedBytes } from './shared-bytes.ts'
+import type { Slabs } from './slabs.ts'
+
+export interface Records {
+  readonly columns: Columns
+  readonly slabs: Slabs
+}
+
+/** The memory per child beside its name: its id, its size, and its part of the noted changes. */
+export const CHILD_BYTES = 16
+/** Arrays are allocated this much larger, so that most new children fit in. */
+const GROWTH: number = 9 / 8
+/** Marks the low bits of removed ids, which spares most children a lookup in the Set. */
+const mayBeRemoved = new Uint8Array(4096)
+const FILTER_MASK = mayBeRemoved.length - 1
+
+export class ChildList {
+  readonly #tree: Records
+  readonly #parent: number
+  readonly #nameAt: number
+  #names: SharedBytes | undefined = undefined
+  /** The id and the serialized size of each child in `#names`, in the same order. */
+  #children = new Int32Array(0)
+  #count = 0
+  #added: Set<number> | undefined = undefined
+  #removed: Set<number> | undefined = undefined
+  #sizeBytes = 0
+
+  constructor(tree: Records, parent: number) {
+    const { columns } = tree
+    this.#tree = tree
+    this.#parent = parent
+    this.#nameAt = columns.get(parent, Field.pathLength) + 1
+    this.#reserve(columns.get(parent, Field.childCount))
+    let id = columns.get(parent, Field.firstChild) - 1
+    for (; id >= 0; id = columns.get(id, Field.next) - 1) this.#sizeBytes += this.#push(id)
+  }
+
+  /** The size of the current names, including the changes that are not applied yet. */
+  get sizeBytes(): number {
+    return this.#sizeBytes
+  }
+
+  /** Whether so much has changed since the last read that the list is not worth keeping. */
+  get isOutdated(): boolean {
+    return (this.#added?.size ?? 0) + (this.#removed?.size ?? 0) > 8 + this.#count / 4
+  }
+
+  /** How much memory the next call of `names` allocates. */
+  get neededBytes(): number {
+    const names = this.#names
+    const size = this.#sizeBytes
+    if (names !== undefined) {
+      if (!this.#hasChanges) return 0
+      const { length } = names.bytes
+      if (names.isExclusive && size <= length && size >= length / 2) return 0
+    }
+    return Math.ceil(size * GROWTH)
+  }
+
+  add(id: number): void {
+    this.#sizeBytes += this.#sizeOf(id)
+    this.#added ??= new Set()
+    this.#added.add(id)
+  }
+
+  /** Call this while the child still has its record. */
+  remove(id: number): void {
+    this.#sizeBytes -= this.#sizeOf(id)
+    if (this.#added?.delete(id) !== true) (this.#removed ??= new Set()).add(id)
+  }
+
+  /** Returns the current names. Replies that are still being sent keep their older version. */
+  names(account: Account): SharedBytes {
+    const old = this.#names
+    if (old !== undefined && !this.#hasChanges) return old
+    const { neededBytes } = this
+    const isInPlace = old !== undefined && neededBytes === 0
+    const names = isInPlace ? old : new SharedBytes(account, new Uint8Array(neededBytes))
+    if (old !== undefined) this.#keepRemaining(old, names)
+    if (!isInPlace) old?.release()
+    const written = old === undefined ? 0 : this.#count
+    this.#reserve(this.#count + (this.#added?.size ?? 0))
+    for (const id of this.#added ?? []) this.#push(id)
+    this.#write(names, written)
+    this.#names = names
+    this.#added = undefined
+    this.#removed = undefined
+    const isComplete = this.#count === this.#tree.columns.get(this.#parent, Field.childCount)
+    invariant(isComplete && names.length === this.#sizeBytes, 'a shared list has every child')
+    return names
+  }
+
+  close(): void {
+    this.#names?.release()
+  }
+
+  get #hasChanges(): boolean {
+    return this.#added !== undefined || this.#removed !== undefined
+  }
+
+  #sizeOf(id: number): number {
+    return 4 + this.#tree.columns.get(id, Field.pathLength) - this.#nameAt
+  }
+
+  #reserve(count: number): void {
+    const old = this.#children
+    if (2 * count <= old.length && 3 * count >= old.length) return
+    this.#children = new Int32Array(2 * Math.ceil(count * GROWTH))
+    this.#children.set(old.subarray(0, 2 * this.#count))
+  }
+
+  #push(id: number): number {
+    const at = 2 * this.#count++
+    this.#children[at] = id
+    return (this.#children[at + 1] = this.#sizeOf(id))
+  }
+
+  /** Copies the runs of names between the removed children. `from` and `to` may be the same. */
+  #keepRemaining(from: SharedBytes, to: SharedBytes): void {
+    const children = this.#children
+    const removed = this.#removed ?? new Set()
+    const [childrenEnd, namesEnd] = [2 * this.#count, from.length]
+    let runAt = 0
+    let runOffset = 0
+    const keepUpTo = (at: number, offset: number): void => {
+      children.copyWithin(2 * this.#count, runAt, at)
+      if (from === to) to.bytes.copyWithin(to.length, runOffset, offset)
+      else to.bytes.set(from.bytes.subarray(runOffset, offset), to.length)
+      this.#count += (at - runAt) / 2
+      to.length += offset - runOffset
+    }
+    this.#count = 0
+    to.length = 0
+    for (const id of removed) mayBeRemoved[id & FILTER_MASK] = 1
+    for (let at = 0, offset = 0, left = removed.size; left > 0 && at < childrenEnd; at += 2) {
+      const id = children[at]!
+      const nextOffset = offset + children[at + 1]!
+      if (mayBeRemoved[id & FILTER_MASK] === 1 && removed.has(id)) {
+        keepUpTo(at, offset)
+        runAt = at + 2
+        runOffset = nextOffset
+        left--
+      }
+      offset = nextOffset
+    }
+    keepUpTo(childrenEnd, namesEnd)
+    for (const id of removed) mayBeRemoved[id & FILTER_MASK] = 0
+  }
+
+  /** Appends the names of the children from this index on. */
+  #write(names: SharedBytes, first: number): void {
+    const { columns, slabs } = this.#tree
+    const { bytes } = names
+    const view = viewOf(bytes)
+    for (let at = 2 * first; at < 2 * this.#count; at += 2) {
+      const ref = columns.get(this.#children[at]!, Field.pathRef)
+      const start = slabs.offset(ref) + this.#nameAt
+      const length = this.#children[at + 1]! - 4
+      view.setInt32(names.length, length)
+      copyRange(bytes, view, names.length + 4, slabs.view(ref), start, length)
+      names.length += 4 + length
+    }
+  }
+}

@@ -1,0 +1,82 @@
+/** A serialized value or list of children, which many connections can send without copying it. */
+import { invariant } from '../../lib/base/invariant.ts'
+import type { Writer } from '../../lib/wire/writer.ts'
+import { giveBack } from './give-back.ts'
+import type { Stream } from './streams.ts'
+
+/** The sum of the memory that shared replies use. */
+export interface Account {
+  bytes: number
+}
+
+/**
+ * The bytes are counted once, for as long as the cache, a queued reply or a socket uses them. Their
+ * creator is the first user.
+ */
+export class SharedBytes {
+  readonly bytes: Uint8Array
+  /** The part of `bytes` that is filled. */
+  length = 0
+  readonly #account: Account
+  #users = 1
+  #isAbandoned = false
+
+  constructor(account: Account, bytes: Uint8Array) {
+    this.#account = account
+    this.bytes = bytes
+    account.bytes += bytes.length
+  }
+
+  /** Whether the caller is the only user, and may therefore change the bytes. */
+  get isExclusive(): boolean {
+    return this.#users === 1 && !this.#isAbandoned
+  }
+
+  retain(): this {
+    invariant(this.#users++ > 0, 'shared bytes are not used after their release')
+    return this
+  }
+
+  release(): void {
+    invariant(this.#users > 0, 'shared bytes are released once by each user')
+    if (--this.#users > 0) return
+    this.#account.bytes -= this.bytes.length
+    if (!this.#isAbandoned) giveBack(this.bytes)
+  }
+
+  /** Releases bytes that a closing socket may still read. Only the garbage collector frees them. */
+  abandon(): void {
+    this.#isAbandoned = true
+    this.release()
+  }
+}
+
+/** The position of one reader in shared bytes. */
+export class SharedStream implements Stream {
+  /** The cache counts the memory, once for all readers. */
+  readonly heldBytes = 0
+  readonly shared: SharedBytes
+  #at = 0
+
+  constructor(shared: SharedBytes) {
+    this.shared = shared.retain()
+  }
+
+  get leftBytes(): number {
+    return this.shared.length - this.#at
+  }
+
+  /** Returns the next bytes without copying them. They stay valid while `shared` is retained. */
+  take(count: number): Uint8Array {
+    this.#at += count
+    return this.shared.bytes.subarray(this.#at - count, this.#at)
+  }
+
+  writeTo(out: Writer, count: number): void {
+    out.raw(this.take(count))
+  }
+
+  close(): void {
+    this.shared.release()
+  }
+}
