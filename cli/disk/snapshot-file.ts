@@ -4,7 +4,12 @@ import { ArchiveError } from '../../archive/errors.ts'
 import { newDatabase } from '../../archive/replay.ts'
 import { type Scope, WHOLE_TREE } from '../../archive/scope.ts'
 import { hex } from '../../lib/wire/ids.ts'
-import { LOST_ACL_REMEDY, type LostAcls, lostZnodesText } from '../../lib/wire/lost-acl.ts'
+import {
+  LOST_ACL_REMEDY,
+  type LostAcls,
+  lostAclsText,
+  lostZnodesText,
+} from '../../lib/wire/lost-acl.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import type { ByteSource, Compression, Disk } from '../../node/storage/disk.ts'
 import { fileSource } from '../../node/storage/disk.ts'
@@ -147,4 +152,10 @@ function summaryText(report: SnapshotReport): string {
   const sum = `${znodes} znodes (${ephemerals} ephemeral, ${dataBytes} bytes), ${sessions} sessions`
   if (problem === undefined) return `${file}: whole; ${sum}, up to ${lastZxid}`
   return `${file}: DAMAGED (${problem}); readable to byte ${readableBytes}, unpacked: ${sum}`
+}
+
+/** For a restored tree, which no log will repair any more. Undefined if it has all its ACLs. */
+export function lostAclWarning({ tree }: Database): string | undefined {
+  const lost = findLostAcls(tree)
+  return lost.count === 0 ? undefined : `Warning: ${lostAclsText(lost)}\n  ${LOST_ACL_REMEDY}`
 }

@@ -207,7 +207,6 @@ test('ACLs are validated and normalised before they are stored', () => {
 /** client.md "Permission check" in one sentence. */
 function isAllowed(list: readonly Acl[], perm: number, ids: readonly Id[]): boolean {
   return (
-    list.length === 0 ||
     ids.some(id => id.scheme === 'super') ||
     list.some(
       entry =>

@@ -16,9 +16,8 @@ import { readSnapshotObject } from '../../../archive/io/snapshot-object.ts'
 import { newDatabase } from '../../../archive/replay.ts'
 import { NEWEST } from '../../../archive/target.ts'
 import { shownName } from '../../../lib/base/shown.ts'
-import { LOST_ACL_REMEDY, lostAclsText } from '../../../lib/wire/lost-acl.ts'
-import { findLostAcls } from '../../../node/tree/lost-acls.ts'
 import type { Given, Result } from '../../command.ts'
+import { lostAclWarning } from '../../disk/snapshot-file.ts'
 import { CommandError } from '../../errors.ts'
 import { integerOf } from '../../given.ts'
 import { scopeOf } from '../memory-guard.ts'
@@ -49,8 +48,8 @@ export async function restore(given: Given, { terminal }: ToolWorld): Promise<Re
   }
   const keepsSessions = flags.has('keep-sessions')
   const restored = await writeDataDirectory(dataDir, state, { keepsSessions, myid })
-  const lost = findLostAcls(state.database.tree)
-  if (lost.count > 0) terminal.printError(`Warning: ${lostAclsText(lost)}\n  ${LOST_ACL_REMEDY}`)
+  const warning = lostAclWarning(state.database)
+  if (warning !== undefined) terminal.printError(warning)
   return reported(given, restored, [
     `${shownName(dataDir)} holds ${stateText(restored)}`,
     `It is from ${sourceText(location, state)}.`,
