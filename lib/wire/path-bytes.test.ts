@@ -24,3 +24,15 @@ test('bytes are judged as their string is', () => {
     { numRuns: 5000 },
   )
 })
+
+test('every byte is judged correctly at every place in a long name', () => {
+  for (let byte = 0; byte < 256; byte++) {
+    for (let at = 1; at < 16; at++) {
+      const bytes = Buffer.from('/ab ~.0cdefg.hij').fill(byte, at, at + 1)
+      const path = bytes.toString('latin1')
+      const isUsual = /^[ -~]+$/.test(path) && !path.includes('/.') && !path.endsWith('/')
+      assert.equal(isPlainPath(viewOf(bytes), 0, 16), isUsual && !path.includes('//'), path)
+      assert.equal(parentLength(viewOf(bytes), 0, 16), path.lastIndexOf('/'), path)
+    }
+  }
+})

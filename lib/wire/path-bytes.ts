@@ -6,6 +6,7 @@ const DOT = 0x2e
 /** Length of the parent's path, which is 0 for the root; -1: the path has no '/'. */
 export function parentLength(view: DataView, start: number, length: number): number {
   let at = length - 1
+  while (at >= 3 && !hasSlash(view.getInt32(start + at - 3, true))) at -= 4
   while (at >= 0 && view.getUint8(start + at) !== SLASH) at--
   return at
 }
@@ -17,13 +18,29 @@ export function parentLength(view: DataView, start: number, length: number): num
 export function isPlainPath(view: DataView, start: number, length: number): boolean {
   if (length < 2 || view.getUint8(start) !== SLASH) return false
   let previous = SLASH
-  for (let at = start + 1; at < start + length; at++) {
+  const end = start + length
+  for (let at = start + 1; at < end; at++) {
+    // Inside a name, four bytes are checked at a time.
+    if (previous !== SLASH) while (at + 4 < end && isPartOfName(view.getInt32(at, true))) at += 4
     const byte = view.getUint8(at)
     if (byte < 0x20 || byte >= 0x7f) return false
     if (previous === SLASH && (byte === SLASH || byte === DOT)) return false
     previous = byte
   }
   return previous !== SLASH
+}
+
+const HIGH_BITS = 0x80808080 | 0
+
+/** Slashes become zero bytes, which borrow in the subtraction and so gain their highest bit. */
+function hasSlash(word: number): boolean {
+  const difference = word ^ 0x2f2f2f2f
+  return ((difference - 0x01010101) & ~difference & HIGH_BITS) !== 0
+}
+
+/** Whether all four bytes are printable ASCII (0x20 to 0x7e), and none is a slash. */
+function isPartOfName(word: number): boolean {
+  return ((word | (word - 0x20202020) | (word + 0x01010101)) & HIGH_BITS) === 0 && !hasSlash(word)
 }
 
 /** Java counts a character of two or three bytes as one, and a character of four bytes as two. */

@@ -1,14 +1,27 @@
 /**
- * Conversion between text and bytes. Pure code has neither Buffer nor TextDecoder, and Jute has
- * rules of its own: strings are written one UTF-16 unit at a time (a supplementary character
- * becomes two 3-byte sequences) and read as ordinary UTF-8 with replacement (client.md "Primitive
- * types").
+ * Conversion between text and bytes. Jute has rules of its own: strings are written one UTF-16 unit
+ * at a time (a supplementary character becomes two 3-byte sequences) and read as ordinary UTF-8
+ * with replacement (client.md "Primitive types").
  */
 
 const REPLACEMENT = 0xfffd
 
-/** Up to this length, ASCII text is created in one call. */
-const SHORT_MAX_BYTES = 64
+/**
+ * The platform's converters are many times faster for long text. They have no effects, so pure code
+ * may use them, but they follow Jute's rules only for ordinary text, and jsdom lacks them.
+ */
+const { TextDecoder, TextEncoder } = globalThis as {
+  TextDecoder?: new (
+    label: string,
+    options: { ignoreBOM: boolean },
+  ) => { decode(bytes: Uint8Array): string }
+  TextEncoder?: new () => { encodeInto(text: string, out: Uint8Array): { read: number } }
+}
+const decoder = TextDecoder && new TextDecoder('utf-8', { ignoreBOM: true })
+const encoder = TextEncoder && new TextEncoder()
+
+/** Up to this length, a loop is faster than a call of those converters. */
+const SHORT_MAX_BYTES = 48
 /** Character codes of a short text, an array for each length. */
 const shortCodes: number[][] = Array.from({ length: SHORT_MAX_BYTES + 1 }, (_, length) =>
   Array.from({ length }, () => 0),
@@ -28,40 +41,15 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
     // Shorter than concatenation, whose result V8 would have to flatten before reading it.
     if (all < 0x80) return String.fromCharCode.apply(null, codes)
   }
-  if (length > PART_LENGTH) return decodeLong(bytes, start, end)
-  let text = ''
-  let at = start
-  // Eight bytes at a time while everything is ASCII, as in nearly every path.
-  for (; at + 8 <= end; at += 8) {
-    const a = bytes[at]!
-    const b = bytes[at + 1]!
-    const c = bytes[at + 2]!
-    const d = bytes[at + 3]!
-    const e = bytes[at + 4]!
-    const f = bytes[at + 5]!
-    const g = bytes[at + 6]!
-    const h = bytes[at + 7]!
-    if ((a | b | c | d | e | f | g | h) >= 0x80) break
-    text += String.fromCharCode(a, b, c, d, e, f, g, h)
-  }
-  while (at < end) {
-    const lead = bytes[at]!
-    if (lead < 0x80) {
-      text += String.fromCharCode(lead)
-      at++
-      continue
-    }
-    const length = sequenceLength(bytes, at, end)
-    text += length < 0 ? '\ufffd' : String.fromCodePoint(codePoint(bytes, at, length))
-    at += Math.abs(length)
-  }
-  return text
+  if (length <= 0) return ''
+  const text = decoder?.decode(bytes.subarray(start, end))
+  return text === undefined || hasReplacement(text) ? decodeAsJava(bytes, start, end) : text
 }
 
 const PART_LENGTH = 4096
 
 /** Each concatenation takes 32 bytes until V8 flattens the text, so this one joins long parts. */
-function decodeLong(bytes: Uint8Array, start: number, end: number): string {
+function decodeAsJava(bytes: Uint8Array, start: number, end: number): string {
   let text = ''
   for (let at = start; at < end; ) {
     const codes: number[] = []
@@ -113,6 +101,11 @@ export function utf8MaxLength(text: string): number {
  * provides space for `utf8MaxLength(text)`.
  */
 export function encodeUtf8(text: string, out: Uint8Array, at: number): number {
+  if (text.length > SHORT_MAX_BYTES) {
+    // Only ASCII fits into one byte per unit.
+    const end = at + text.length
+    if (encoder?.encodeInto(text, out.subarray(at, end)).read === text.length) return end
+  }
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i)
     if (unit < 0x80) {

@@ -151,7 +151,7 @@ export function digestWithWords(
     const view = slabs.view(ref)
     const offset = slabs.offset(ref)
     if (isSystem(view, offset, pathLength)) return 0
-    crc = crcUpdate(crc, view, offset, offset + pathLength)
+    crc = crcOfValue(crc, view, offset, offset + pathLength, crc32)
   }
   const dataLength = columns.get(id, Field.dataLength)
   if (dataLength > 0) {
@@ -181,7 +181,7 @@ interface Undigested {
 export function pendingDigest(node: Undigested, crc32?: Crc32): number {
   const { view, start, length, dataStart, dataLength } = node
   if (isSystem(view, start, length)) return 0
-  let crc = crcUpdate(CRC_START, view, start, start + length)
+  let crc = crcOfValue(CRC_START, view, start, start + length, crc32)
   if (dataLength > 0) crc = crcOfValue(crc, node.data, dataStart, dataStart + dataLength, crc32)
   return digestWords(crc, node.words, node.base)
 }

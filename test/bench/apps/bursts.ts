@@ -20,7 +20,7 @@ export function largeValues(sizeBytes: number): SetUp {
   }
 }
 
-/** In one step, each of six clients creates protected znodes in a multi, and deletes them in another. */
+/** In one step, six clients each create protected znodes in a multi, and then delete them. */
 export function protectedMultis(operations: number): SetUp {
   const owner = (user: string) => ({
     perms: Perms.all,
@@ -48,7 +48,7 @@ export function protectedMultis(operations: number): SetUp {
   }
 }
 
-/** In one step, a client connects, creates ephemeral znodes with long paths, and closes its session. */
+/** In one step, a new session creates ephemeral znodes with long paths, and closes. */
 export function ephemerals(count: number): SetUp {
   return async stage => {
     const prefix = `${stage.root}/`.padEnd(100, 'lock_')
