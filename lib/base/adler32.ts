@@ -4,10 +4,11 @@
 export const ADLER_START = 1
 
 const BASE = 65_521
-/** Number of four-byte words whose sums fit into 16 bits: 255 * (0 + 1 + ... + 22) < 2^16. */
-const LANE_WORDS = 23
-/** After this many runs both sums are still below 2^31. Then the modulo is due. */
-const RUNS = 8
+/** After this many bytes both sums are still below 2^30. Then the modulo is due. */
+const RUN_BYTES = 2048
+const STEP_BYTES = 16
+/** Selects two bytes of a word, each in a lane of 16 bits. */
+const LANES = 0xff00ff
 /** For fewer bytes, creating a view costs more than it saves. */
 const VIEW_FROM_BYTES = 64
 
@@ -24,7 +25,7 @@ export function adler32(
 ): number {
   if (end - start < VIEW_FROM_BYTES) return byBytes(before, bytes, start, end)
   const words = view ?? new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const wordsEnd = end - ((end - start) & 3)
+  const wordsEnd = end - ((end - start) % STEP_BYTES)
   return byBytes(byWords(before, words, start, wordsEnd), bytes, wordsEnd, end)
 }
 
@@ -40,36 +41,32 @@ function byBytes(before: number, bytes: Uint8Array, start: number, end: number):
 }
 
 /**
- * Four bytes a step, each pair of them in one word of two lanes: bytes 0 and 2 in `even`, 1 and 3
- * in `odd`. The `...Before` lanes add up the sums as they were before each word, in full 32 bits.
+ * Takes four words in each step. Bytes 0 and 2 of the words are summed in the lanes of `even`, and
+ * bytes 1 and 3 in those of `odd`. Multiplying such a sum by `(x << 16) | y` leaves x times its
+ * lower lane plus y times its upper lane in the upper half of the product.
  */
 function byWords(before: number, view: DataView, start: number, end: number): number {
   let a = before & 0xffff
   let b = before >>> 16
-  let at = start
-  while (at < end) {
-    for (let run = 0; run < RUNS && at < end; run++) {
-      const stop = Math.min(at + LANE_WORDS * 4, end)
-      const bytes = stop - at
-      let even = 0
-      let odd = 0
-      let evenBefore = 0
-      let oddBefore = 0
-      for (; at < stop; at += 4) {
-        const word = view.getInt32(at, true)
-        evenBefore = (evenBefore + even) | 0
-        oddBefore = (oddBefore + odd) | 0
-        even += word & 0xff00ff
-        odd += (word >>> 8) & 0xff00ff
-      }
-      const sumsBefore =
-        (evenBefore & 0xffff) + (evenBefore >>> 16) + (oddBefore & 0xffff) + (oddBefore >>> 16)
-      const first = even & 0xffff
-      const second = odd & 0xffff
-      const third = even >>> 16
-      const fourth = odd >>> 16
-      b += bytes * a + 4 * (sumsBefore + first) + 3 * second + 2 * third + fourth
-      a += first + second + third + fourth
+  for (let at = start; at < end; ) {
+    for (const stop = Math.min(at + RUN_BYTES, end); at < stop; at += STEP_BYTES) {
+      const word1 = view.getInt32(at, true)
+      const word2 = view.getInt32(at + 4, true)
+      const word3 = view.getInt32(at + 8, true)
+      const word4 = view.getInt32(at + 12, true)
+      const even1 = word1 & LANES
+      const even2 = even1 + (word2 & LANES)
+      const even3 = even2 + (word3 & LANES)
+      const even = even3 + (word4 & LANES)
+      const odd1 = (word1 >> 8) & LANES
+      const odd2 = odd1 + ((word2 >> 8) & LANES)
+      const odd3 = odd2 + ((word3 >> 8) & LANES)
+      const odd = odd3 + ((word4 >> 8) & LANES)
+      // In `b`, a byte counts 4, 3, 2 or 1 times within its word, and 4 times for each later word.
+      const own = Math.imul(even, 0x40002) + Math.imul(odd, 0x30001)
+      const later = Math.imul(even1 + even2 + even3 + odd1 + odd2 + odd3, 0x40004)
+      b = (b + Math.imul(a, STEP_BYTES) + ((own + later) >>> 16)) | 0
+      a = (a + (Math.imul(even + odd, 0x10001) >>> 16)) | 0
     }
     a %= BASE
     b %= BASE
