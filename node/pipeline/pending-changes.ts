@@ -8,6 +8,7 @@ import {
   type SessionId,
   type Zxid,
 } from '../../lib/wire/ids.ts'
+import { parentLength } from '../../lib/wire/path-bytes.ts'
 import type { CreateTxn } from '../../lib/wire/records/create.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
 import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
@@ -170,6 +171,11 @@ export class PendingChanges {
   lookup(path: string): PendingNode | undefined {
     const { view, pathStart, pathLength } = pathAndData(path, null)
     return this.lookupBytes(view, pathStart, pathLength)
+  }
+
+  /** As `lookup`, for the parent of a znode other than the root. */
+  parentOf({ view, start, length }: PendingNode): PendingNode | undefined {
+    return this.lookupBytes(view, start, parentLength(view, start, length))
   }
 
   /** As `lookup`, for a path in bytes that must not change any more. */

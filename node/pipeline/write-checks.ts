@@ -4,6 +4,7 @@ import type { PeerId, SessionId } from '../../lib/wire/ids.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import type { Acl, Id } from '../../lib/wire/records/data.ts'
 import { mayAccess } from '../auth/acl.ts'
+import { AclFixer } from '../auth/acl-fixer.ts'
 import type { Schemes } from '../auth/schemes.ts'
 import type { Config } from '../config/config.ts'
 import {
@@ -50,6 +51,7 @@ export class WriteChecks {
   readonly growth: TreeGrowth
   readonly tree: DataTree
   readonly schemes: Schemes
+  readonly acls: AclFixer
   readonly tracker: SessionTracker
   readonly config: Config
   /** For records whose bytes are not reused. */
@@ -75,6 +77,7 @@ export class WriteChecks {
     this.growth = new TreeGrowth(tree, this.changes, limits.tree)
     this.tree = tree
     this.schemes = schemes
+    this.acls = new AclFixer(schemes, config.limits.maxBufferBytes)
     this.tracker = tracker
     this.config = config
     this.reader = new Reader(undefined, config.limits.maxFieldBytes, true)

@@ -11,6 +11,8 @@ export const OPEN_ACL_ID = -1
 /** What the objects of a list, and those of each of its entries, need on the heap. */
 const LIST_BYTES = 300
 const ENTRY_BYTES = 150
+/** A list with a longer key isn't remembered, because no budget would count its memory. */
+const REMEMBERED_KEY_MAX = 4096
 
 export interface AclEntry {
   readonly id: number
@@ -33,6 +35,7 @@ export function writeAclEntry(writer: Writer, { id, list }: AclEntry): void {
 export class AclTable {
   readonly #byId = new Map<number, Entry>()
   readonly #byKey = new SteadyMap<string, number>()
+  #last: Pick<Entry, 'list' | 'key'> | undefined = undefined
   #nextId = 1
   /** The lists of the loaded snapshot have lower ids than this. */
   #storedBelowId = 0
@@ -52,7 +55,7 @@ export class AclTable {
   /** What one more user of this list adds to `footprintBytes`. */
   addedBytes(list: readonly Acl[]): number {
     if (isOpen(list)) return 0
-    const key = keyOf(list)
+    const key = this.#keyOf(list)
     return this.#byKey.get(key) === undefined ? footprintOf({ list, key }) : 0
   }
 
@@ -66,7 +69,7 @@ export class AclTable {
   acquire(list: readonly Acl[]): number {
     if (isOpen(list)) return OPEN_ACL_ID
     if (list.length === 0) return this.acquire(LOST_ACL)
-    const key = keyOf(list)
+    const key = this.#keyOf(list)
     const known = this.#byKey.get(key)
     if (known !== undefined) {
       this.#byId.get(known)!.users++
@@ -132,6 +135,14 @@ export class AclTable {
   dropUnused(): void {
     this.#isLoading = false
     for (const entry of this.#byId.values()) if (entry.users === 0) this.#drop(entry)
+  }
+
+  /** Consecutive creates with the same ACL bring the same object, whose key is built only once. */
+  #keyOf(list: readonly Acl[]): string {
+    if (this.#last?.list === list) return this.#last.key
+    const key = keyOf(list)
+    if (key.length <= REMEMBERED_KEY_MAX) this.#last = { list, key }
+    return key
   }
 
   #add(entry: Entry): void {

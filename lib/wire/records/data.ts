@@ -1,6 +1,7 @@
 /** Records of Jute's data module (client.md "Shared records"). */
 import type { Reader } from '../reader.ts'
 import { Writer } from '../writer.ts'
+import { RepeatedList } from './repeated-list.ts'
 
 export interface Id {
   readonly scheme: string
@@ -93,17 +94,22 @@ export function writeStat(writer: Writer, stat: Stat): void {
 
 const OPEN_RAW_ACL: readonly RawAcl[] = [{ perms: 31, scheme: 'world', id: 'anyone' }]
 const OPEN: Writer = new Writer(32).vector(OPEN_ACL, writeAcl)
+const lastRead = new RepeatedList<Acl>()
+const lastReadRaw = new RepeatedList<RawAcl>()
+const lastWritten = new RepeatedList<Acl>()
 
 /** A list, or null. The open ACL, which nearly all znodes have, is always the same object. */
 export function readAcls(reader: Reader): readonly Acl[] | null {
-  return reader.skipIf(OPEN.view, 0, OPEN.length) ? OPEN_ACL : reader.vector(readAcl)
+  return reader.skipIf(OPEN.view, 0, OPEN.length) ? OPEN_ACL : lastRead.read(reader, readAcl)
 }
 
 export function readRawAcls(reader: Reader): readonly RawAcl[] | null {
-  return reader.skipIf(OPEN.view, 0, OPEN.length) ? OPEN_RAW_ACL : reader.vector(readRawAcl)
+  return reader.skipIf(OPEN.view, 0, OPEN.length)
+    ? OPEN_RAW_ACL
+    : lastReadRaw.read(reader, readRawAcl)
 }
 
 export function writeAcls(writer: Writer, acl: readonly Acl[]): void {
   if (acl === OPEN_ACL) writer.rawRange(OPEN.view, 0, OPEN.length)
-  else writer.vector(acl, writeAcl)
+  else lastWritten.write(writer, acl, writeAcl)
 }

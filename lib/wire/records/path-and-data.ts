@@ -79,3 +79,15 @@ export function pathAndData(path: string, data: Uint8Array | null): PathAndData 
   const pathLength = copy.length - pathStart
   return new PathAndData(copy.buffer(data), pathStart, pathLength, data?.length ?? -1)
 }
+
+/** A copy whose path ends with this ASCII text. The path must not be null. */
+export function withSuffix(znode: PathAndData, suffix: string): PathAndData {
+  const { view, pathStart, pathLength, dataStart, dataLength } = znode
+  const length = pathLength + suffix.length
+  const dataBytes = Math.max(0, dataLength)
+  const copy = copies.begin(length + dataBytes)
+  copy.int(length).rawRange(view, pathStart, pathLength)
+  for (let i = 0; i < suffix.length; i++) copy.byte(suffix.charCodeAt(i))
+  copy.int(dataLength).rawRange(view, dataStart, dataBytes)
+  return new PathAndData(copy, copies.start + 4, length, dataLength)
+}

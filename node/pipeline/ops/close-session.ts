@@ -2,7 +2,6 @@
 import type { ErrorCode } from '../../../lib/wire/errors.ts'
 import { fromWords, type SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
-import { parentOf } from '../../../lib/wire/paths.ts'
 import type { CloseSessionTxn, DeleteTxn, MultiTxn } from '../../../lib/wire/records/txn.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
 import type { Preparation, WriteOperation } from './operation.ts'
@@ -50,7 +49,7 @@ function prepare(checks: WriteChecks, { sessionId }: Requester): CloseSessionTxn
 function deleteOwned({ changes }: WriteChecks, sessionId: SessionId, path: string): boolean {
   const node = changes.lookup(path)
   if (node === undefined || fromWords(node.ownerHigh, node.ownerLow) !== sessionId) return false
-  const parent = changes.lookup(parentOf(path))
+  const parent = changes.parentOf(node)
   if (parent === undefined) return false
   changes.childChanged(parent, -1)
   changes.delete(node)

@@ -12,10 +12,10 @@ import { CreateTxn } from '../../../lib/wire/records/create.ts'
 import { type RawAcl, readRawAcls } from '../../../lib/wire/records/data.ts'
 import {
   type PathAndData,
-  pathAndData,
   readPathAndData,
+  withSuffix,
 } from '../../../lib/wire/records/path-and-data.ts'
-import { fixUpAcl, INVALID_ACL, UNREADABLE_ACL } from '../../auth/acl.ts'
+import { INVALID_ACL, UNREADABLE_ACL } from '../../auth/acl.ts'
 import { OwnerKind, ownerWords, TTL_MS_MAX } from '../../tree/owner.ts'
 import { writeNodeStat } from '../../tree/replies.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
@@ -118,17 +118,14 @@ function prepare(
   const isPlain = isPlainPath(asked.view, asked.pathStart, asked.pathLength)
   const slash = parentLength(asked.view, asked.pathStart, asked.pathLength)
   if (slash < 0 || (!isPlain && asked.path.includes('\0'))) return ErrorCode.badArguments
-  const { maxBufferBytes } = checks.config.limits
-  const acl = fixUpAcl(checks.schemes, request.acl, requester.ids, maxBufferBytes)
+  const acl = checks.acls.fixUp(request.acl, requester.ids)
   if (acl === INVALID_ACL) return ErrorCode.invalidAcl
   if (acl === UNREADABLE_ACL) return ErrorCode.marshallingError
   const { changes } = checks
   const parent = changes.lookupBytes(asked.view, asked.pathStart, slash)
   if (parent === undefined) return ErrorCode.noNode
   if (!checks.may(requester, parent.acl, Perms.create)) return ErrorCode.noAuth
-  const znode = isSequentialMode(flags)
-    ? pathAndData(asked.path + sequenceSuffix(parent.cversion), asked.data)
-    : asked
+  const znode = isSequentialMode(flags) ? withSuffix(asked, sequenceSuffix(parent.cversion)) : asked
   if (!isPlain && pathFault(znode.path) !== undefined) return ErrorCode.badArguments
   const { view, pathStart, pathLength, dataLength } = znode
   if (changes.lookupBytes(view, pathStart, pathLength) !== undefined) return ErrorCode.nodeExists

@@ -17,7 +17,8 @@ export interface DeleteRequest {
   readonly version: number
 }
 
-const PROTECTED = new Set(['/', SYSTEM_PATH, QUOTA_PATH, CONFIG_PATH])
+/** An array, because a Set would have to hash every path. */
+const PROTECTED = ['/', SYSTEM_PATH, QUOTA_PATH, CONFIG_PATH]
 
 export const deleteZnode: WriteOperation<DeleteRequest, DeleteTxn> = {
   route: 'write',
@@ -44,10 +45,11 @@ function prepare(
   if (sessionErr !== ErrorCode.ok) return sessionErr
   if (path === null) return ErrorCode.marshallingError
   if (!isDeletable(path)) return ErrorCode.badArguments
-  const parent = checks.changes.lookup(parentOf(path))
+  const node = checks.changes.lookup(path)
+  const parent =
+    node === undefined ? checks.changes.lookup(parentOf(path)) : checks.changes.parentOf(node)
   if (parent === undefined) return ErrorCode.noNode
   if (!checks.may(requester, parent.acl, Perms.delete)) return ErrorCode.noAuth
-  const node = checks.changes.lookup(path)
   if (node === undefined) return ErrorCode.noNode
   if (version !== -1 && version !== node.version) return ErrorCode.badVersion
   if (node.childCount > 0) return ErrorCode.notEmpty
@@ -71,5 +73,5 @@ function prepareDeleteContainer(checks: WriteChecks, path: string): DeleteTxn | 
 }
 
 function isDeletable(path: string): boolean {
-  return path.includes('/') && !path.includes('\0') && !PROTECTED.has(path)
+  return path.includes('/') && !path.includes('\0') && !PROTECTED.includes(path)
 }

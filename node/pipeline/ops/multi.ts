@@ -111,6 +111,8 @@ function prepare(
   const txns: SingleTxn[] = []
   let failed = false
   let listBytes = 0
+  let lastAcl = OPEN_ACL
+  let lastAclBytes = 0
   for (const part of parts) {
     const txn = failed
       ? ErrorCode.runtimeInconsistency
@@ -119,8 +121,10 @@ function prepare(
     if (txn === ErrorCode.marshallingError) return txn
     if (typeof txn === 'number') failed = true
     if (typeof txn !== 'number' && 'acl' in txn && txn.acl !== OPEN_ACL) {
+      if (txn.acl !== lastAcl) lastAclBytes = aclBytes(txn.acl)
+      lastAcl = txn.acl
       // The ids that `auth` stands for are repeated in each part.
-      listBytes += aclBytes(txn.acl)
+      listBytes += lastAclBytes
       if (listBytes > checks.config.limits.maxBufferBytes) return ErrorCode.marshallingError
     }
     txns.push(typeof txn === 'number' ? { type: OpCode.error, err: txn } : txn)

@@ -1,0 +1,44 @@
+import type { Reader } from '../reader.ts'
+import { Writer } from '../writer.ts'
+
+/** A longer list isn't remembered, because its objects would stay in memory. */
+const REMEMBERED_MAX_BYTES = 2048
+
+/**
+ * Remembers the last list with its bytes. An application gives the same ACL to znode after znode,
+ * so most lists are converted only once. Equal lists also become the same object, which later
+ * stages recognise cheaply.
+ */
+export class RepeatedList<T> {
+  readonly #encoded = new Writer()
+  #list: readonly T[] | null = null
+
+  /** As `Reader.vector`. */
+  read(reader: Reader, element: (reader: Reader) => T): readonly T[] | null {
+    const { view, length } = this.#encoded
+    const isUsable = this.#list !== null && length <= reader.maxField
+    if (isUsable && reader.skipIf(view, 0, length)) return this.#list
+    const start = reader.position
+    const list = reader.vector(element)
+    this.#remember(list, reader.view, start, reader.position - start)
+    return list
+  }
+
+  /** As `Writer.vector`. The list must not change afterwards. */
+  write(writer: Writer, list: readonly T[], element: (writer: Writer, value: T) => void): void {
+    if (list === this.#list) {
+      writer.rawRange(this.#encoded.view, 0, this.#encoded.length)
+      return
+    }
+    const start = writer.length
+    writer.vector(list, element)
+    this.#remember(list, writer.view, start, writer.length - start)
+  }
+
+  #remember(list: readonly T[] | null, view: DataView, start: number, length: number): void {
+    if (length > REMEMBERED_MAX_BYTES) return
+    this.#list = list
+    this.#encoded.clear()
+    this.#encoded.rawRange(view, start, length)
+  }
+}

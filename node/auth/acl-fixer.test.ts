@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { systemHash } from '../io/hash.ts'
+import { INVALID_ACL } from './acl.ts'
+import { AclFixer } from './acl-fixer.ts'
+import { Schemes } from './schemes.ts'
+
+const SCHEMES = new Schemes({
+  hash: systemHash,
+  digestEnabled: true,
+  digestAlgorithm: 'SHA1',
+  superDigest: undefined,
+  ensembleNames: undefined,
+  skipAcl: false,
+  sasl: undefined,
+})
+const ANN = { scheme: 'digest', id: 'ann:x' }
+const BOB = { scheme: 'digest', id: 'bob:x' }
+
+test('a repeated `auth` entry stands for the present client, never for the previous one', () => {
+  const fixer = new AclFixer(SCHEMES, 1000)
+  const raw = [{ perms: 31, scheme: 'auth', id: '' }]
+  const ids = [BOB]
+  assert.deepEqual(fixer.fixUp(raw, [ANN]), [{ perms: 31, id: ANN }])
+  assert.deepEqual(fixer.fixUp(raw, ids), [{ perms: 31, id: BOB }])
+  ids.push(ANN)
+  assert.deepEqual(
+    fixer.fixUp(raw, ids),
+    ids.map(id => ({ perms: 31, id })),
+  )
+  assert.equal(fixer.fixUp(raw, []), INVALID_ACL)
+})
+
+test('a repeated ACL is checked once, and a different one is checked again', () => {
+  const fixer = new AclFixer(SCHEMES, 1000)
+  const raw = [{ perms: 1, ...ANN }]
+  assert.equal(fixer.fixUp(raw, [ANN]), fixer.fixUp(raw, [BOB]))
+  assert.equal(fixer.fixUp([{ perms: 1, scheme: 'digest', id: 'ann' }], [BOB]), INVALID_ACL)
+})

@@ -1,0 +1,45 @@
+import type { Id, RawAcl } from '../../lib/wire/records/data.ts'
+import { fixUpAcl } from './acl.ts'
+import type { Schemes } from './schemes.ts'
+
+type Fixed = ReturnType<typeof fixUpAcl>
+
+/** A longer list isn't remembered, because its objects would stay in memory. */
+const REMEMBERED_MAX_ENTRIES = 64
+
+interface Remembered {
+  readonly raw: readonly RawAcl[]
+  /** The identities that replaced `auth`. Undefined if the list is the same for every client. */
+  readonly ids: readonly Id[] | undefined
+  readonly fixed: Fixed
+}
+
+/** Calls `fixUpAcl` only once for consecutive creates with the same ACL. */
+export class AclFixer {
+  readonly #schemes: Schemes
+  readonly #maxBytes: number
+  #last: Remembered | undefined = undefined
+
+  constructor(schemes: Schemes, maxBytes: number) {
+    this.#schemes = schemes
+    this.#maxBytes = maxBytes
+  }
+
+  fixUp(raw: readonly RawAcl[] | null, ids: readonly Id[]): Fixed {
+    const last = this.#last
+    if (last?.raw === raw && (last.ids === undefined || areSame(last.ids, ids))) return last.fixed
+    const fixed = fixUpAcl(this.#schemes, raw, ids, this.#maxBytes)
+    if (raw !== null && Math.max(raw.length, fixed.length) <= REMEMBERED_MAX_ENTRIES) {
+      const hasAuth = raw.some(({ scheme }) => scheme === 'auth')
+      this.#last = { raw, ids: hasAuth ? [...ids] : undefined, fixed }
+    }
+    return fixed
+  }
+}
+
+function areSame(ids: readonly Id[], others: readonly Id[]): boolean {
+  return (
+    ids.length === others.length &&
+    ids.every(({ scheme, id }, i) => scheme === others[i]!.scheme && id === others[i]!.id)
+  )
+}
