@@ -1,3 +1,4 @@
+import { borrowBuffer, returnBuffer } from './frame-buffers.ts'
 import { intAt } from './reader.ts'
 
 /** Implemented by the owner of a connection. */
@@ -27,6 +28,8 @@ export class FrameCutter {
   #keptLength = 0
   #paused = false
   #over = false
+  /** The handler is reading `#kept`, so no other cutter may get that buffer yet. */
+  #isCuttingKept = false
 
   constructor(handler: FrameHandler, maxLength: number) {
     this.#handler = handler
@@ -47,7 +50,7 @@ export class FrameCutter {
 
   /** The owner reads the incomplete frame itself. The next `push` begins with another frame. */
   dropWaiting(): void {
-    this.#kept = EMPTY
+    if (!this.#isCuttingKept) this.#replaceKept(EMPTY)
     this.#keptLength = 0
   }
 
@@ -99,15 +102,21 @@ export class FrameCutter {
   /** The connection is over: drops the buffered bytes, and cuts no more frames. */
   close(): void {
     this.#over = true
-    this.#kept = EMPTY
-    this.#keptLength = 0
+    this.dropWaiting()
   }
 
   #cutKept(): void {
-    const used = this.#cut(this.#kept, 0, this.#keptLength)
+    let used: number
+    this.#isCuttingKept = true
+    try {
+      used = this.#cut(this.#kept, 0, this.#keptLength)
+    } finally {
+      this.#isCuttingKept = false
+      if (this.#over) this.dropWaiting()
+    }
     // An incomplete frame stays where it is: copying it for every chunk would take quadratic time.
     if (this.#over || used === 0) return
-    this.#kept = used === this.#keptLength ? EMPTY : this.#kept.slice(used, this.#keptLength)
+    this.#replaceKept(used === this.#keptLength ? EMPTY : this.#kept.slice(used, this.#keptLength))
     this.#keptLength -= used
   }
 
@@ -133,23 +142,28 @@ export class FrameCutter {
   #keep(chunk: Uint8Array, from: number, to: number): void {
     const needed = this.#keptLength + to - from
     if (needed > this.#kept.length) {
-      const grown = new Uint8Array(Math.max(needed, this.#wanted(chunk, from, needed)))
+      const grown = this.#bufferFor(
+        needed,
+        this.#keptLength > 0 ? this.waiting : chunk.subarray(from),
+      )
       grown.set(this.#kept.subarray(0, this.#keptLength))
-      this.#kept = grown
+      this.#replaceKept(grown)
     }
     this.#kept.set(chunk.subarray(from, to), this.#keptLength)
     this.#keptLength = needed
   }
 
-  /**
-   * Size for the whole frame whose beginning is kept, so that a large frame is not copied often.
-   */
-  #wanted(chunk: Uint8Array, from: number, needed: number): number {
-    const head = this.#keptLength >= 4 ? this.#kept : chunk.subarray(from)
-    if (head.length < 4) return this.#kept.length * 2
-    const size = intAt(head, 0)
-    // Do not allocate a claimed length at once: grow towards it as the bytes arrive.
+  /** A buffer with room for the rest of the frame that begins with `head`, if that is affordable. */
+  #bufferFor(needed: number, head: Uint8Array): Uint8Array {
+    const size = head.length < 4 ? -1 : intAt(head, 0)
     const claimed = size >= 0 && size <= this.#maxLength ? size + 4 : 0
-    return Math.min(claimed, needed * 2)
+    // Do not allocate a claimed length at once: grow towards it as the bytes arrive.
+    const grownBytes = Math.max(needed, Math.min(claimed, needed * 2))
+    return borrowBuffer(Math.max(needed, claimed)) ?? new Uint8Array(grownBytes)
+  }
+
+  #replaceKept(bytes: Uint8Array): void {
+    returnBuffer(this.#kept)
+    this.#kept = bytes
   }
 }

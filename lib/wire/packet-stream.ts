@@ -7,6 +7,8 @@ import { AUTHINFO_MAX_BYTES, PACKET_FIXED_BYTES, type QuorumPacket } from './rec
 const AUTHINFO_MAX = 1024
 /** Enough for the identities of most packets. */
 const AUTHINFO_USUAL_BYTES = 256
+/** A buffer is at most this many times as large as what has arrived, whatever the packet claims. */
+const GROWTH_MAX = 16
 const NOTHING: Uint8Array = new Uint8Array(0)
 
 /**
@@ -148,7 +150,12 @@ export class PacketStream {
   #append(more: Uint8Array): void {
     if (more.length === 0) return
     if (this.#end + more.length > this.#bytes.length) {
-      this.#moveTo((this.#end - this.#start) * 2 + more.length)
+      const pending = this.#end - this.#start
+      const lacking = this.#lackingBytes()
+      // Usually one buffer takes the whole packet. Long identities aren't announced, so it doubles.
+      const isAnnounced = lacking > AUTHINFO_USUAL_BYTES && more.length <= lacking
+      const room = isAnnounced ? lacking : pending + more.length
+      this.#moveTo(Math.min(pending + room, (pending + more.length) * GROWTH_MAX))
     }
     this.#bytes.set(more, this.#end)
     this.#end += more.length

@@ -149,7 +149,9 @@ export class Writer {
   }
 
   #grow(needed: number): void {
-    const grown = new Uint8Array(Math.max(needed, this.bytes.length * 2))
+    // A few short fields usually follow a large value, and must not double the buffer again.
+    const spareBytes = needed > SHARED_BYTES / 4 ? SPARE_BYTES : 0
+    const grown = new Uint8Array(Math.max(needed + spareBytes, this.bytes.length * 2))
     grown.set(this.bytes.subarray(0, this.length))
     this.bytes = grown
     this.view = new DataView(grown.buffer)

@@ -36,7 +36,8 @@ export function memoryShares({ limits }: Config, systemBytes: number): MemorySha
     // Half of the last quarter. The other half is for free blocks and buffers.
     clientBytes: Math.floor(Math.max(CLIENTS_LEAST_BYTES, dataBytes / 6)),
     bufferBytes: Math.floor(Math.min(64 * MIB, limitBytes / 64)),
-    laneBytes: Math.floor(Math.min(64 * MIB, limitBytes / 256)),
+    // The writes in flight may be committed together, and all clients wait while they are applied.
+    laneBytes: Math.floor(Math.min(8 * MIB, limitBytes / 256)),
     backlogBytes: Math.floor(limitBytes / 8),
     safeBytes: Math.floor(
       limitBytes - Math.max(limitBytes / 12, Math.min(limitBytes / 4, 48 * MIB)),

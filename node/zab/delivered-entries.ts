@@ -4,6 +4,8 @@ import type { Zxid } from '../../lib/wire/ids.ts'
 import type { Entry } from './inputs.ts'
 
 const CHUNK_BYTES: number = 256 << 10
+/** Enough for the largest usual entry. */
+const SPARE_CHUNKS_MAX = 5
 const FIRST_SLOTS = 64
 /** Memory that an entry takes in addition to its bytes. */
 const SLOT_BYTES = 20
@@ -11,7 +13,8 @@ const SLOT_BYTES = 20
 /**
  * Entries as bytes in a few chunks, oldest first. There is an entry for every transaction. As
  * objects they would live just long enough for the garbage collector to promote them, which makes
- * them as expensive as an object can be.
+ * them as expensive as an object can be. An entry continues from one chunk into the next, so all
+ * chunks have one size, and a full history reuses them instead of allocating.
  */
 export class DeliveredEntries {
   #zxids = new BigInt64Array(FIRST_SLOTS)
@@ -25,8 +28,8 @@ export class DeliveredEntries {
   /** Oldest first; the first chunk has the number `#firstChunk`. */
   readonly #chunks: Uint8Array[] = []
   #firstChunk = 0
-  /** An emptied chunk, kept for reuse. */
-  #spare: Uint8Array | undefined = undefined
+  /** Emptied chunks, kept for reuse. */
+  readonly #spares: Uint8Array[] = []
   /** Offset of the next entry in the last chunk. */
   #end = 0
   #sizeBytes = 0
@@ -52,26 +55,32 @@ export class DeliveredEntries {
   /** The index-th oldest entry, with its own copy of the bytes. */
   at(index: number): Entry {
     const slot = this.#slot(index)
-    const chunk = this.#chunks[this.#chunkOf[slot]! - this.#firstChunk]!
-    const offset = this.#offsets[slot]!
-    return {
-      zxid: this.#zxids[slot]! as Zxid,
-      bytes: copyOf(chunk, offset, offset + this.#lengths[slot]!),
+    const zxid = this.#zxids[slot]! as Zxid
+    const length = this.#lengths[slot]!
+    let chunk = this.#chunkOf[slot]! - this.#firstChunk
+    let offset = this.#offsets[slot]!
+    if (offset + length <= this.#chunkBytes) {
+      return { zxid, bytes: copyOf(this.#chunks[chunk]!, offset, offset + length) }
     }
+    const bytes = new Uint8Array(length)
+    for (let done = 0; done < length; offset = 0) {
+      const piece = this.#chunks[chunk++]!.subarray(offset, offset + length - done)
+      bytes.set(piece, done)
+      done += piece.length
+    }
+    return { zxid, bytes }
   }
 
   push({ zxid, bytes }: Entry): void {
     if (this.#count === this.#zxids.length) this.#grow()
     const { length } = bytes
-    const last = this.#chunks.at(-1)
-    if (last === undefined || this.#end + length > last.length) this.#openChunk(length)
-    this.#chunks.at(-1)!.set(bytes, this.#end)
+    if (this.#chunks.length === 0 || this.#end === this.#chunkBytes) this.#openChunk()
     const slot = (this.#start + this.#count) & (this.#zxids.length - 1)
     this.#zxids[slot] = zxid
     this.#chunkOf[slot] = this.#firstChunk + this.#chunks.length - 1
     this.#offsets[slot] = this.#end
     this.#lengths[slot] = length
-    this.#end += length
+    this.#append(bytes)
     this.#count++
     this.#sizeBytes += length + SLOT_BYTES
   }
@@ -82,8 +91,8 @@ export class DeliveredEntries {
     this.#count--
     if (this.#count === 0) this.clear()
     while (this.#count > 0 && this.#chunkOf[this.#start]! > this.#firstChunk) {
-      const chunk = this.#chunks.shift()
-      if (chunk?.length === this.#chunkBytes) this.#spare = chunk
+      const chunk = this.#chunks.shift()!
+      if (this.#spares.length < SPARE_CHUNKS_MAX) this.#spares.push(chunk)
       this.#firstChunk++
     }
   }
@@ -114,10 +123,20 @@ export class DeliveredEntries {
     return (this.#start + index) & (this.#zxids.length - 1)
   }
 
-  #openChunk(length: number): void {
-    const spare = length <= this.#chunkBytes ? this.#spare : undefined
-    if (spare !== undefined) this.#spare = undefined
-    this.#chunks.push(spare ?? new Uint8Array(Math.max(this.#chunkBytes, length)))
+  #append(bytes: Uint8Array): void {
+    let rest = bytes
+    while (this.#end + rest.length > this.#chunkBytes) {
+      const room = this.#chunkBytes - this.#end
+      this.#chunks.at(-1)!.set(rest.subarray(0, room), this.#end)
+      rest = rest.subarray(room)
+      this.#openChunk()
+    }
+    this.#chunks.at(-1)!.set(rest, this.#end)
+    this.#end += rest.length
+  }
+
+  #openChunk(): void {
+    this.#chunks.push(this.#spares.pop() ?? new Uint8Array(this.#chunkBytes))
     this.#end = 0
   }
 

@@ -86,9 +86,16 @@ export const AUTHINFO_MAX_BYTES: number = 1 << 20
 /** Type, zxid and the length of the data. */
 export const PACKET_FIXED_BYTES = 16
 
-export function writeQuorumPacket(writer: Writer, packet: QuorumPacket): void {
+/** If `takeData` is given, it is called at the place of the data, which is then not written. */
+export function writeQuorumPacket(
+  writer: Writer,
+  packet: QuorumPacket,
+  takeData?: (writer: Writer, data: Uint8Array) => void,
+): void {
   const { type, zxid: at, data, authinfo } = packet
-  writer.int(type).long(at).buffer(data)
+  writer.int(type).long(at)
+  if (takeData === undefined || data === null) writer.buffer(data)
+  else takeData(writer.int(data.length), data)
   if (authinfo === null) writer.int(-1)
   else writer.vector(authinfo, writeId)
 }

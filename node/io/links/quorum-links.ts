@@ -310,7 +310,7 @@ export class QuorumLinks {
       countRead(chunk.length)
       const { isLogBehind } = this.#options
       if (isLogBehind()) pauseWhile(socket, isLogBehind)
-      else if (chunk.length >= FULL_CHUNK_BYTES) rest(socket)
+      else if (chunk.length >= FULL_CHUNK_BYTES && !receiver.isCollecting) rest(socket)
     })
     socket.on('error', error => this.#down(link, error.message))
     socket.on('close', () => this.#down(link, 'closed'))

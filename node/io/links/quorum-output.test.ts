@@ -1,10 +1,15 @@
 /** What a link sends, and in which order. */
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, fail, ok } from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, connect as dial, type Socket } from 'node:net'
+import { buffer } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { zxid } from '../../../lib/wire/ids.ts'
-import { PacketType, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
+import {
+  encodeQuorumPacket,
+  PacketType,
+  type QuorumPacket,
+} from '../../../lib/wire/records/quorum.ts'
 import type { TreeWriter } from '../../storage/tree-stream.ts'
 import { LinkSpeed } from './link-speed.ts'
 import { QuorumOutput } from './quorum-output.ts'
@@ -128,4 +133,22 @@ test('a link is slow when its socket stayed full for long', () => {
   equal(speed.isSlow, true, '10 MB/s')
   speed.waited(100 << 20, 900)
   equal(speed.isSlow, false, 'more than 100 MB/s')
+})
+
+test('large packets keep their place among small ones, also while the socket is full', async t => {
+  const { near, far } = await pair(t)
+  const events = { onProgress: () => {}, onStuck: (reason: string) => fail(reason) }
+  const options = { isAlwaysPacked: false, backlogBytes: () => 2 ** 30 }
+  const output = new QuorumOutput(near, events, options)
+  const packets = Array.from({ length: 24 }, (_, i) =>
+    proposal(i, new Uint8Array(i % 3 === 0 ? 10 : 900_000).fill(i)),
+  )
+  for (const [i, packet] of packets.entries()) {
+    const queued = output.queuedBytes
+    output.send(packet)
+    equal(output.queuedBytes - queued, encodeQuorumPacket(packet).length)
+    if (i % 4 === 3) output.flush()
+  }
+  near.end()
+  ok((await buffer(far)).equals(Buffer.concat(packets.map(encodeQuorumPacket))))
 })

@@ -29,6 +29,7 @@ const UNSENT_MAX_BYTES: number = 256 << 20
 const BEHIND_MAX_BYTES: number = 1 << 30
 /** Waiting packets are written in pieces of at least this size. */
 const PIECE_BYTES: number = 1 << 20
+const SHARED_FROM_BYTES: number = 64 << 10
 const OUTPUT_START_BYTES = 16_384
 const OUTPUT_KEEP_BYTES: number = 1 << 20
 
@@ -62,6 +63,8 @@ export class QuorumOutput {
   readonly #backlogBytes: () => number
   readonly #speed = new LinkSpeed()
   #out = new Writer(OUTPUT_START_BYTES)
+  /** What precedes `#out` in the next write: the data of large packets, and the bytes between. */
+  readonly #pieces: Uint8Array[] = []
   /** Packets that wait; undefined: packets can be sent directly. */
   #behind: Ring<QuorumPacket | History> | undefined = undefined
   #behindBytes = 0
@@ -84,13 +87,21 @@ export class QuorumOutput {
 
   /** Bytes that the operating system has not accepted yet. */
   get queuedBytes(): number {
-    return this.#socket.writableLength + this.#out.length + this.#behindBytes
+    const piecesBytes = this.#pieces.reduce((sum, piece) => sum + piece.length, 0)
+    return this.#socket.writableLength + piecesBytes + this.#out.length + this.#behindBytes
   }
 
-  /** The packet leaves with the next `flush` at the latest. */
+  /** The packet leaves with the next `flush` at the latest. Its data must never change. */
   send(packet: QuorumPacket): void {
-    if (this.#behind === undefined) writeQuorumPacket(this.#out, packet)
-    else this.#wait(this.#behind, packet)
+    if (this.#behind !== undefined) this.#wait(this.#behind, packet)
+    else if (packet.data !== null && isWorthSharing(packet.data)) {
+      writeQuorumPacket(this.#out, packet, (out, data) => this.#share(out, data))
+    } else writeQuorumPacket(this.#out, packet)
+  }
+
+  #share(out: Writer, data: Uint8Array): void {
+    this.#pieces.push(out.copy(), data)
+    out.clear()
   }
 
   /** Sends PROPOSAL and COMMIT of each entry, compressed on a slow link. */
@@ -122,12 +133,19 @@ export class QuorumOutput {
     if (out.length === 0) return
     if (!socket.writable) {
       out.clear()
+      this.#pieces.length = 0
       return
     }
     const view = Buffer.from(out.bytes.buffer, 0, out.length)
+    const hasPieces = this.#pieces.length > 0
+    if (hasPieces) {
+      socket.cork()
+      for (const piece of this.#pieces.splice(0)) socket.write(piece)
+    }
     // What has to wait is copied, because the whole buffer may be a hundred times as large.
     const mustWait = socket.writableLength > 0
     socket.write(mustWait ? Buffer.from(view) : view)
+    if (hasPieces) socket.uncork()
     // If the queue is empty, the operating system accepted the bytes during the call.
     const isTaken = mustWait || socket.writableLength === 0
     if (isTaken && out.bytes.length <= OUTPUT_KEEP_BYTES) out.clear()
@@ -221,6 +239,14 @@ export class QuorumOutput {
     await drained(socket)
     if (bytes > 0) this.#speed.waited(bytes, performance.now() - start)
   }
+}
+
+/**
+ * Large data goes to the sockets of all learners without a copy. A small part of a larger buffer is
+ * still copied, because it would keep that whole buffer in memory while it waits.
+ */
+function isWorthSharing(data: Uint8Array): boolean {
+  return data.length >= SHARED_FROM_BYTES && data.length * 2 > data.buffer.byteLength
 }
 
 function drained(socket: Socket): Promise<void> {

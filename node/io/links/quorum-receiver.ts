@@ -39,12 +39,18 @@ export class QuorumReceiver {
   #incoming: Incoming | undefined = undefined
   /** A compressed history that is being received. */
   #history: BlockReader | undefined = undefined
+  #isCollecting = false
 
   /** Without `newDatabase`, trees and histories are refused, since only a leader sends them. */
   constructor(maxFieldBytes: number, newDatabase: (() => Database) | undefined) {
     this.#stream = new PacketStream(maxFieldBytes)
     this.#maxField = maxFieldBytes
     this.#newDatabase = newDatabase
+  }
+
+  /** Whether the last chunk only added to a large packet, which takes hardly any time. */
+  get isCollecting(): boolean {
+    return this.#isCollecting
   }
 
   /** Returns all that the chunk completes, in order. Throws JuteError. */
@@ -56,6 +62,7 @@ export class QuorumReceiver {
       else if (this.#incoming === undefined) rest = this.#takePackets(rest, arrivals)
       else rest = this.#takeSnapshot(this.#incoming, rest, arrivals)
     }
+    this.#isCollecting = arrivals.length === 0
     return arrivals
   }
 

@@ -1,0 +1,29 @@
+/**
+ * Reusable buffers in which large frames are assembled. A new buffer of this size comes straight
+ * from the kernel, and its page faults cost several times as much as copying the frame.
+ */
+
+/** Holds the largest frame that the default jute.maxbuffer allows, with its length. */
+const BUFFER_BYTES: number = (1 << 20) + 4
+const WORTH_BYTES: number = 32 << 10
+/**
+ * The limit includes buffers that are in use. So clients that announce large frames and never
+ * send them can't claim more memory than this.
+ */
+const BUFFERS_MAX = 4
+
+const all: Uint8Array[] = []
+const unused: Uint8Array[] = []
+
+/** Returns undefined if the size doesn't suit these buffers, or if all of them are in use. */
+export function borrowBuffer(sizeBytes: number): Uint8Array | undefined {
+  if (sizeBytes < WORTH_BYTES || sizeBytes > BUFFER_BYTES) return undefined
+  if (unused.length > 0 || all.length === BUFFERS_MAX) return unused.pop()
+  all.push(new Uint8Array(BUFFER_BYTES))
+  return all.at(-1)
+}
+
+/** Ignores an array that wasn't borrowed. */
+export function returnBuffer(bytes: Uint8Array): void {
+  if (all.includes(bytes)) unused.push(bytes)
+}
