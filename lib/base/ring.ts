@@ -56,5 +56,8 @@ export class Ring<T> {
 const FIRST_SLOTS = 16
 
 function emptySlots<T>(length: number): (T | undefined)[] {
-  return Array.from({ length }, () => undefined)
+  // `Array.from` takes several times as long, and every streamed reply creates rings.
+  const slots: (T | undefined)[] = []
+  for (let i = 0; i < length; i++) slots.push(undefined)
+  return slots
 }

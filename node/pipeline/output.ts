@@ -16,8 +16,8 @@ import { type Outputs, takenBytes } from './turn.ts'
 
 /** The queue goes to the socket in pieces of at most this size, which fit into one TLS write. */
 export const PIECE_BYTES: number = 63 << 10
-/** Shared bytes need no buffer. This limit only lets a slow reader show its progress. */
-const SHARED_PIECE_BYTES: number = 256 << 10
+/** Without TLS, pieces can be longer. A slow reader shows its progress only after each one. */
+const PLAIN_PIECE_BYTES: number = 256 << 10
 /** The memory of the objects that a stream needs in the queue. Shorter values are just copied. */
 export const STREAM_BYTES = 1024
 
@@ -198,8 +198,9 @@ export class Output<Client extends Holder> {
     if (this.#isClosed) {
       this.close()
       outputs.giveBack(buffer)
-    } else if (!isDirect || !gate.isOpen(this.#client)) this.#enqueue(buffer, hasReply)
-    else if (buffer.length === 0 || this.#send(buffer)) outputs.giveBack(buffer)
+    } else if (!isDirect || !gate.isOpen(this.#client)) {
+      if (!this.#sendWithShared(buffer)) this.#enqueue(buffer, hasReply)
+    } else if (buffer.length === 0 || this.#send(buffer)) outputs.giveBack(buffer)
     memory.charge(chargedBytes)
   }
 
@@ -207,9 +208,8 @@ export class Output<Client extends Holder> {
   sendQueued(): void {
     const { memory } = this.#owner
     while (this.#passedBytes > 0) {
-      const maxBytes = Math.min(PIECE_BYTES, memory.allowanceBytes)
       if (memory.socketBytesOf(this.#client) >= SMALL_OUTPUT_BYTES) break
-      if (!this.#sendShared()) this.#sendPiece(maxBytes)
+      if (!this.#sendShared()) this.#sendPiece(this.#pieceMaxBytes())
       if (this.#passedBytes > 0 && this.#sink.yieldIfBusy?.() === true) break
     }
   }
@@ -241,6 +241,28 @@ export class Output<Client extends Holder> {
     this.#passGate()
     this.#passedBytes = 0
     this.#copiedBytes = 0
+  }
+
+  #pieceMaxBytes(): number {
+    const maxBytes = this.#sink.sendParts === undefined ? PIECE_BYTES : PLAIN_PIECE_BYTES
+    return Math.min(maxBytes, this.#owner.memory.allowanceBytes)
+  }
+
+  /** Bypasses the queue if the buffer and one shared insert can leave in a single piece. */
+  #sendWithShared(buffer: Writer): boolean {
+    const { gate, memory, outputs } = this.#owner
+    if (this.#queue !== undefined || this.#inserts?.length !== 1 || outputs.isCrowded) return false
+    const { at, stream } = this.#inserts[0]!
+    const { leftBytes } = stream
+    if (!(stream instanceof SharedStream) || !this.#canLend()) return false
+    if (buffer.length + leftBytes > this.#pieceMaxBytes() || !gate.isOpen(this.#client))
+      return false
+    this.#inserts = undefined
+    const body = this.#lend(stream, leftBytes)
+    stream.close()
+    if (this.#sendAround(buffer, at, body)) outputs.giveBack(buffer)
+    memory.charge(leftBytes)
+    return true
   }
 
   #enqueue(buffer: Writer, hasReply: boolean): void {
@@ -313,27 +335,41 @@ export class Output<Client extends Holder> {
     const queue = this.#queue!
     const first = queue.peek()!
     const stream = first instanceof SharedStream ? first : queue.at(1)
-    if (!(stream instanceof SharedStream) || this.#sink.sendParts === undefined) return false
-    const maxBytes = Math.min(SHARED_PIECE_BYTES, memory.allowanceBytes, this.#passedBytes)
+    if (!(stream instanceof SharedStream) || !this.#canLend()) return false
+    const maxBytes = Math.min(this.#pieceMaxBytes(), this.#passedBytes)
     const headBytes = stream === first ? 0 : first.leftBytes
-    if (headBytes >= Math.min(PIECE_BYTES, maxBytes) || this.#client.socketBytes() > 0) return false
+    if (headBytes >= Math.min(PIECE_BYTES, maxBytes)) return false
     const bodyBytes = Math.min(stream.leftBytes, maxBytes - headBytes)
     const tailBytes = Math.min(STREAM_BYTES, maxBytes - headBytes - bodyBytes)
-    this.releaseSent()
-    this.#lentShared = stream.shared.retain()
     const piece = outputs.takePiece(headBytes + tailBytes)
     this.#fill(piece, headBytes)
-    const parts = headBytes > 0 ? [piece.written()] : []
-    parts.push(stream.take(bodyBytes))
+    const body = this.#lend(stream, bodyBytes)
     this.#taken(stream, bodyBytes)
     this.#fill(piece, tailBytes)
-    if (tailBytes > 0) parts.push(piece.bytes.subarray(headBytes, piece.length))
-    const length = piece.length + bodyBytes
-    this.#sentBytes += length
-    if (this.#sink.sendParts(parts)) outputs.keepPiece(piece)
-    this.releaseSent()
-    memory.charge(length)
+    if (this.#sendAround(piece, headBytes, body)) outputs.keepPiece(piece)
+    memory.charge(headBytes + bodyBytes + tailBytes)
     return true
+  }
+
+  #canLend(): boolean {
+    return this.#sink.sendParts !== undefined && this.#client.socketBytes() === 0
+  }
+
+  /** Takes the next bytes of the stream, and keeps them unchanged until the socket has sent them. */
+  #lend(stream: SharedStream, count: number): Uint8Array {
+    this.#lentShared?.release()
+    this.#lentShared = stream.shared.retain()
+    return stream.take(count)
+  }
+
+  /** Sends the buffer with `body` inserted at `at`. Returns whether the buffer is free again. */
+  #sendAround({ bytes, length }: Writer, at: number, body: Uint8Array): boolean {
+    const parts = at > 0 ? [bytes.subarray(0, at), body] : [body]
+    if (at < length) parts.push(bytes.subarray(at, length))
+    this.#sentBytes += length + body.length
+    const isFree = this.#sink.sendParts!(parts)
+    this.releaseSent()
+    return isFree
   }
 
   /** Moves the next bytes of the queue into a piece. */

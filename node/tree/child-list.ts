@@ -59,7 +59,7 @@ export class ChildList {
     const names = this.#names
     const size = this.#sizeBytes
     if (names !== undefined) {
-      if (!this.#hasChanges) return 0
+      if (!this.#hasChanges()) return 0
       const { length } = names.bytes
       if (names.isExclusive && size <= length && size >= length / 2) return 0
     }
@@ -81,7 +81,7 @@ export class ChildList {
   /** Returns the current names. Replies that are still being sent keep their older version. */
   names(account: Account): SharedBytes {
     const old = this.#names
-    if (old !== undefined && !this.#hasChanges) return old
+    if (old !== undefined && !this.#hasChanges()) return old
     const { neededBytes } = this
     const isInPlace = old !== undefined && neededBytes === 0
     const names = isInPlace ? old : new SharedBytes(account, new Uint8Array(neededBytes))
@@ -103,7 +103,7 @@ export class ChildList {
     this.#names?.release()
   }
 
-  get #hasChanges(): boolean {
+  #hasChanges(): boolean {
     return this.#added !== undefined || this.#removed !== undefined
   }
 

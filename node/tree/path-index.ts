@@ -16,6 +16,7 @@ const SHRINKS_FROM_WORDS = 1024
 const EMPTY: Int32Array = new Int32Array(2 * SEGMENT_START)
 /** Most searches end within this distance. */
 const SEARCHED_WORDS = 14
+const LONG_PATH_BYTES = 48
 
 export class PathIndex {
   /**
@@ -141,10 +142,29 @@ export function hashBytes(view: DataView, start: number, length: number, seed: n
   const end = start + length
   let hash = seed
   let at = start
+  if (length >= LONG_PATH_BYTES) {
+    at += length & ~15
+    hash = hashBlocks(view, start, at, seed)
+  }
   for (; at + 4 <= end; at += 4) hash = mixed(hash ^ view.getInt32(at, true))
   let last = 1
   for (; at < end; at++) last = (last << 8) | view.getUint8(at)
   return mixed(hash ^ last)
+}
+
+/** Hashes blocks of 16 bytes in four independent chains, which a processor computes in parallel. */
+function hashBlocks(view: DataView, start: number, end: number, seed: number): number {
+  let a = seed | 0
+  let b = mixed(a + 1)
+  let c = mixed(a + 2)
+  let d = mixed(a + 3)
+  for (let at = start; at < end; at += 16) {
+    a = mixed(a ^ view.getInt32(at, true))
+    b = mixed(b ^ view.getInt32(at + 4, true))
+    c = mixed(c ^ view.getInt32(at + 8, true))
+    d = mixed(d ^ view.getInt32(at + 12, true))
+  }
+  return a ^ b ^ c ^ d
 }
 
 /** Spreads each bit of a word over all bits. */

@@ -57,6 +57,8 @@ interface Holder {
   /** As if no other connection watched its paths. */
   bytes: number
   isLeaving: boolean
+  /** The number of the last `collect` that has found it. */
+  foundIn: number
 }
 
 interface Sized<T> extends Iterable<T> {
@@ -79,6 +81,7 @@ export class WatchTable {
   /** Counts recursive watches by the length of their path, so that few ancestors are looked up. */
   readonly #recursiveByLength = new Int32Array(LENGTH_MASK + 1)
   #watcherCount = 0
+  #collections = 0
   #recursive = 0
   /** Sums of `Holder.bytes`. */
   #allBytes = 0
@@ -172,17 +175,18 @@ export class WatchTable {
   }
 
   /**
-   * Adds to `out` every connection that has to be notified of a change of `path`, and consumes
+   * Adds each connection that has to be notified of a change of `path` to `out`, once, and consumes
    * one-shot registrations. Recursive ones at ancestors count unless `exactOnly`.
    */
-  collect(path: AnyPath, out: Set<Watcher>, exactOnly: boolean): void {
+  collect(path: AnyPath, out: Watcher[], exactOnly: boolean): void {
     if (this.size === 0) return
+    this.#collections++
     const watches = this.#watches
     const encoded = this.#encoded.of(path)
     for (let id = this.#firstWatch(encoded); id !== NONE; ) {
       const modes = watches.get(id, Watch.modes)
       const next = watches.get(id, Watch.nextOfPath)
-      if (modes !== WatchMode.recursive || !exactOnly) out.add(this.#holder(id).watcher)
+      if (modes !== WatchMode.recursive || !exactOnly) this.#addOnce(id, out)
       if ((modes & WatchMode.standard) !== 0) this.#removeModes(id, WatchMode.standard)
       id = next
     }
@@ -194,9 +198,15 @@ export class WatchTable {
       const first = this.#firstWatch(this.#ancestor.ofRange(view, start, length))
       for (let id = first; id !== NONE; id = watches.get(id, Watch.nextOfPath)) {
         const isRecursive = (watches.get(id, Watch.modes) & WatchMode.recursive) !== 0
-        if (isRecursive) out.add(this.#holder(id).watcher)
+        if (isRecursive) this.#addOnce(id, out)
       }
     }
+  }
+
+  #addOnce(id: number, out: Watcher[]): void {
+    const holder = this.#holder(id)
+    if (holder.foundIn !== this.#collections) out.push(holder.watcher)
+    holder.foundIn = this.#collections
   }
 
   /** Each path with its connections. The table may change while this is read. */
@@ -271,7 +281,7 @@ export class WatchTable {
 
   #addHolder(watcher: Watcher): Holder {
     const slot = this.#freeSlots.pop() ?? this.#holders.length
-    const holder = { watcher, slot, first: NONE, count: 0, bytes: 0, isLeaving: false }
+    const holder = { watcher, slot, first: NONE, count: 0, bytes: 0, isLeaving: false, foundIn: 0 }
     this.#holders[slot] = holder
     this.#holderOf.set(watcher, holder)
     return holder

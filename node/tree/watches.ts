@@ -15,8 +15,7 @@ export class Watches {
   readonly data: WatchTable
   readonly child: WatchTable
   readonly #frame = new Writer(256)
-  /** Replaced, not cleared: V8 keeps a Set's former tables alive until a full collection. */
-  #reached = new Set<Watcher>()
+  #reached: Watcher[] = []
   #onFired: WatchFired | undefined
 
   constructor(hashSeed: number) {
@@ -78,7 +77,9 @@ export class Watches {
     // A connection gets one NodeDeleted, though the one-shot watches of both tables are consumed.
     const reached = this.#reached
     this.data.collect(path, reached, false)
+    const ofData = reached.length
     this.child.collect(path, reached, false)
+    if (ofData > 0 && reached.length > ofData) this.#reached = [...new Set(reached)]
     this.#send(EventType.nodeDeleted, path, acl, zxid)
     this.#fire(this.child, EventType.nodeChildrenChanged, parent, parentAcl, zxid)
   }
@@ -97,7 +98,7 @@ export class Watches {
 
   #send(type: EventType, path: AnyPath, acl: readonly Acl[], zxid: bigint): void {
     const reached = this.#reached
-    if (reached.size === 0) return
+    if (reached.length === 0) return
     const frame = this.#frame
     frame.clear()
     writeNotification(frame, type, path, zxid)
@@ -108,7 +109,7 @@ export class Watches {
       watcher.notify(bytes, bytes.length)
       notified++
     }
-    this.#reached = new Set()
+    this.#reached = []
     // As Apache counts: without the length in front of each frame.
     this.#onFired?.(type, notified, notified * (frame.length - 4))
   }

@@ -1,6 +1,6 @@
 /**
  * Keeps the rounds of the event loop short while clients keep the member busy
- * (docs/internals/member.md "Sharing the thread").
+ * (docs/internals/pipeline.md "Sharing the thread").
  *
  * libuv accepts one connection per port and round, and every step of a handshake needs a further
  * round. If each round served all clients, a busy member would accept a few connections a second.
@@ -93,7 +93,7 @@ export class ClientWork {
 
   /** Whether work may be done at once. If not, pass it to `defer`. */
   mayRun(): boolean {
-    return this.#wake() || (!this.#hasWaiting && this.#hasTimeLeft())
+    return this.#wake() || (!this.#hasWaiting() && this.#hasTimeLeft())
   }
 
   /** As `mayRun`, for the next step of work that has begun. */
@@ -113,7 +113,7 @@ export class ClientWork {
     else this.defer(work)
   }
 
-  get #hasWaiting(): boolean {
+  #hasWaiting(): boolean {
     return this.#light.length + this.#heavy.length > 0
   }
 
@@ -133,7 +133,7 @@ export class ClientWork {
     let nowMs = this.#clock.monotonicMs()
     const endMs = this.#sliceEndMs
     const overtakingEndMs = (nowMs + endMs) / 2
-    for (; this.#hasWaiting && nowMs < endMs; nowMs = this.#clock.monotonicMs()) {
+    for (; this.#hasWaiting() && nowMs < endMs; nowMs = this.#clock.monotonicMs()) {
       const light = this.#light.peek()
       const heavyPlace = this.#heavy.peek()?.place ?? Number.POSITIVE_INFINITY
       const isLight = light !== undefined && (nowMs < overtakingEndMs || light.place < heavyPlace)
@@ -159,7 +159,7 @@ export class ClientWork {
     if (!this.#hasShakenHands) this.#handshakes.shift()?.()
     this.#hasShakenHands = false
     this.#hasAccepted = false
-    if (!hasAccepted && !this.#hasWaiting) {
+    if (!hasAccepted && !this.#hasWaiting()) {
       this.#state = 'idle'
       return
     }

@@ -28,16 +28,12 @@ const OTHERS_EVERY_MS = 50
 export function release(pipeline: Pipeline, subject: Connection | undefined): void {
   const { limits } = pipeline
   const { nowMs } = pipeline.time
+  const hasTaken = limits.throttled.size > 0 && releaseThrottled(pipeline)
   const isRecent = nowMs - limits.heldBackSeenAtMs < OTHERS_EVERY_MS
-  if (
-    subject?.isOpen === true &&
-    isRecent &&
-    (limits.throttled.size === 0 || subject.hasLongReply)
-  ) {
+  if (subject?.isOpen === true && isRecent && !hasTaken) {
     if (limits.heldBack.has(subject)) releaseIfAllowed(pipeline, subject)
     return
   }
-  releaseThrottled(pipeline)
   if (mayDeferScan(limits, nowMs)) return
   limits.heldBackSeenAtMs = nowMs
   for (const connection of limits.heldBack) releaseIfAllowed(pipeline, connection)
@@ -70,16 +66,19 @@ function mayDeferScan(limits: Limits, nowMs: number): boolean {
   return nowMs - heldBackSeenAtMs < SCAN_EVERY_MS
 }
 
-/** Takes waiting requests until the limit is reached or a request took long. */
-function releaseThrottled(pipeline: Pipeline): void {
+/** Takes waiting requests until the limit is reached or they took long. Returns if it took any. */
+function releaseThrottled(pipeline: Pipeline): boolean {
   const { limits } = pipeline
+  let hasTaken = false
   for (const [connection, request] of limits.throttled) {
-    if (limits.isFull || limits.isRoundOver) return
+    if (limits.isFull || limits.isRoundOver) break
     if (connection.isPausedFor(Pause.noRole)) continue
     if ('bytes' in request && limits.isLaneFull(request.weight)) continue
     limits.unthrottle(connection)
     proceed(pipeline, connection, request)
+    hasTaken = true
   }
+  return hasTaken
 }
 
 function proceed(pipeline: Pipeline, connection: Connection, request: ThrottledRequest): void {
