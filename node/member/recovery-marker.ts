@@ -2,10 +2,10 @@
 import type { Log } from '../../lib/base/ports.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { type Disk, readText } from '../storage/disk.ts'
+import { RECOVER_MARKER } from '../storage/lost-log.ts'
 import { StorageError } from '../storage/storage-error.ts'
 import type { AdminOperations } from './admin-operations.ts'
 
-export const RECOVER_MARKER = 'recover'
 const FILE_MAX_BYTES = 4096
 
 interface Recoverable {

@@ -1,21 +1,15 @@
 /** A standalone server has no leader to send it a lost log, so it does not start without one. */
-import { NO_ZXID } from '../../lib/wire/ids.ts'
+import { hex, NO_ZXID } from '../../lib/wire/ids.ts'
 import type { DiskRecords } from '../storage/disk-records.ts'
 import { LastLogged, readLastLogged } from '../storage/last-logged.ts'
-import { findLostLog } from '../storage/lost-log.ts'
-import {
-  INITIALIZE_MARKER,
-  type Recovered,
-  type RecoveryOptions,
-  recover,
-} from '../storage/recovery.ts'
-import { StorageError } from '../storage/storage-error.ts'
-import { RECOVER_MARKER } from './recovery-marker.ts'
+import { recordLogLocation } from '../storage/log-location.ts'
+import { dataDirOf, findLostLog, isLossAccepted, RECOVER_MARKER } from '../storage/lost-log.ts'
+import { type Recovered, type RecoveryOptions, recover } from '../storage/recovery.ts'
+import { LOST_LOG_PAGE, StorageError } from '../storage/storage-error.ts'
 
 interface StandaloneRecovery {
   readonly recovered: Recovered
-  /** Undefined if the log shares its folder with the snapshots, and so cannot be lost alone. */
-  readonly lastLogged: LastLogged | undefined
+  readonly lastLogged: LastLogged
 }
 
 /** Like `recover`. A refusal leaves the disk unchanged, so that the next start refuses too. */
@@ -24,25 +18,31 @@ export async function recoverStandalone(
   options: RecoveryOptions,
 ): Promise<StandaloneRecovery> {
   const { disk, dirs, log } = options
-  if (dirs.logs === dirs.snapshots) {
-    return { recovered: await recover(options), lastLogged: undefined }
-  }
-  const dataDir = dirs.snapshots.slice(0, dirs.snapshots.lastIndexOf('/'))
-  const marker = `${dataDir}/${RECOVER_MARKER}`
-  const hasMarker = (await disk.size(marker)) !== undefined
   const logged = await readLastLogged(options)
-  const loss = await findLostLog(options, logged > committed ? logged : committed)
+  const acknowledged = logged > committed ? logged : committed
+  const loss = await findLostLog(options, acknowledged)
   if (loss !== undefined) {
-    const isMarkedNew = (await disk.size(`${dirs.marker}/${INITIALIZE_MARKER}`)) !== undefined
-    if (!hasMarker && !isMarkedNew) throw new StorageError('lostLog', dirs.logs, undefined, loss)
+    if (!(await isLossAccepted(options)))
+      throw new StorageError('lostLog', dirs.logs, undefined, loss)
     log.warn('the loss of the transaction log is accepted', { loss })
   }
   const recovered = await recover(options)
-  const lastLogged = await LastLogged.open(options, recovered.lastZxid)
+  // It is -1 for an empty directory with db.autocreate=false.
+  const last = recovered.lastZxid > NO_ZXID ? recovered.lastZxid : NO_ZXID
+  if (loss === undefined && acknowledged > last) {
+    log.warn('acknowledged writes are dropped, because the transaction log no longer has them', {
+      acknowledged: hex(acknowledged),
+      continuesFrom: hex(last),
+      advice: `Unless you went back to a snapshot on purpose, stop the server now (${LOST_LOG_PAGE})`,
+    })
+  }
+  const lastLogged = await LastLogged.open(options, last)
+  await recordLogLocation(options)
   // Even if it was not needed, the marker must not stay behind to accept a later loss.
-  if (hasMarker) {
+  const marker = `${dataDirOf(dirs)}/${RECOVER_MARKER}`
+  if ((await disk.size(marker)) !== undefined) {
     await disk.remove(marker)
-    await disk.syncDir(dataDir)
+    await disk.syncDir(dataDirOf(dirs))
   }
   return { recovered, lastLogged }
 }

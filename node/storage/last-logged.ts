@@ -1,8 +1,9 @@
 /**
  * The file `lastLogged`: how far the log of a standalone server reaches. It lies beside the
- * snapshots, so that it outlives a separate log volume (`lost-log.ts`). `lastCommitted` cannot serve
+ * snapshots, so that it outlives the log files (`lost-log.ts`). `lastCommitted` cannot serve
  * here, because elections take that file as proof that the data comes from an ensemble.
  */
+import type { Alarm } from '../../lib/base/ports.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import { readText } from './disk.ts'
 import { printNote, readNote } from './disk-records.ts'
@@ -23,7 +24,7 @@ export async function readLastLogged({ disk, dirs }: Options): Promise<Zxid> {
 export class LastLogged {
   readonly #options: Options
   #last: Zxid
-  #isPausing = false
+  #pause: Alarm | undefined = undefined
   #isClosed = false
   #hasWarned = false
   #writing: Promise<void> = Promise.resolve()
@@ -43,17 +44,17 @@ export class LastLogged {
   /** The log is durable up to `last`. The file follows within a second, and no reply waits for it. */
   advance(last: Zxid): void {
     this.#last = last
-    if (this.#isPausing || this.#isClosed) return
-    this.#isPausing = true
+    if (this.#pause !== undefined || this.#isClosed) return
     void this.#write(false)
-    this.#options.timers.after(INTERVAL_MS, () => {
-      this.#isPausing = false
+    this.#pause = this.#options.timers.after(INTERVAL_MS, () => {
+      this.#pause = undefined
       if (this.#last !== last) this.advance(this.#last)
     })
   }
 
   close(): Promise<void> {
     this.#isClosed = true
+    this.#pause?.cancel()
     return this.#write(true)
   }
 

@@ -1,44 +1,87 @@
 /**
- * Detects that the volume of `dataLogDir` was replaced while `dataDir` survived. This happens when
- * a container is recreated and only /data is a named volume. Apache then serves the last snapshot,
- * which for a young server is an empty tree.
+ * Detects that `dataDir` has been separated from its transaction log. This happens when a container
+ * is recreated and only /data is a named volume, or when `dataLogDir` is changed or removed. Apache
+ * then serves the last snapshot, which for a young server is an empty tree.
  *
- * The sign is that the log's `version-2` folder does not exist. Missing log files are not enough,
- * because administrators delete those on purpose to go back to a snapshot.
+ * The sign is that the log's `version-2` folder does not exist, or is not the one of the last start.
+ * Missing log files are not enough, because administrators delete those on purpose to go back to a
+ * snapshot.
  */
 import { hex, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
-import { listLogs, listSnapshots } from './file-names.ts'
-import type { RecoveryOptions } from './recovery.ts'
-import { LOST_LOG_PAGE } from './storage-error.ts'
+import { type DataDirs, listLogs, listSnapshots } from './file-names.ts'
+import { readLogLocation } from './log-location.ts'
+import { INITIALIZE_MARKER, type RecoveryOptions } from './recovery.ts'
+import { newestOf } from './set-aside.ts'
+import { LOST_LOG_PAGE, StorageError } from './storage-error.ts'
+
+export const RECOVER_MARKER = 'recover'
 
 /**
  * Describes the loss, or returns undefined if no transaction is known to be lost. `acknowledged`
- * comes from a record in `dataDir`. Call this before `recover`, which creates the folder.
+ * comes from a record in `dataDir`. Call this before `recover`, which creates the folder. Rejects
+ * with StorageError if the log still exists, and only the line `dataLogDir` is missing.
  */
 export async function findLostLog(
-  { disk, dirs, log, createDirs = true }: RecoveryOptions,
+  options: RecoveryOptions,
   acknowledged: Zxid,
 ): Promise<string | undefined> {
-  if (dirs.logs === dirs.snapshots) return undefined
+  const { disk, dirs, log, createDirs = true } = options
+  const isSeparate = dirs.logs !== dirs.snapshots
   // A disk in memory has no size for a folder.
   const exists =
     (await disk.size(dirs.logs)) !== undefined || (await disk.list(dirs.logs)).length > 0
-  if (exists) return undefined
+  const former = await readLogLocation(options)
+  if (exists && former === dirs.logs) return undefined
   // `recover` refuses these two cases with a more precise message.
-  if (!createDirs || (await listLogs(disk, dirs.snapshots)).length > 0) return undefined
+  if (!exists && !createDirs) return undefined
+  if (isSeparate && (await listLogs(disk, dirs.snapshots)).length > 0) return undefined
   const [snapshot] = await listSnapshots(disk, dirs.snapshots)
   if (snapshot === undefined) return undefined
-  if (acknowledged > snapshot.zxid) {
-    return (
-      `writes up to zxid ${hex(acknowledged)} were acknowledged, but the newest snapshot ends at ` +
-      `${hex(snapshot.zxid)} and the transaction log is missing`
-    )
+  const hasLogs = (await listLogs(disk, dirs.logs)).length > 0
+  // Without a record, `dataLogDir` may have been removed together with an upgrade.
+  if (exists && former === undefined && (isSeparate || hasLogs)) return undefined
+  if (!isSeparate && !hasLogs && former !== undefined) await refuseAbandoned(options, former)
+  const last = await newestOf(disk, dirs)
+  if (acknowledged > last) {
+    const found = hasLogs
+      ? `the transaction log ends at ${hex(last)}`
+      : `the newest snapshot ends at ${hex(last)} and the transaction log is missing`
+    const isMoved = former !== undefined && former !== dirs.logs
+    const change = isMoved ? ` (dataLogDir was ${parentOf(former)} at the last start)` : ''
+    return `writes up to zxid ${hex(acknowledged)} were acknowledged, but ${found}${change}`
   }
   // Apache keeps no record of its writes, but an empty snapshot is hardly a restored backup.
-  if (snapshot.zxid === NO_ZXID) {
+  if (!exists && snapshot.zxid === NO_ZXID) {
     log.warn('dataDir has been used before, but dataLogDir is new', {
       advice: `Any earlier writes are missing. Keep ${dirs.marker} on a persistent volume (${LOST_LOG_PAGE})`,
     })
   }
   return undefined
+}
+
+/**
+ * Even a member that could get the data from its leader must not start: it would begin a second log
+ * in `dataDir`, and putting the line back would then fail.
+ */
+async function refuseAbandoned(options: RecoveryOptions, former: string): Promise<void> {
+  // The old folder may be unreadable by now. Then its log counts as lost.
+  const logs = await listLogs(options.disk, former).catch(() => [])
+  if (logs.length === 0 || (await isLossAccepted(options))) return
+  const what = `dataLogDir was ${parentOf(former)} at the last start, and the transaction log is missing from dataDir`
+  throw new StorageError('abandonedLog', options.dirs.logs, undefined, what)
+}
+
+/** Whether an administrator has created the file `recover` or `initialize`. */
+export async function isLossAccepted({ disk, dirs }: RecoveryOptions): Promise<boolean> {
+  const markers = [`${dataDirOf(dirs)}/${RECOVER_MARKER}`, `${dirs.marker}/${INITIALIZE_MARKER}`]
+  for (const marker of markers) if ((await disk.size(marker)) !== undefined) return true
+  return false
+}
+
+export function dataDirOf({ snapshots }: DataDirs): string {
+  return parentOf(snapshots)
+}
+
+function parentOf(folder: string): string {
+  return folder.slice(0, folder.lastIndexOf('/'))
 }

@@ -8,6 +8,7 @@ import { discardAll } from './discard.ts'
 import type { DiskRecords } from './disk-records.ts'
 import { listLogs, listSnapshots } from './file-names.ts'
 import { forgetHole, readHole, recordHole } from './hole.ts'
+import { recordLogLocation } from './log-location.ts'
 import { findLostLog } from './lost-log.ts'
 import { loadSnapshot, type Recovered, type RecoveryOptions, recover } from './recovery.ts'
 import { setAside } from './set-aside.ts'
@@ -32,6 +33,7 @@ export async function recoverMember(
       const recovered = await recover(options)
       if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
       await records.compareWith(recovered.lastZxid)
+      await recordLogLocation(options)
       // The hole is closed if an administrator has put the missing log back.
       const hole = await readHole(disk, dirs.snapshots)
       const isOpen = hole !== undefined && hole > recovered.lastZxid
@@ -42,7 +44,7 @@ export async function recoverMember(
   }
 }
 
-/** A lost log volume counts as a hole: the member elects no leader that lacks those writes too. */
+/** A lost log counts as a hole: the member elects no leader that lacks those writes too. */
 async function recordLostLog(options: RecoveryOptions, records: DiskRecords): Promise<void> {
   const { disk, dirs } = options
   const { committed = NO_ZXID } = records

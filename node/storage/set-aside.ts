@@ -160,7 +160,7 @@ async function isSameFile(disk: Disk, one: string, other: string): Promise<boole
 }
 
 /** The newest transaction, as far as the files can be read. */
-async function newestOf(disk: Disk, dirs: DataDirs): Promise<Zxid> {
+export async function newestOf(disk: Disk, dirs: DataDirs): Promise<Zxid> {
   const [snapshot] = await listSnapshots(disk, dirs.snapshots)
   let newest = snapshot?.zxid ?? NO_ZXID
   const last = (await listLogs(disk, dirs.logs)).at(-1)

@@ -6,9 +6,18 @@ import type { Zxid } from '../../lib/wire/ids.ts'
  * io: the system refused (full disk, EIO), or a directory is missing;
  * corrupt: the bytes contradict themselves; gap: transactions are missing;
  * missing: a file that must be there is not; misplaced: a file is in the wrong directory;
- * truncate: the history cannot be cut where asked; lostLog: the log's volume was replaced.
+ * truncate: the history cannot be cut where asked; lostLog: the log's volume was replaced;
+ * abandonedLog: the log exists, but the configuration no longer names its folder.
  */
-type StorageErrorKind = 'io' | 'corrupt' | 'gap' | 'missing' | 'misplaced' | 'truncate' | 'lostLog'
+type StorageErrorKind =
+  | 'io'
+  | 'corrupt'
+  | 'gap'
+  | 'missing'
+  | 'misplaced'
+  | 'truncate'
+  | 'lostLog'
+  | 'abandonedLog'
 
 export const LOST_LOG_PAGE = 'docs/troubleshooting/startup.md#the-transaction-log-is-missing'
 
@@ -43,8 +52,15 @@ export class StorageError extends Error {
 /** What the administrator can do about files that do not load; undefined: they are not damaged. */
 export function adviceFor(error: StorageError, hasOthers: boolean): string | undefined {
   const { kind, file, offset } = error
+  if (kind === 'abandonedLog') {
+    return (
+      'Put the line dataLogDir back into zoo.cfg, or move the log files from its version-2 folder ' +
+      `to ${file}. No data has been changed (${LOST_LOG_PAGE})`
+    )
+  }
   if (kind === 'lostLog') {
     return (
+      'Check that dataLogDir in zoo.cfg has not been changed or removed. ' +
       'Reattach the volume that held dataLogDir: `docker volume ls -f dangling=true` lists the ' +
       'volumes of removed containers. To accept the loss and continue from the snapshot, create ' +
       `an empty file named recover in dataDir (${LOST_LOG_PAGE})`

@@ -39,7 +39,8 @@ export function statusFacts({ me, members }: Core, statuses: ElectionStatuses): 
 }
 
 const MISSING_LOG =
-  'Acknowledged writes are missing from the transaction log of every member that was heard. If the ' +
+  'Acknowledged writes are missing from the transaction log of every member that was heard. If ' +
+  'dataLogDir was changed or removed in zoo.cfg, put it back and restart the members. If the ' +
   'volume of dataLogDir was replaced, as after `docker compose down`, stop the members and reattach ' +
   'the old volumes (docs/troubleshooting/startup.md#the-transaction-log-is-missing). Otherwise ' +
   'restore a backup, or accept the loss with `zk recover`'

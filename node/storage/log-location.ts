@@ -1,0 +1,37 @@
+/**
+ * The file `logLocation`: where the last process kept its transaction log. It lies beside the
+ * snapshots, so that a changed `dataLogDir` can be told from log files that were deleted on purpose.
+ */
+import { decodeUtf8, utf8Bytes } from '../../lib/wire/utf8.ts'
+import { writeAtomically } from './disk.ts'
+import type { RecoveryOptions } from './recovery.ts'
+
+const NAME = 'logLocation'
+const FILE_MAX_BYTES = 8192
+/** Stands for the folder of the file itself, which stays true if `dataDir` is moved or copied. */
+const HERE = '.'
+
+type Options = Pick<RecoveryOptions, 'disk' | 'dirs' | 'log'>
+
+/** The log's `version-2` folder. Undefined for data from Apache, from before 0.4, or from a backup. */
+export async function readLogLocation({ disk, dirs }: Options): Promise<string | undefined> {
+  const file = `${dirs.snapshots}/${NAME}`
+  const size = await disk.size(file)
+  if (size === undefined) return undefined
+  const bytes = await disk.read(file, 0, Math.min(size, FILE_MAX_BYTES))
+  const text = decodeUtf8(bytes, 0, bytes.length).trim()
+  if (text === HERE) return dirs.snapshots
+  return text.endsWith('/version-2') ? text : undefined
+}
+
+/** A failure does not prevent the start: an outdated record only makes the next one more careful. */
+export async function recordLogLocation(options: Options): Promise<void> {
+  const { disk, dirs, log } = options
+  if ((await readLogLocation(options)) === dirs.logs) return
+  const text = dirs.logs === dirs.snapshots ? HERE : dirs.logs
+  await writeAtomically(disk, dirs.snapshots, NAME, utf8Bytes(`${text}\n`)).catch(
+    (error: unknown) => {
+      log.warn('the location of the transaction log cannot be recorded', { error: String(error) })
+    },
+  )
+}
