@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
 import type { QuorumConfig } from '../../config/config.ts'
+import { tryLast } from '../net/address-order.ts'
 import { type LinkSecurity, PLAINTEXT } from './link-security.ts'
 
 /** How to reach other members. */
@@ -34,7 +35,7 @@ interface ConnectOptions {
 const RETRY_MS = 500
 /**
  * A member that refuses at one address would refuse at the others too, if their networks work. So
- * the other attempts get only this long to succeed.
+ * the other attempts get only as long as the refusal took, and this much more.
  */
 const REFUSED_MS = 100
 
@@ -62,9 +63,17 @@ export function connectToAny(
     end()
     onFailed(withReason(error))
   }
+  // TLS and SASL take several round trips after the connection is made.
+  const isShakingHands = (): boolean => [...trying].some(socket => !socket.connecting)
   const tryAll = (): void => {
-    // One of them is connected and in the TLS handshake.
-    if ([...trying].some(socket => !socket.connecting)) return
+    if (isShakingHands()) return
+    const startedMs = performance.now()
+    const failSoon = (error: Error): void => {
+      const waitMs = REFUSED_MS + performance.now() - startedMs
+      refused ??= setTimeout(() => {
+        if (!isShakingHands()) fail(error)
+      }, waitMs)
+    }
     for (const address of addresses) {
       const socket = security.open(address, keepAlive, () => {
         socket.off('error', failed)
@@ -76,9 +85,13 @@ export function connectToAny(
       const failed = (error: NodeJS.ErrnoException): void => {
         if (!trying.delete(socket)) return
         if (trying.size === 0) fail(error)
-        else if (error.code === 'ECONNREFUSED') refused ??= setTimeout(fail, REFUSED_MS, error)
       }
       socket.on('error', failed)
+      // For a name with several addresses, 'error' comes only after the last one, which may be silent.
+      socket.on('connectionAttemptFailed', (_ip, _port, _family, error: NodeJS.ErrnoException) => {
+        if (trying.has(socket) && error.code === 'ECONNREFUSED') failSoon(error)
+      })
+      socket.on('connectionAttemptTimeout', ip => tryLast(address.host, ip))
     }
   }
   const limit = setTimeout(() => fail(new Error('timed out')), timeoutMs)
@@ -91,7 +104,10 @@ export function connectToAny(
 function withReason(error: Error): Error {
   if (!(error instanceof AggregateError)) return error
   const reasons = error.errors.map(each => (each as Error).message)
-  return Object.assign(error, { message: reasons.join(', ') })
+  const refusal = error.errors.some(each => (each as NodeJS.ErrnoException).code === 'ECONNREFUSED')
+  return Object.assign(error, refusal ? { code: 'ECONNREFUSED' } : {}, {
+    message: reasons.join(', '),
+  })
 }
 
 /** Whether a machine responds at one of its addresses. A refusal counts as a response. */

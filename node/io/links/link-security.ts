@@ -1,7 +1,7 @@
 /** Connections between members, up to the point where their protocol begins. */
 import { connect, type Socket } from 'node:net'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
-import { lookupMember } from '../net/member-lookup.ts'
+import { lookupInOrder } from '../net/address-order.ts'
 
 export interface LinkSecurity {
   /**
@@ -17,6 +17,6 @@ export interface LinkSecurity {
 
 export const PLAINTEXT: LinkSecurity = {
   open: ({ host, port }, keepAlive, onReady) =>
-    connect({ host, port, lookup: lookupMember, noDelay: true, keepAlive }, onReady),
+    connect({ host, port, lookup: lookupInOrder, noDelay: true, keepAlive }, onReady),
   receiver: onReady => onReady,
 }

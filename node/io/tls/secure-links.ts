@@ -7,7 +7,7 @@ import type { HostPort } from '../../../lib/wire/config-string.ts'
 import type { QuorumConfig } from '../../config/config.ts'
 import { systemClock } from '../clock.ts'
 import { type LinkSecurity, PLAINTEXT } from '../links/link-security.ts'
-import { lookupMember } from '../net/member-lookup.ts'
+import { lookupInOrder } from '../net/address-order.ts'
 import { tlsPort } from './acceptor.ts'
 import type { TlsCredentials } from './credentials.ts'
 import { isNamedBy, serverNameOf } from './peer-name.ts'
@@ -77,7 +77,7 @@ function openSecure(
     {
       host,
       port,
-      lookup: lookupMember,
+      lookup: lookupInOrder,
       secureContext: credentials.context,
       servername: serverNameOf(host),
       // `verify` checks the certificate and the name.
