@@ -22,6 +22,7 @@ import type { Config, QuorumConfig } from './config/config.ts'
 import { memoryShares } from './config/memory.ts'
 import { DiskTasks } from './member/disk-tasks.ts'
 import { Ensemble } from './member/ensemble.ts'
+import { FinalHandOver } from './member/final-hand-over.ts'
 import { fullVoters } from './member/full-voters.ts'
 import { Housekeeping } from './member/housekeeping.ts'
 import { type MemberDisk, openMemberDisk, stateOf } from './member/member-disk.ts'
@@ -78,8 +79,6 @@ export interface ServerPorts {
   readonly onFatal: (error: StorageError) => void
 }
 
-/** How long a stopping leader waits until another member leads. */
-const HAND_OVER_MAX_MS = 3000
 const POLL_MS = 1
 /** A member that sheds still serves, and each poll visits all chosen connections. */
 const SHED_POLL_MS = 10
@@ -260,12 +259,17 @@ export class Server {
 
   /** Hands over leadership, answers open requests and closes the log. Writes nothing afterwards. */
   async stop(): Promise<void> {
+    this.ensemble?.prepareToStop()
     await this.#handOver()
     this.#roleTasks.end()
     this.#housekeeping.stop()
     const { clock } = this.#ports
     const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
-    await this.#until(() => drain.poll(clock.monotonicMs()))
+    await this.#until(() => {
+      // Its hand-over is stuck, or it was chosen as leader just before the others could know better.
+      if (this.ensemble?.isBlockingWrites === true) drain.closeAll()
+      return drain.poll(clock.monotonicMs())
+    })
     if (this.ensemble === undefined) await this.#log?.close()
     else await this.ensemble.stop()
     await this.#lastLogged?.close()
@@ -491,29 +495,10 @@ export class Server {
 
   // ----------------------------------------------------------------------------------- stopping
 
-  /**
-   * A stopping leader first hands over its leadership, which saves an election and nearly all of
-   * the outage. Requests that arrive meanwhile are handled once this member follows.
-   */
   async #handOver(): Promise<void> {
-    const { ensemble } = this
-    // A successor without a quorum would accept clients and writes that it can never commit.
-    if (ensemble?.isQuorumWithoutThis !== true) return
-    if (!ensemble.handOver(undefined)) return
     const { clock, log } = this.#ports
-    const endMs = clock.monotonicMs() + HAND_OVER_MAX_MS
-    let hadSuccessor = false
-    await this.#until(() => {
-      const { role } = ensemble.describe()
-      if (role !== 'leading' && this.pipeline.isServing) return true
-      if (role === 'following') hadSuccessor = true
-      // If all members stop at once, the successor has stopped too, and no leader will come.
-      if (hadSuccessor && role === 'looking') return true
-      if (role === 'leading' && !ensemble.isQuorumWithoutThis) return true
-      if (clock.monotonicMs() < endMs) return false
-      log.warn('no other voter has taken the leadership over', { waitedMs: HAND_OVER_MAX_MS })
-      return true
-    })
+    const handOver = this.ensemble && FinalHandOver.begin(this.ensemble, log, clock.monotonicMs())
+    if (handOver !== undefined) await this.#until(() => handOver.poll(clock.monotonicMs()))
   }
 
   /** Polls, each time after the pending socket events. Only for rare and short waits. */

@@ -201,6 +201,21 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return true
   }
 
+  /** See `Peer.hasApacheFollower`. */
+  get hasApacheFollower(): boolean {
+    return this.#peer.hasApacheFollower
+  }
+
+  /** From now on this member is no candidate in elections. */
+  prepareToStop(): void {
+    this.#input({ on: 'stopping' })
+  }
+
+  /** Whether the others wait for this member, because it is their leader but takes no writes. */
+  get isBlockingWrites(): boolean {
+    return !this.#peer.canPropose && this.#peer.describe().role === 'leading'
+  }
+
   /** Call this when all client connections have ended. */
   async stop(): Promise<void> {
     const { delivered, isServing } = this.#peer.describe()

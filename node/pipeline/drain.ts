@@ -53,12 +53,15 @@ export class Drain {
     const tookMs = nowMs - this.#startedMs
     if (tookMs >= DRAIN_READING_MS) this.#closer.stopReading()
     this.#closer.closeIdle(nowMs, DRAIN_IDLE_MS)
-    if (tookMs >= DRAIN_MAX_MS) {
-      this.#pipeline.turn(() => {
-        for (const connection of connections) connection.close(this.#reason)
-      })
-    }
+    if (tookMs >= DRAIN_MAX_MS) this.closeAll()
     return connections.size === 0
+  }
+
+  /** Closes the remaining connections without waiting for their replies. */
+  closeAll(): void {
+    this.#pipeline.turn(() => {
+      for (const connection of this.#pipeline.connections) connection.close(this.#reason)
+    })
   }
 }
 

@@ -19,14 +19,26 @@ export class Contacts {
   readonly #contacts = new Map<PeerId, Contact>()
   /** How often this process has repeated a vote. */
   #turns = 0
+  readonly #unreachable = new Set<PeerId>()
+
+  /** Members whose election connection has ended, or could not be opened. */
+  get unreachable(): ReadonlySet<PeerId> {
+    return this.#unreachable
+  }
 
   hear(from: PeerId, { disk, state }: Notification): void {
+    this.#unreachable.delete(from)
     if (!this.#contacts.has(from) && this.#contacts.size >= CONTACTS_MAX) return
     const hasLeader = state !== SenderState.looking
     this.#contacts.set(from, { isApache: disk === undefined, hasLeader, heardAtTurn: this.#turns })
   }
 
-  forget(id: PeerId): void {
+  onPeerUp(id: PeerId): void {
+    this.#unreachable.delete(id)
+  }
+
+  onPeerDown(id: PeerId): void {
+    this.#unreachable.add(id)
     this.#contacts.delete(id)
   }
 

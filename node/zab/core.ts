@@ -284,7 +284,7 @@ export class Core {
     const { round } = voting
     if (this.isObserver) return { leader: NO_VOTE, zxid: zxid(NO_VOTE), round, peerEpoch: NO_VOTE }
     const isHelper = disk.isReplaced && !disk.isBlank
-    const mayLead = members.isCommittedVoter(this.me) && !voting.isResigned && !isHelper
+    const mayLead = members.isCommittedVoter(this.me) && voting.isCandidate && !isHelper
     const leader = mayLead ? BigInt(this.me) : NO_VOTE
     return { leader, zxid: disk.statedLast, round, peerEpoch: BigInt(disk.statedEpoch) }
   }

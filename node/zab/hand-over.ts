@@ -4,7 +4,8 @@
  * the successor has all of it, names that voter to all learners and steps down. The others connect
  * directly to the new leader. Discovery and synchronisation are those of any other leader, so
  * safety does not depend on the appointment. Apache members see the link close and start an
- * election. At first, the former leader does not stand in that election.
+ * election. The former leader stands in it only if no other leader is found, and never if it is
+ * stopping.
  */
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { encodeDesignatedLeader, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
@@ -45,6 +46,12 @@ export class HandOver {
   get mayBegin(): boolean {
     const candidates = this.#candidates()
     return candidates.length === 0 || candidates.some(handle => this.#hasAnswered(handle))
+  }
+
+  /** A requested successor may be far away, and needs another round trip for the last proposals. */
+  onLastProposal(): void {
+    if (this.to === undefined) return
+    this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: SUCCESSOR_WAIT_MS })
   }
 
   /** From now on only voters that can lead at once are candidates. */

@@ -98,7 +98,7 @@ export const AlarmName = {
   catchUp: 'catchUp',
   /** Proposals that were sent to some followers only should be committed by now. */
   deferred: 'deferred',
-  /** The successor should have answered its leader, or accepted its learner, by now. */
+  /** The next leader should have answered its predecessor, or shown its learner that it is up. */
   handOver: 'handOver',
 } as const
 /** An alarm that was set again or cleared never goes off for its former setting. */
@@ -107,6 +107,8 @@ export type AlarmName = (typeof AlarmName)[keyof typeof AlarmName]
 export type Input =
   /** Begins to take part. Once. */
   | { readonly on: 'start' }
+  /** The process will exit soon, so this member must not be elected any more. */
+  | { readonly on: 'stopping' }
   /** A message of another member's election port; never our own. */
   | { readonly on: 'vote'; readonly from: PeerId; readonly notification: Notification }
   /** The election connection to a member broke, or was restored. This only ever shortens a wait. */
@@ -172,6 +174,15 @@ export type Input =
 export type RoleInput = Exclude<
   Input,
   {
-    on: 'start' | 'vote' | 'peerDown' | 'peerUp' | 'settled' | 'diskFailed' | 'replaced' | 'recover'
+    on:
+      | 'start'
+      | 'stopping'
+      | 'vote'
+      | 'peerDown'
+      | 'peerUp'
+      | 'settled'
+      | 'diskFailed'
+      | 'replaced'
+      | 'recover'
   }
 >

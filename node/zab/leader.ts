@@ -514,6 +514,7 @@ export class Leader {
       if (!handOver.mayBegin) return
       this.#enterPhase('handingOver')
       this.#core.emit({ do: 'stopProposing' })
+      handOver.onLastProposal()
     }
     handOver.tryFinish()
   }
@@ -531,7 +532,7 @@ export class Leader {
     if (this.#handles.get(handle.id) === handle) this.#handles.delete(handle.id)
     // A connection that only tested the port changes nothing for the other learners.
     if (handle.isAtLeast('syncing')) this.#broadcast.refresh()
-    if (handle.isAtLeast('synced')) this.#leadership.onLinkLost()
+    if (handle.isAtLeast('synced')) this.#leadership.onLinkLost(handle.id)
   }
 
   /**

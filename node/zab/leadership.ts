@@ -9,6 +9,7 @@ import type { LeaderPhase } from './leader-phase.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { Oracle } from './oracle.ts'
 import { isQuorumOfAll } from './quorum.ts'
+import { APPOINTED_ROUND } from './vote.ts'
 
 /** What `Leadership` asks of the leader. */
 interface LeaderState {
@@ -27,6 +28,10 @@ export class Leadership {
   readonly #leader: LeaderState
   /** Voters that were heard looking for a leader and have not connected since. */
   readonly #searching = new Set<PeerId>()
+  /** Members that were synchronised with this leader, and then lost their link. */
+  readonly #lost = new Set<PeerId>()
+  /** This leader has no quorum, and keeps its role only because of `#areVotersOnTheirWay`. */
+  #isHoldingOn = false
   readonly #oracle: Oracle
   /** The oracle's last answer allowed this member to lead without the other of two voters. */
   #isAlone: boolean
@@ -48,7 +53,10 @@ export class Leadership {
 
   /** A voter is looking for a leader: the voters that this leader waits for may be gone. */
   onLookingVoter(id: PeerId): void {
+    // This is how Apache's members learn of a successor. If the answer is no help, they ask again.
+    if (this.#isAppointed && this.#halfTicks === 0 && !this.#leader.isEstablished()) return
     this.#searching.add(id)
+    if (this.#isHoldingOn) this.#checkQuorum()
     this.#yieldLeadership()
   }
 
@@ -67,8 +75,11 @@ export class Leadership {
    * A leader that cannot commit must not serve clients for long. But a link that broke may be
    * restored within moments.
    */
-  onLinkLost(): void {
+  onLinkLost(id: PeerId): void {
+    if (this.#core.members.isVoter(id)) this.#lost.add(id)
     if (!this.#leader.isEstablished() || this.#isFollowed) return
+    // Voters that have asked until now were told of a quorum, and are connecting.
+    this.#searching.clear()
     const afterMs = this.#core.options.tickTimeMs / 4
     this.#core.emit({ do: 'setAlarm', name: AlarmName.quorum, afterMs })
   }
@@ -105,9 +116,26 @@ export class Leadership {
     }
   }
 
+  get #isAppointed(): boolean {
+    return this.#core.voting.vote.round === APPOINTED_ROUND
+  }
+
   /** Whether the synchronised members are a quorum. */
   get #isFollowed(): boolean {
     return isQuorumOfAll(this.#core.members.rules, id => this.#leader.isSynced(id))
+  }
+
+  /**
+   * A successor may get its first quorum from the former leader, which then exits while more distant
+   * voters are still connecting. An election would only make them start over.
+   */
+  get #areVotersOnTheirWay(): boolean {
+    const { contacts, members, options } = this.#core
+    if (!this.#isAppointed || options.hasOracle) return false
+    if (this.#halfTicks > options.syncLimitTicks * 2) return false
+    const isExpected = (id: PeerId): boolean =>
+      !this.#lost.has(id) && !this.#searching.has(id) && !contacts.unreachable.has(id)
+    return isQuorumOfAll(members.rules, id => this.#leader.isSynced(id) || isExpected(id))
   }
 
   /** Whether another voter follows or, before the leader is established, has connected. */
@@ -133,6 +161,8 @@ export class Leadership {
     const { options } = this.#core
     const phase = this.#leader.phase()
     if (this.#leader.isEstablished()) {
+      this.#isHoldingOn = !this.#isFollowed && this.#areVotersOnTheirWay
+      if (this.#isHoldingOn) return
       if (!this.#isFollowed) {
         if (this.#isAccompanied || !this.#oracle.ask()) {
           this.#core.leave('fewer than a quorum follow')

@@ -6,6 +6,7 @@
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, hex, NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
+import { SenderState } from '../../lib/wire/notification.ts'
 import { JuteError } from '../../lib/wire/reader.ts'
 import {
   encodeAckEpoch,
@@ -35,20 +36,19 @@ import { Observer } from './observer.ts'
 import { ObserverMaster } from './observer-master.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { SyncBuffer } from './sync-buffer.ts'
-import { APPOINTED_ROUND, type Decision } from './vote.ts'
+import type { Decision } from './vote.ts'
 
 /**
- * How long a learner tries to reach an appointed leader. No vote has shown that it can, and an
- * election finds that leader too, if it is only slow.
+ * The time allowed for one message on an open connection. It does not limit how long connecting
+ * may take. If a leader is even slower, the next election finds it.
  */
-const APPOINTED_CONNECT_MS = 500
+const ONE_WAY_MS = 500
 
 export class Learner {
   /** This member receives committed transactions, but its acks do not count. */
   readonly isObserving: boolean
   readonly leader: PeerId
   readonly #core: Core
-  readonly #isAppointed: boolean
   readonly #admission: Admission
   readonly #contact: LeaderContact
   readonly #stream: Follower | Observer
@@ -70,6 +70,7 @@ export class Learner {
   #buffer: SyncBuffer
   readonly #delivery: Delivery
   #isUpToDate = false
+  #expectsSignOfLife = false
   /** The configuration that NEWLEADER named. */
   #config: Membership | undefined = undefined
 
@@ -77,7 +78,6 @@ export class Learner {
     const leader = Number(decision.leader)
     this.#core = core
     this.leader = leader
-    this.#isAppointed = decision.round === APPOINTED_ROUND && !decision.isEstablished
     this.#admission = new Admission(core, decision)
     this.isObserving =
       core.isObserver || (decision.isEstablished && core.disk.observedEpoch !== undefined)
@@ -108,8 +108,34 @@ export class Learner {
   start(): void {
     this.#setTick()
     this.#connect()
-    if (!this.#isAppointed) return
-    this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: APPOINTED_CONNECT_MS })
+    if (this.#isLeaderDown) this.expectSignOfLife(1)
+  }
+
+  /**
+   * Nothing shows that the leader is up: it was appointed, or its election connection has ended. It
+   * must accept the link or say that it leads, in the time that this many messages take in a row.
+   */
+  expectSignOfLife(messages: number): void {
+    if (this.#expectsSignOfLife) return
+    this.#expectsSignOfLife = true
+    this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: messages * ONE_WAY_MS })
+  }
+
+  onNotification(from: PeerId, state: SenderState): void {
+    if (!this.#expectsSignOfLife || from !== this.leader || state !== SenderState.leading) return
+    this.#expectsSignOfLife = false
+    this.#core.clearAlarms(AlarmName.handOver)
+  }
+
+  /** Whether this member is connecting to a leader that seems to have exited. */
+  get #isLeaderDown(): boolean {
+    const isCalled = this.#phase === 'connecting' && this.#servedBy === undefined
+    return isCalled && this.#core.contacts.unreachable.has(this.leader)
+  }
+
+  onPeerDown(): void {
+    if (this.#isLeaderDown) this.expectSignOfLife(1)
+    this.#leaveIfVoteIsNeeded()
   }
 
   /**
@@ -117,10 +143,10 @@ export class Learner {
    * acknowledges nothing. If the others are no quorum without it, a new epoch must begin, in which
    * it counts.
    */
-  onPeerDown(unreachable: ReadonlySet<PeerId>): void {
-    const { isObserver, me, members } = this.#core
+  #leaveIfVoteIsNeeded(): void {
+    const { contacts, isObserver, me, members } = this.#core
     if (!this.isObserving || isObserver) return
-    if (isQuorumOfAll(members.rules, id => id !== me && !unreachable.has(id))) return
+    if (isQuorumOfAll(members.rules, id => id !== me && !contacts.unreachable.has(id))) return
     this.#core.leave('the others are no quorum without this voter')
   }
 
@@ -128,7 +154,7 @@ export class Learner {
   stop(): void {
     if (this.#phase === 'serving') this.#core.rememberCommitted()
     this.#core.clearAlarms(AlarmName.tick, AlarmName.connect, AlarmName.catchUp)
-    if (this.#isAppointed) this.#core.clearAlarms(AlarmName.handOver)
+    if (this.#expectsSignOfLife) this.#core.clearAlarms(AlarmName.handOver)
     if (this.#link >= 0) {
       const member = this.#servedBy ?? this.leader
       this.#core.emit({ do: 'close', link: this.#link, reason: 'the role ended', member })
@@ -230,7 +256,7 @@ export class Learner {
     const { connectRetryMs, observerReconnectDelayMs } = this.#core.options
     const waitMs = connectRetryMs[this.#attempts - 1]
     this.#attempt = -1
-    if (waitMs === undefined) {
+    if (waitMs === undefined || this.#isLeaderDown) {
       this.#core.leave(`leader ${this.leader} cannot be reached`)
       return
     }
@@ -275,7 +301,7 @@ export class Learner {
   #onAlarm(name: AlarmName): void {
     if (name === AlarmName.connect && this.#phase === 'connecting') this.#connect()
     if (name === AlarmName.handOver && this.#phase === 'connecting') {
-      this.#giveUp('was appointed, and cannot be reached')
+      this.#giveUp('shows no sign of life')
     }
     if (name === AlarmName.catchUp) {
       if (this.#phase === 'delivering') this.#deliver()

@@ -91,12 +91,18 @@ export interface LearnerDescription {
   readonly acked: Zxid
 }
 
+/** The next leader, if it is named without an election. */
+interface Appointment {
+  readonly next: PeerId
+  /** This member has named it, so the news must first travel there. */
+  readonly isOwn: boolean
+}
+
 /** Limit of members whose messages are kept while a role ends; larger than any ensemble. */
 const WAITING_MAX = 1024
 
 export class Peer {
   readonly #core: Core
-  readonly #unreachable = new Set<PeerId>()
   /**
    * The newest vote of each member for an election that has not begun here. It arrived while the
    * old role was ending, or in that role's last two half ticks. Such a vote counts as soon as the
@@ -113,8 +119,7 @@ export class Peer {
   #isStarted = false
   /** The role that has just ended was that of an observer. */
   #wasObserving = false
-  /** The next leader if it is appointed without an election. */
-  #appointed: PeerId | undefined = undefined
+  #appointment: Appointment | undefined = undefined
   /** A recovery that is carried out once the role has ended. */
   #order: (RecoveryOrder & Situation) | undefined = undefined
   #isRecovering = false
@@ -141,6 +146,14 @@ export class Peer {
   /** Whether `propose` will be accepted. */
   get canPropose(): boolean {
     return this.#active instanceof Leader && this.#active.phase === 'established'
+  }
+
+  /** Whether this member leads a voter that knows no hand-over. */
+  get hasApacheFollower(): boolean {
+    if (!(this.#active instanceof Leader)) return false
+    return [...this.#active.learners].some(
+      each => each.isAtLeast('synced') && !each.isObserver && each.features === 0,
+    )
   }
 
   /** Whether these voters are a quorum in every configuration that counts. */
@@ -244,15 +257,17 @@ export class Peer {
         this.#useRecordedRoles()
         this.#startLooking('start')
         return
+      case 'stopping':
+        this.#core.voting.prepareToStop()
+        return
       case 'vote':
         this.#onVote(input.from, input.notification)
         return
       case 'peerDown':
-        this.#unreachable.add(input.peer)
         this.#core.otherVoters.forget(input.peer)
-        this.#core.contacts.forget(input.peer)
+        this.#core.contacts.onPeerDown(input.peer)
         if (this.#active instanceof Election) this.#active.onPeerDown()
-        if (this.#active instanceof Learner) this.#active.onPeerDown(this.#unreachable)
+        if (this.#active instanceof Learner) this.#active.onPeerDown()
         return
       case 'peerUp':
         this.#onPeerUp(input.peer)
@@ -284,7 +299,7 @@ export class Peer {
    * writes of this member. A peer with an emptied disk would then take that vote for the best.
    */
   #onPeerUp(peer: PeerId): void {
-    this.#unreachable.delete(peer)
+    this.#core.contacts.onPeerUp(peer)
     this.#core.survey.doubtDisk(peer)
     if (this.#active instanceof Election) this.#active.onPeerUp(peer)
     else if (this.#active !== undefined) this.#answer(peer)
@@ -332,7 +347,6 @@ export class Peer {
       return
     }
     this.#core.hearReport(from, notification.disk)
-    this.#unreachable.delete(from)
     this.#core.otherVoters.hear(from, notification, this.#core.history.last <= 0n)
     this.#core.contacts.hear(from, notification)
     if (this.#isServing) this.#splitWatch?.hear(from, notification)
@@ -349,6 +363,7 @@ export class Peer {
     }
     if (active instanceof Election) active.onReport(from, notification.state)
     else this.#reconsider(from, notification)
+    if (active instanceof Learner) active.onNotification(from, notification.state)
     if (!this.#core.members.isVoter(from)) {
       // Two members that have no vote for each other would answer each other's answers for ever.
       if (notification.state === SenderState.looking) this.#answer(from)
@@ -360,6 +375,9 @@ export class Peer {
       this.#waiting.set(from, notification)
       this.#answer(from)
       if (active instanceof Leader) active.onLookingVoter(from)
+    } else if (this.#isServing && notification.state === SenderState.leading) {
+      // The announcement of a successor may overtake the packet that names it.
+      if (notification.round === APPOINTED_ROUND) this.#waiting.set(from, notification)
     }
   }
 
@@ -475,7 +493,7 @@ export class Peer {
   #startLooking(reason: string): void {
     this.#role = 'looking'
     this.#core.disk.beginElection()
-    const election = new Election(this.#core, this.#unreachable)
+    const election = new Election(this.#core, this.#core.contacts.unreachable)
     this.#active = election
     this.#core.emit({ do: 'become', role: 'looking', leader: undefined, reason })
     election.start()
@@ -483,7 +501,7 @@ export class Peer {
   }
 
   /** An election is decided, or this leader was appointed. */
-  #begin(decision: Decision): void {
+  #begin(decision: Decision, appointment?: Appointment): void {
     const { me } = this.#core
     const leader = Number(decision.leader)
     this.#core.voting.decide(decision)
@@ -496,6 +514,21 @@ export class Peer {
     const reason = `round ${decision.round}`
     this.#core.emit({ do: 'become', role: this.#role, leader, reason })
     active.start()
+    if (appointment === undefined) return
+    if (active instanceof Learner) active.expectSignOfLife(appointment.isOwn ? 2 : 1)
+    else this.#announce()
+  }
+
+  /**
+   * Tells the learners of an appointed leader that it is up. The election connections are open
+   * already, so this arrives quickly even where a new connection takes seconds.
+   */
+  #announce(): void {
+    const { contacts, isReporting, me, members, voting } = this.#core
+    const to = members.known.members
+      .map(({ id }) => id)
+      .filter(id => id !== me && !contacts.isApache(id))
+    if (isReporting && to.length > 0) this.#core.notify(to, voting.vote, SenderState.leading)
   }
 
   #depart({ next, reload, reason }: Departure): void {
@@ -510,7 +543,7 @@ export class Peer {
     this.#role = 'looking'
     this.#isSettling = true
     this.#generation++
-    this.#appointed = next
+    this.#appointment = next === undefined ? undefined : { next, isOwn: active instanceof Leader }
     this.#core.emit({ do: 'become', role: 'looking', leader: undefined, reason })
     this.#core.emit({ do: 'settle', generation: this.#generation, reload })
   }
@@ -527,13 +560,13 @@ export class Peer {
       this.#recover(order)
       return
     }
-    const next = this.#appointed
-    this.#appointed = undefined
-    if (next !== undefined && this.#mayBeAppointed(next)) {
+    const appointment = this.#appointment
+    this.#appointment = undefined
+    if (appointment !== undefined && this.#mayBeAppointed(appointment.next)) {
       const peerEpoch = BigInt(this.#core.disk.currentEpoch)
       const [zxid, round] = [this.#core.disk.statedLast, APPOINTED_ROUND]
-      const vote = { leader: BigInt(next), zxid, round, peerEpoch }
-      this.#begin({ ...vote, isEstablished: false, ensembleId: 0n })
+      const vote = { leader: BigInt(appointment.next), zxid, round, peerEpoch }
+      this.#begin({ ...vote, isEstablished: false, ensembleId: 0n }, appointment)
       this.#takeWaiting()
       return
     }

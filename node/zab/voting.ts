@@ -9,6 +9,7 @@ export class Voting {
   #vote: Vote = { leader: NO_VOTE, zxid: zxid(NO_VOTE), round: 0n, peerEpoch: NO_VOTE }
   #elected: Vote | undefined = undefined
   #isResigned = false
+  #isStopping = false
   #epochFloor = 0
 
   /** Apache's "logical clock". */
@@ -26,9 +27,14 @@ export class Voting {
     return this.#elected
   }
 
-  /** This member gave up the leadership: other members take precedence in the next election. */
+  /** This member gave up the leadership, but stands again if no other leader is found. */
   get isResigned(): boolean {
-    return this.#isResigned
+    return this.#isResigned && !this.#isStopping
+  }
+
+  /** Whether this member votes for itself when an election begins. */
+  get isCandidate(): boolean {
+    return !this.#isResigned && !this.#isStopping
   }
 
   /** The next epoch that this member begins is above this one. */
@@ -69,6 +75,11 @@ export class Voting {
 
   resign(): void {
     this.#isResigned = true
+  }
+
+  /** The process is about to exit. It still votes for others, but never again for itself. */
+  prepareToStop(): void {
+    this.#isStopping = true
   }
 
   standAgain(): void {

@@ -11,6 +11,10 @@ import type { World } from './world.ts'
 
 export interface NetTimes {
   readonly delayMs: { readonly low: number; readonly high: number }
+  /** Added to each new quorum link, as by TLS, slow DNS or an address that does not answer. */
+  readonly connectMs?: number
+  /** These members are at sites of their own, this far from all others. */
+  readonly distant?: { readonly ids: readonly PeerId[]; readonly roundTripMs: number }
 }
 
 /** How long a connection attempt to a member behind a cut takes to fail. */
@@ -157,7 +161,8 @@ export class SimNet {
 
   connect(from: Endpoint, to: PeerId, port: Port, done: (link: LinkId | undefined) => void): void {
     const isCut = this.isCut(from.id, to) || this.isCut(to, from.id)
-    this.#world.after(isCut ? CONNECT_TIMEOUT_MS : this.#delay(), () => {
+    const setUpMs = (this.#times.connectMs ?? 0) + this.#distanceMs(from.id, to)
+    this.#world.after(isCut ? CONNECT_TIMEOUT_MS : setUpMs + this.#delay(from.id, to), () => {
       const target = this.#endpoints.get(to)
       const isReachable = !this.isCut(from.id, to) && !this.isCut(to, from.id)
       if (!this.#running.has(from)) return
@@ -199,7 +204,7 @@ export class SimNet {
 
   #tellOf(id: PeerId, to: PeerId, isUp: boolean): void {
     const other = this.#endpoints.get(to)
-    this.#world.after(this.#delay(), () => {
+    this.#world.after(this.#delay(id, to), () => {
       if (this.#endpoints.get(to) === other) other?.onPeer(id, isUp)
     })
   }
@@ -220,7 +225,7 @@ export class SimNet {
     const other = own === a ? b : a
     if (!own.isOpen || !other.isOpen) return
     const earliest = other.incoming.at(-1)?.atMs ?? 0
-    const atMs = Math.max(earliest, this.#world.nowMs + this.#delay())
+    const atMs = Math.max(earliest, this.#world.nowMs + this.#delay(from.id, other.endpoint.id))
     other.incoming.push({ message, atMs, isEnd })
     this.#deliver(link, other)
   }
@@ -250,7 +255,7 @@ export class SimNet {
   #carryVote(from: PeerId, to: PeerId, message: unknown): void {
     if (this.isCut(from, to)) return
     const key = `${from}>${to}`
-    const atMs = Math.max(this.#voteAtMs.get(key) ?? 0, this.#world.nowMs + this.#delay())
+    const atMs = Math.max(this.#voteAtMs.get(key) ?? 0, this.#world.nowMs + this.#delay(from, to))
     this.#voteAtMs.set(key, atMs)
     const target = this.#endpoints.get(to)
     this.#world.after(atMs - this.#world.nowMs, () => {
@@ -258,9 +263,15 @@ export class SimNet {
     })
   }
 
-  #delay(): number {
+  /** One way. */
+  #distanceMs(from: PeerId, to: PeerId): number {
+    const { distant } = this.#times
+    return distant?.ids.some(id => id === from || id === to) ? distant.roundTripMs / 2 : 0
+  }
+
+  #delay(from: PeerId, to: PeerId): number {
     const { low, high } = this.#times.delayMs
-    return low + (this.#world.random.int(1000) / 1000) * (high - low)
+    return this.#distanceMs(from, to) + low + (this.#world.random.int(1000) / 1000) * (high - low)
   }
 }
 

@@ -50,8 +50,13 @@ const reset: Fault = {
 const slowLinks: Fault = {
   name: 'slow links',
   everyMs: 3000,
-  strike: ({ net }, random) => {
-    net.setTimes({ delayMs: { low: 0.2, high: random.pick([1, 20, 150]) } })
+  strike: ({ machines, net }, random) => {
+    const ids = random.subset(machines).map(({ id }) => id)
+    net.setTimes({
+      delayMs: { low: 0.2, high: random.pick([1, 20, 150]) },
+      connectMs: random.pick([0, 0, 100, 700]),
+      distant: { ids, roundTripMs: random.pick([0, 0, 80, 280]) },
+    })
   },
 }
 

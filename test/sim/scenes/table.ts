@@ -15,6 +15,7 @@ import { LEASES } from './leases.ts'
 import { lostDisk } from './lost-disk.ts'
 import { lostMajority } from './lost-majority.ts'
 import { ORACLE } from './oracle.ts'
+import { PLANNED_STOPS } from './planned-stops.ts'
 import { RECONFIGS } from './reconfigs.ts'
 import { relay } from './relay.ts'
 import type { Scene } from './scene.ts'
@@ -37,6 +38,7 @@ export const SCENES: readonly Scene[] = [
   ...LEADERS,
   ...LEASES,
   ...DEPARTURES,
+  ...PLANNED_STOPS,
   ...DISKS,
   ...IN_FLIGHT,
   ...JOINING,

@@ -1,0 +1,60 @@
+/**
+ * A stopping leader first hands over its leadership, which saves an election and nearly all of the
+ * outage. Requests that arrive meanwhile are handled once this member follows.
+ */
+import type { Log } from '../../lib/base/ports.ts'
+import type { Ensemble } from './ensemble.ts'
+
+/** How long a stopping leader waits until another member leads. */
+const SUCCESSOR_MAX_MS = 3000
+/** Together with the drain of the clients, this fits into the ten seconds of `docker stop`. */
+const TOTAL_MAX_MS = 5500
+/**
+ * An Apache member finds the successor by asking, and joins only if a quorum names that leader. So
+ * the former leader must still be there to answer.
+ */
+const APACHE_JOINS_MS = 2000
+
+export class FinalHandOver {
+  readonly #ensemble: Ensemble
+  readonly #log: Log
+  readonly #startedMs: number
+  readonly #leastMs: number
+  #hadSuccessor = false
+  #endsAfterMs = TOTAL_MAX_MS
+
+  /** Undefined if there is nothing to wait for. */
+  static begin(ensemble: Ensemble, log: Log, nowMs: number): FinalHandOver | undefined {
+    // A successor without a quorum would accept clients and writes that it can never commit.
+    if (!ensemble.isQuorumWithoutThis) return undefined
+    const handOver = new FinalHandOver(ensemble, log, nowMs)
+    const hasBegun = ensemble.describe().phase === 'handingOver' || ensemble.handOver(undefined)
+    return hasBegun ? handOver : undefined
+  }
+
+  private constructor(ensemble: Ensemble, log: Log, nowMs: number) {
+    this.#ensemble = ensemble
+    this.#log = log
+    this.#startedMs = nowMs
+    this.#leastMs = ensemble.hasApacheFollower ? APACHE_JOINS_MS : 0
+  }
+
+  /** True when the member should go on with its stop. */
+  poll(nowMs: number): boolean {
+    const { role, isServing } = this.#ensemble.describe()
+    const tookMs = nowMs - this.#startedMs
+    if (role === 'following' || role === 'observing') {
+      this.#hadSuccessor = true
+      // The other voters learned of the successor later, and until they follow, its quorum may
+      // depend on this member. They get as much time again as this member needed.
+      if (isServing) this.#endsAfterMs = Math.min(this.#endsAfterMs, 2 * tookMs)
+      return tookMs >= Math.max(this.#leastMs, this.#endsAfterMs)
+    }
+    // If all members stop at once, the successor has stopped too, and no leader will come.
+    if (this.#hadSuccessor) return true
+    if (role === 'leading' && !this.#ensemble.isQuorumWithoutThis) return true
+    if (tookMs < SUCCESSOR_MAX_MS) return false
+    this.#log.warn('no other voter has taken the leadership over', { waitedMs: SUCCESSOR_MAX_MS })
+    return true
+  }
+}

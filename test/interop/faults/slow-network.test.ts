@@ -1,0 +1,46 @@
+/**
+ * The leader with the highest id gets SIGTERM on a network where connecting is slow. The simulator
+ * bounds the pause (scenes/planned-stops.ts), so this test only checks that nothing is done twice.
+ */
+import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
+import { test } from 'node:test'
+import { APACHE, Ensemble, type MemberPlan, OURS } from '../ensemble/ensemble.ts'
+import { skipBecause } from '../harness/capabilities.ts'
+import { checkNamespaceSupport } from '../harness/namespace.ts'
+import { SlowNetwork, type Slowness } from './slow-network.ts'
+
+const CASES: readonly (readonly [string, Slowness, readonly MemberPlan[]])[] = [
+  ['a firewall that drops IPv6', { roundTripMs: 0, dropsIpv6: true }, [OURS, OURS, OURS]],
+  ['round trips of 520 ms', { roundTripMs: 520 }, [OURS, OURS, OURS]],
+  ['round trips of 520 ms and an Apache follower', { roundTripMs: 520 }, [APACHE, OURS, OURS]],
+]
+const cfg = { tickTime: 2000, initLimit: 10, syncLimit: 5, quorumListenOnAllIPs: true }
+const LEADS = /"role":"leading"/
+const skip =
+  checkNamespaceSupport() ??
+  (existsSync('/dev/net/tun') ? undefined : skipBecause('there is no TUN device')) ??
+  false
+
+for (const [name, slowness, plans] of CASES) {
+  void test(`a stopping leader is replaced at the first attempt, with ${name}`, {
+    skip,
+  }, async () => {
+    const ensemble = await Ensemble.prepare(plans, { route: new SlowNetwork(slowness), cfg })
+    await ensemble.during(async () => {
+      const [first, leader] = [ensemble.member(1), ensemble.member(3)]
+      for (const { server } of [leader, ensemble.member(2)]) await server.launch()
+      await ensemble.awaitServing()
+      await first.server.launch()
+      assert.equal((await ensemble.awaitServing()).id, leader.id)
+      const ledBefore = leader.countLogged(LEADS)
+      await leader.server.terminate()
+      const successor = await ensemble.awaitServing()
+      assert.equal(leader.countLogged(LEADS), ledBefore, 'the stopping member does not lead again')
+      assert.match(successor.logged(/"role":"looking"/) ?? '', /hands over to/)
+      const client = await first.connect()
+      assert.equal((await client.create('/after')).value, '/after')
+      await client.close()
+    })
+  })
+}
