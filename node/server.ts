@@ -266,7 +266,7 @@ export class Server {
     const { clock } = this.#ports
     const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => {
-      // Its hand-over is stuck, or it was chosen as leader just before the others could know better.
+      // Its hand-over is stuck, or the others made it their leader without knowing that it stops.
       if (this.ensemble?.isBlockingWrites === true) drain.closeAll()
       return drain.poll(clock.monotonicMs())
     })

@@ -24,7 +24,7 @@ export async function readLogLocation({ disk, dirs }: Options): Promise<string |
   return text.endsWith('/version-2') ? text : undefined
 }
 
-/** A failure does not prevent the start: an outdated record only makes the next one more careful. */
+/** A failure is only logged: an outdated record just makes the next start more careful. */
 export async function recordLogLocation(options: Options): Promise<void> {
   const { disk, dirs, log } = options
   if ((await readLogLocation(options)) === dirs.logs) return

@@ -126,7 +126,7 @@ export class Leadership {
   }
 
   /**
-   * A successor may get its first quorum from the former leader, which then exits while more distant
+   * A successor may get its first quorum from the former leader, which then exits while distant
    * voters are still connecting. An election would only make them start over.
    */
   get #areVotersOnTheirWay(): boolean {

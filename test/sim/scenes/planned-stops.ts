@@ -1,4 +1,4 @@
-/** A planned stop must not pause writes for longer than a crash does, however slow the network is. */
+/** A planned stop must not pause writes for longer than a crash does, even on a slow network. */
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
