@@ -2,10 +2,9 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { startServer, type TestServer } from '../../node/io/dev/testing.ts'
+import { SEED } from '../../tools/seed.ts'
 import { Cache, connect, type ZkClient, ZkError } from './index.ts'
 import { changed } from './testing/double.ts'
-
-const SEED = Date.now() % 1_000_000
 
 let server: TestServer
 let one: ZkClient

@@ -5,6 +5,7 @@ import { TestRandom } from '../../lib/base/testing/random.ts'
 import { startServer, type TestServer } from '../../node/io/dev/testing.ts'
 import { startServer as startProcess } from '../../test/interop/harness/server.ts'
 import { until } from '../../test/interop/harness/wait.ts'
+import { SEED } from '../../tools/seed.ts'
 import { createWith } from '../compound.ts'
 import { Membership } from '../recipes/group.ts'
 import {
@@ -26,8 +27,6 @@ import {
   ZkError,
 } from './index.ts'
 import { changed } from './testing/double.ts'
-
-const SEED = Date.now() % 1_000_000
 
 let server: TestServer
 const clients: ZkClient[] = []

@@ -2,6 +2,7 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { seeds } from '../../tools/seed.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
 import { runBothLoops } from '../applications/testing/both-loops.ts'
@@ -462,9 +463,8 @@ test('a copy from the middle of a migration contacts no old member', async () =>
 })
 
 test('kills, lost disks, crashes of the operator and changes of mind lose no write', async t => {
-  const first = Number(process.env['OPERATOR_SEED'] ?? Date.now() % 100_000)
-  for (let seed = first; seed < first + Number(process.env['OPERATOR_RUNS'] ?? 2); seed++) {
-    t.diagnostic(`OPERATOR_SEED=${seed}`)
+  for (const seed of seeds(2)) {
+    t.diagnostic(`ZKCLUSTER_SEED=${seed}`)
     const world = begin('Shadow', seed)
     const { random, ensemble } = world
     while (world.kube.all('Pod').length === 0) await world.settle(1)

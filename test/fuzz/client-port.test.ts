@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
-import { randomInt } from 'node:crypto'
 import { test } from 'node:test'
+import { seeds } from '../../tools/seed.ts'
 import { fuzzMembers } from './member.ts'
 
 const INPUTS = 20_000
 
-test('malformed input disturbs no other client, with a fixed seed and with a random one', () => {
-  for (const seed of [1, randomInt(2 ** 31)]) {
+test('malformed input disturbs no other client', () => {
+  for (const seed of seeds(2)) {
     try {
       const { inputs, frames, rounds, txns } = fuzzMembers(seed, INPUTS / 2)
       assert.equal(inputs, INPUTS / 2)

@@ -1,6 +1,5 @@
 /** Web pages and scripts at a member: the client protocol, live state, znodes over HTTP, access. */
 import assert from 'node:assert/strict'
-import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { request as httpRequest } from 'node:http'
 import { type AddressInfo, connect as connectTo, createServer, type Socket } from 'node:net'
@@ -14,6 +13,7 @@ import { type Server, startServer } from '../../../test/interop/harness/server.t
 import { AUTHORITY, pemStores } from '../../../test/interop/harness/tls-files.ts'
 import { poll, within } from '../../../test/interop/harness/wait.ts'
 import { LOCALHOST } from '../../../tools/certificates.ts'
+import { SEED } from '../../../tools/seed.ts'
 
 const SETTINGS = {
   'admin.enableServer': true,
@@ -376,7 +376,7 @@ test('invalid messages close their own connection only', async () => {
 })
 
 test('/zk survives the same invalid input as the client port', async t => {
-  const seed = randomInt(2 ** 31)
+  const seed = SEED
   t.diagnostic(`seed ${seed}`)
   const { port } = bridge.address() as AddressInfo
   await fuzzSocket(seed, 1000, '127.0.0.1', port)

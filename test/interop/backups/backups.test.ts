@@ -3,7 +3,7 @@
  * archive must give the digests that its members had logged.
  */
 import assert from 'node:assert/strict'
-import { randomBytes, randomInt } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -20,6 +20,7 @@ import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { hex, type Zxid } from '../../../lib/wire/ids.ts'
 import { FileDisk } from '../../../node/io/disk/file-disk.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
+import { SEED } from '../../../tools/seed.ts'
 import { Ensemble, type Member } from '../ensemble/ensemble.ts'
 import { type ServerKind, startServer } from '../harness/server.ts'
 import { pause, until } from '../harness/wait.ts'
@@ -27,7 +28,6 @@ import type { CommandResult } from '../peers/command.ts'
 import { ArchiverProcess, zk, zkJson } from './commands.ts'
 import { BUCKET, type S3Kind, S3Server } from './s3-server.ts'
 
-const SEED = Number(process.env['BACKUP_SEED'] ?? randomInt(2 ** 31))
 const LOCATION = `s3://${BUCKET}/apps/zk`
 const RESTORES = 25
 
@@ -103,7 +103,7 @@ async function checkRandomRestores(store: Store, digests: Map<Zxid, bigint>): Pr
   for (let i = 0; i < RESTORES; i++) {
     const zxid = known[random.int(known.length)]!
     const { database } = await history.stateAt({ kind: 'zxid', zxid })
-    assert.equal(database.tree.digest, digests.get(zxid), `${hex(zxid)}, BACKUP_SEED=${SEED}`)
+    assert.equal(database.tree.digest, digests.get(zxid), `${hex(zxid)}, ZKCLUSTER_SEED=${SEED}`)
   }
 }
 

@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
+import { SEED } from '../../../tools/seed.ts'
 import { withEnsemble } from '../ensemble/ensemble.ts'
 import { type Server, serverKinds, startServer } from '../harness/server.ts'
 import { HistoryClients } from './history-clients.ts'
 import { Proxy } from './proxy.ts'
 
 const CLIENTS = 4
-const SEED = Date.now() % 1_000_000
 
 /** Injects each kind of fault in turn. `next` returns a server to kill, `start` waits for it. */
 async function play(

@@ -1,13 +1,14 @@
 /**
  * Plays the same sessions on Apache and on our server, and compares every reply and event.
  *
- * `ZKCLUSTER_SEEDS=N` plays N random scripts instead of 8, `ZKCLUSTER_FIRST_SEED=S` starts at
+ * `ZKCLUSTER_SEEDS=N` plays N random scripts instead of 8, `ZKCLUSTER_SEED=S` starts at
  * another seed. `ZKCLUSTER_COMPARE=apache,apache` compares Apache with itself: parts that differ
  * then must be left out of transcripts.
  */
 import assert from 'node:assert/strict'
 import { before, describe, test } from 'node:test'
 import { OPERATIONS } from '../../../lib/wire/records/operations.ts'
+import { seeds } from '../../../tools/seed.ts'
 import { type ServerKind, startServer } from '../harness/server.ts'
 import { firstDifference } from './allowed.ts'
 import { quotaScript, randomScript } from './random.ts'
@@ -15,12 +16,9 @@ import { SCRIPTS } from './scripts.ts'
 import type { PartStep, RequestStep, Step } from './steps.ts'
 import { type Entry, play, type Script, TIMEOUT_MS } from './transcript.ts'
 
-const SEEDS = Number(process.env['ZKCLUSTER_SEEDS'] ?? 8)
-const FIRST_SEED = Number(process.env['ZKCLUSTER_FIRST_SEED'] ?? 1)
 const PAIR = (process.env['ZKCLUSTER_COMPARE'] ?? 'apache,ours').split(',') as ServerKind[]
 
-const seeds = Array.from({ length: SEEDS }, (_, i) => FIRST_SEED + i)
-const random = seeds.flatMap(seed => [randomScript(seed), quotaScript(seed)])
+const random = seeds(8).flatMap(seed => [randomScript(seed), quotaScript(seed)])
 const scripts: readonly Script[] = [...SCRIPTS, ...random]
 
 /**

@@ -4,17 +4,14 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { seeds } from '../../../tools/seed.ts'
 import { Ensemble, type Settings } from '../ensemble/ensemble.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { firstDifference } from './allowed.ts'
 import { quotaScript, randomScript } from './random.ts'
 import { type Entry, play, type Script, TIMEOUT_MS } from './transcript.ts'
 
-const SEEDS = Number(process.env['ZKCLUSTER_SEEDS'] ?? 1)
-const FIRST_SEED = Number(process.env['ZKCLUSTER_FIRST_SEED'] ?? 1)
-
-const seeds = Array.from({ length: SEEDS }, (_, i) => FIRST_SEED + i)
-const scripts: readonly Script[] = seeds.flatMap(seed => [randomScript(seed), quotaScript(seed)])
+const scripts: readonly Script[] = seeds(1).flatMap(seed => [randomScript(seed), quotaScript(seed)])
 
 const SETTINGS: Settings = {
   // A change of the leader during the script would change the zxids.

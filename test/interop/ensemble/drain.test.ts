@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
+import { SEED } from '../../../tools/seed.ts'
 import { Client, ok } from '../harness/client.ts'
 import { ClosedError, type ConnectKnobs } from '../harness/raw-client.ts'
 import { pause } from '../harness/wait.ts'
 import { type Ensemble, type Member, OUR_OBSERVER, OURS, withEnsemble } from './ensemble.ts'
 import { assertSameState, syncWith } from './state.ts'
 
-const SEED = Number(process.env['ZKCLUSTER_SEED'] ?? Date.now() % 1_000_000)
 const WRITERS = 16
 const THINK_MAX_MS = 30
 const RETRY_MS = 20

@@ -8,13 +8,13 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
+import { SEED } from '../../../tools/seed.ts'
 import { acl, Client, ok, op } from '../harness/client.ts'
 import { pause } from '../harness/wait.ts'
 import { APACHE, Ensemble, type Member, type MemberPlan, OURS } from './ensemble.ts'
 import { countSyncs } from './faults.ts'
 import { assertSameState } from './state.ts'
 
-const SEED = Number(process.env['ZKCLUSTER_SEED'] ?? Date.now() % 1_000_000)
 const CLIENTS = 6
 const PIPELINE = 8
 /**

@@ -6,6 +6,7 @@
  */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { SEED } from '../../../tools/seed.ts'
 import { type Ensemble, OURS } from '../ensemble/ensemble.ts'
 import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { pause, until } from '../harness/wait.ts'
@@ -14,7 +15,6 @@ import type { FaultInjector } from './nemesis.ts'
 import { runFaults } from './run.ts'
 import { awaitProgress, type Record } from './worker.ts'
 
-const SEED = Number(process.env['ZKCLUSTER_SEED'] ?? Date.now() % 1_000_000)
 /** Ticks of 500 ms. The sooner the failure is noticed, the more time is left for the recovery. */
 const SYNC_LIMIT_TICKS = 4
 /** After this time the kernel waits six seconds between retransmissions. */

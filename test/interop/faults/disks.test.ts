@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { SEED } from '../../../tools/seed.ts'
 import { OURS } from '../ensemble/ensemble.ts'
 import { FullDisks, SLOW_WRITE_MS, SlowDisks, SmallDisks } from './disks.ts'
 import { runFaults } from './run.ts'
 import { checkDiskSupport } from './small-disk.ts'
 
-const SEED = Number(process.env['ZKCLUSTER_SEED'] ?? Date.now() % 1_000_000)
 const reason = checkDiskSupport()
 const options = reason === undefined ? {} : { skip: reason }
 

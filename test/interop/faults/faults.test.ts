@@ -1,11 +1,11 @@
 /** A short run of `npm run faults`. `ZKCLUSTER_SEED=n` repeats the choices of a run. */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { SEED } from '../../../tools/seed.ts'
 import { APACHE, type MemberPlan, OUR_OBSERVER, OURS } from '../ensemble/ensemble.ts'
 import { runFaults } from './run.ts'
 
 const SLICE_MS = 15_000
-const SEED = Number(process.env['ZKCLUSTER_SEED'] ?? Date.now() % 1_000_000)
 
 const ENSEMBLES: readonly (readonly [string, readonly MemberPlan[]])[] = [
   ['three of ours and an observer', [OURS, OURS, OURS, OUR_OBSERVER]],

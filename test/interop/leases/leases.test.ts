@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { SEED } from '../../../tools/seed.ts'
 import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { needProgram } from '../peers/command.ts'
 import { cut, timedFault } from './member-scenes.ts'
@@ -11,7 +12,6 @@ import { isLost } from './outcome.ts'
 import { play } from './play.ts'
 import { tableOf } from './table.ts'
 
-const SEED = Number(process.env['ZKCLUSTER_SEED'] ?? Date.now() % 1_000_000)
 const skip = checkNamespaceSupport() ?? false
 
 void test(`the clients of a leader that is cut off move in time, seed ${SEED}`, {

@@ -1,11 +1,12 @@
 /**
  * Greedy clients against three members with 256 MiB each, beside Curator and kazoo. Needs root.
- * GREEDY_SEED chooses the acts, and GREEDY_ACTS their number.
+ * ZKCLUSTER_SEED chooses the acts, and GREEDY_ACTS their number.
  */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
+import { SEED } from '../../../tools/seed.ts'
 import { type Ensemble, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { ok, op } from '../harness/client.ts'
 import { until } from '../harness/wait.ts'
@@ -16,7 +17,6 @@ import { FILLING, GREEDS, LARGE, LONGEST, TOP } from './greed.ts'
 import { type Act, GreedyClients, MANNERS } from './greedy-clients.ts'
 import { anonymousMib, MemoryGroups, WITH_GROUPS } from './groups.ts'
 
-const SEED = Number(process.env['GREEDY_SEED'] ?? 1)
 const ACTS = Number(process.env['GREEDY_ACTS'] ?? 20)
 const ACT_MS = 1500
 const CFG = {

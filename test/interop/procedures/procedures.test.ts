@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { SEED } from '../../../tools/seed.ts'
 import type { View } from '../wrong-disks/stage.ts'
 import { casesOf } from './cases.ts'
 import { worseThan } from './compare.ts'
 import { runCase } from './run.ts'
 
-const SEED = Number(process.env['ZKCLUSTER_SEED'] ?? Date.now() % 1_000_000)
 const QUICK = ['fail-back+no-standalone', 'grow-from-image+', 'restore-beside-dead+stopped']
 
 for (const each of QUICK.flatMap(casesOf)) {

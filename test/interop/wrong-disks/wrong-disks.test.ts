@@ -5,11 +5,11 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { SEED } from '../../../tools/seed.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { playScene } from './play.ts'
 import { SCENES } from './scenes.ts'
 
-const SEED = Number(process.env['ZKCLUSTER_SEED'] ?? Date.now() % 1_000_000)
 const OURS: readonly ServerKind[] = ['ours', 'ours', 'ours']
 const MIXED: readonly ServerKind[] = ['ours', 'apache', 'ours']
 const QUICK: readonly (readonly [name: string, kinds: readonly ServerKind[]])[] = [

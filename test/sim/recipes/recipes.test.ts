@@ -1,6 +1,6 @@
 /**
  * The production client and its recipes, with production members under random faults.
- * `RECIPE_SEEDS=1-500` plays other seeds.
+ * `ZKCLUSTER_SEEDS=500` plays more seeds.
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,6 +12,7 @@ import type { Hold } from '../../../client/recipes/hold.ts'
 import { type Acquirable, Lock, ReadWriteLock } from '../../../client/recipes/lock.ts'
 import { Queue } from '../../../client/recipes/queue.ts'
 import { Semaphore } from '../../../client/recipes/semaphore.ts'
+import { seeds } from '../../../tools/seed.ts'
 import type { Ensemble } from '../ensemble.ts'
 import { LINK_FAULTS } from '../faults/links.ts'
 import { PROCESS_FAULTS } from '../faults/processes.ts'
@@ -164,7 +165,6 @@ async function play(seed: number): Promise<void> {
   for (const [name, { count }] of Object.entries(users.holders)) assert.ok(count > 0, name)
 }
 
-const [first = 1, last = first] = (process.env['RECIPE_SEEDS'] ?? '1-6').split('-').map(Number)
-for (let seed = first; seed <= last; seed++) {
+for (const seed of seeds(6)) {
   test(`recipes keep their promises under random faults (seed ${seed})`, () => play(seed))
 }
