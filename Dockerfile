@@ -1,9 +1,24 @@
 # `docker build .` gives the member, `--target operator` the operator, and `--target kerberos` a
 # member with Kerberos. `as-bitnami` and `as-official` stand in for other images (docs/migrate/image.md).
-# BASE is any image with Node.js 24.9 or newer as `node`. BUILDER also needs npm and the network,
-# unless `npm run build && npm run stage:images` has prepared build/images/ from the same sources.
-ARG BASE=node:26-bookworm-slim
-ARG BUILDER=${BASE}
+# BASE replaces the default base with any image that has Node.js 24.9 or newer as `node`.
+# BUILDER also needs npm and the network, unless `npm run build && npm run stage:images` has
+# prepared build/images/ from the same sources.
+ARG BASE=""
+ARG NODE=docker.io/library/node:26-bookworm-slim
+ARG DEBIAN=docker.io/library/debian:bookworm-slim
+ARG BUILDER=${BASE:-${NODE}}
+
+FROM ${BASE:-${NODE}} AS with-npm
+
+# The default base is the official Node.js image without npm, which members never run and whose
+# packages often have advisories. Deleting it would need an emulator for other processors, so this
+# stage copies the rest onto the same Debian.
+FROM ${DEBIAN} AS without-npm
+COPY --from=with-npm /usr/local/bin/node /usr/local/bin/
+COPY --from=with-npm /usr/local/LICENS[E] /usr/local/
+COPY --from=with-npm /usr/lib/*-linux-gnu/libatomic.so.1 /usr/lib/
+COPY --from=with-npm /etc/passwd /etc/group /etc/
+COPY --from=with-npm --chown=1000:1000 /home/node/ /home/node/
 
 # The result is only JavaScript, so images for other processors need no emulation.
 FROM --platform=${BUILDPLATFORM} ${BUILDER} AS build
@@ -16,7 +31,7 @@ RUN ["node", "tools/stage-if-needed.ts"]
 FROM scratch AS content
 COPY --from=build /src/build/images/ /
 
-FROM ${BASE} AS operator
+FROM ${BASE:-without-npm} AS operator
 ARG VERSION=0.4.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="zkcluster-operator" \
@@ -32,7 +47,7 @@ STOPSIGNAL SIGTERM
 ENTRYPOINT ["node", "/app/dist/operator/main.js"]
 CMD []
 
-FROM ${BASE} AS member
+FROM ${BASE:-without-npm} AS member
 ARG VERSION=0.4.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="zkcluster" \
@@ -65,7 +80,7 @@ CMD []
 
 # The native parts of Kerberos. These two stages run programs of the image's own processor, and need
 # the network and a BASE with npm and apt.
-FROM ${BASE} AS ffi
+FROM with-npm AS ffi
 USER 0
 WORKDIR /ffi
 COPY --from=content /kerberos/ ./

@@ -31,7 +31,7 @@ export const IMAGE_USAGE = `  --registry HOST/PATH  push there; log in with the 
   --builder NAME        buildah, podman or docker (default: the first that is installed)
   --base IMAGE          another base image with Node.js 24.9 or newer`
 
-/** With its registry, because buildah and podman do not assume one. */
+/** The Dockerfile derives its default base from this image, by leaving out npm. */
 const BASE = 'docker.io/library/node:26-bookworm-slim'
 
 /**
@@ -92,7 +92,8 @@ export class Images {
   build(target: ReleaseTarget, arches: readonly string[], use?: (arch: string) => void): void {
     // The OCI format has no HEALTHCHECK. A provenance record would turn the image into an index.
     const format = this.#isDocker ? ['--provenance=false'] : ['--format=docker', ...this.#tls]
-    const values = [`BASE=${this.base}`, `VERSION=${packageVersion()}`, `REVISION=${revision()}`]
+    const base = this.base === BASE ? [] : [`BASE=${this.base}`]
+    const values = [...base, `VERSION=${packageVersion()}`, `REVISION=${revision()}`]
     const args = values.map(each => `--build-arg=${each}`)
     const flags = [...format, ...args, `--target=${target}`, '--build-context=content=build/images']
     const name = this.nameOf(target)
