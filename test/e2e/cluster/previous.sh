@@ -2,7 +2,7 @@
 # Builds the release before this one from the git history, once, and its images with its version as tag. Its charts go to
 # E2E_STATE/previous. With --obstacle it only prints why that is impossible, or nothing.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
-: "${E2E_PREVIOUS:=dfd6a23a}"   # 0.2.0
+: "${E2E_PREVIOUS:=$(cat "$E2E_DIR/../../previous-release")}"
 if [ "${1:-}" = --obstacle ]; then
   git cat-file -e "$E2E_PREVIOUS^{commit}" 2> /dev/null ||
     echo "the git history with the previous release ($E2E_PREVIOUS) is absent; in a shallow clone, run git fetch --unshallow"

@@ -1,6 +1,6 @@
 /**
  * Apache proposes a failed multi in one form, and sends it in another form in a later DIFF. Members
- * that hold different forms must still agree, also with the previous release.
+ * that hold different forms must still agree, also with version 0.2.
  */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ import { parseLineage } from '../../../node/storage/lineage-file.ts'
 import { termOf } from '../../../node/zab/disks/terms.ts'
 import { ok, op } from '../harness/client.ts'
 import { poll, until } from '../harness/wait.ts'
-import { earlierRelease, PREVIOUS_RELEASE } from '../procedures/earlier-release.ts'
+import { earlierRelease, RELEASE_0_2 } from '../procedures/earlier-release.ts'
 import { APACHE, Ensemble, type Member, OURS } from './ensemble.ts'
 import { assertSameState } from './state.ts'
 
@@ -62,8 +62,8 @@ async function spreadTwoForms(ensemble: Ensemble): Promise<void> {
   assert.notEqual(await storedChecksum(one, multi), await storedChecksum(two, multi))
 }
 
-void test('a failed multi causes no conflict, in any mix with the previous release', async t => {
-  const previous = await earlierRelease(PREVIOUS_RELEASE)
+void test('a failed multi causes no conflict, in any mix with version 0.2', async t => {
+  const previous = await earlierRelease(RELEASE_0_2)
   const cfg = { maxSessionTimeout: SESSION_MS }
   const ensemble = await Ensemble.prepare([OURS, OURS, APACHE], { cfg })
   await ensemble.during(async () => {
@@ -72,7 +72,7 @@ void test('a failed multi causes no conflict, in any mix with the previous relea
     await spreadTwoForms(ensemble)
     await three.server.terminate()
     const isStuck = () => [one, two].some(member => member.logged(CONFLICT) !== undefined)
-    await until('the previous release sees a conflict', isStuck, WAIT_MS)
+    await until('version 0.2 sees a conflict', isStuck, WAIT_MS)
 
     const restart = async (member: Member, checkout?: string): Promise<void> => {
       await ensemble.replace(member, 'ours', checkout)
@@ -90,7 +90,7 @@ void test('a failed multi causes no conflict, in any mix with the previous relea
       await restart(two)
       await assertLeads(two, one, two)
     })
-    await t.test('the previous release follows an upgraded leader', async () => {
+    await t.test('version 0.2 follows an upgraded leader', async () => {
       await restart(one, previous)
       await assertLeads(two, one, two)
     })
@@ -102,11 +102,11 @@ void test('a failed multi causes no conflict, in any mix with the previous relea
   })
 })
 
-void test('a real conflict is still found by both this release and the previous one', async () => {
+void test('a real conflict is still found by both this release and version 0.2', async () => {
   const ensemble = await Ensemble.prepare([OURS, OURS, OURS])
   await ensemble.during(async () => {
     const [one, two, three] = [ensemble.member(1), ensemble.member(2), ensemble.member(3)]
-    await ensemble.replace(one, 'ours', await earlierRelease(PREVIOUS_RELEASE))
+    await ensemble.replace(one, 'ours', await earlierRelease(RELEASE_0_2))
     // Members 1 and 2 each begin a history with an empty member 3, and use the same zxids.
     for (const member of [one, two]) {
       ensemble.emptyDisk(three)

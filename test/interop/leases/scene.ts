@@ -25,7 +25,7 @@ export interface Scene {
   readonly syncLimit?: number
   /** More lines for zoo.cfg. */
   readonly settings?: readonly string[]
-  /** These members run the previous release, and the scene is not played on Apache. */
+  /** These members run version 0.2, and the scene is not played on Apache. */
   readonly previous?: readonly number[]
   /** Each session holds a lock of its own. */
   readonly sessions: (members: readonly number[], random: Random) => readonly SessionPlan[]

@@ -1,11 +1,17 @@
 /** The member of an earlier release, from the history of this repository. */
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { run } from '../peers/command.ts'
 
-export const PREVIOUS_RELEASE = 'dfd6a23a'
 const REPOSITORY = join(import.meta.dirname, '..', '..', '..')
+
+export const PREVIOUS_RELEASE: string = readFileSync(
+  join(REPOSITORY, 'test', 'previous-release'),
+  'utf8',
+).trim()
+/** For tests of behaviour that only version 0.2 has, such as its long leases. */
+export const RELEASE_0_2 = 'dfd6a23a'
 
 const checkouts = new Map<string, Promise<string>>()
 
