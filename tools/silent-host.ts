@@ -2,6 +2,7 @@
 import { connect, type Socket } from 'node:net'
 import { Worker } from 'node:worker_threads'
 import { freePorts } from './free-ports.ts'
+import { hasSeveralAddresses } from './loopback.ts'
 
 export interface SilentHost {
   readonly at: { readonly host: string; readonly port: number }
@@ -13,10 +14,10 @@ export interface SilentHost {
 /** The server never accepts connections, and the kernel's accept queue is full after two. */
 export async function silentHost(): Promise<SilentHost> {
   const [port = 0] = await freePorts(1)
-  const at = { host: '127.0.0.2', port }
+  const at = { host: hasSeveralAddresses ? '127.0.0.2' : '127.0.0.1', port }
   const worker = new Worker(
     `const { parentPort } = require('node:worker_threads')
-     require('node:net').createServer().listen({ host: '127.0.0.2', port: ${port}, backlog: 1 }, () => {
+     require('node:net').createServer().listen({ host: '${at.host}', port: ${port}, backlog: 1 }, () => {
        parentPort.postMessage('listening')
        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
      })`,

@@ -1,6 +1,8 @@
 /** Recipes with one server in this process: order, cancellation, lost answers and expiry. */
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { after, before, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { startServer, type TestServer } from '../../node/io/dev/testing.ts'
 import { startServer as startProcess } from '../../test/interop/harness/server.ts'
@@ -129,7 +131,9 @@ void test('the owner hears that its lock is lost', async () => {
   await next.release()
 })
 
-void test('a lock is in doubt when no server has confirmed the session in time', async () => {
+void test('a lock is in doubt when no server has confirmed the session in time', {
+  tags: ['slow'],
+}, async () => {
   const other = await startServer()
   const zk = await connect(other.connectString, { sessionTimeoutMs: 4000 })
   const hold = await new Lock(zk, '/lock').acquire()
@@ -168,7 +172,7 @@ function lost(operation: string): ZkError {
   return new ZkError('connectionLoss', { operation, path: undefined }, { mayHaveHappened: true })
 }
 
-void test(`lost answers: each change happens once (seed ${SEED})`, async () => {
+void test(`lost answers: each change happens once (seed ${SEED})`, { tags: ['slow'] }, async () => {
   const real = await client()
   const zk = forgetful(real, new TestRandom(SEED))
   const counter = new Counter(zk, '/lost/counter')
@@ -352,12 +356,14 @@ void test('writes back off while the server answers only reads', async () => {
   assert.equal(await added, 2)
 })
 
-void test('waiting ends with its signal, also without a connection', async () => {
+void test('waiting ends with its signal, also without a connection', {
+  tags: ['slow'],
+}, async () => {
   const other = await startServer()
   const zk = await connect(other.connectString, { sessionTimeoutMs: 4000 })
   await other.stop()
   const signal = AbortSignal.timeout(100)
-  const startedMs = performance.now()
+  const afterSignal = once(signal, 'abort').then(() => setImmediate('still waiting'))
   const waiting = [
     new Barrier(zk, '/barrier').wait({ signal }),
     new DoubleBarrier(zk, '/double', 2).enter({ signal }),
@@ -367,8 +373,9 @@ void test('waiting ends with its signal, also without a connection', async () =>
     new Group(zk, '/group').join('one', '', { signal }),
     new Lock(zk, '/lock').acquire({ signal }),
   ]
-  for (const each of waiting) await assert.rejects(each, { name: 'TimeoutError' })
-  assert.ok(performance.now() - startedMs < 2000)
+  for (const each of waiting) {
+    await assert.rejects(Promise.race([each, afterSignal]), { name: 'TimeoutError' })
+  }
   await zk.close()
 })
 
@@ -522,4 +529,14 @@ void test('a protected create whose answer is lost makes one znode', async () =>
     sequential: true,
   })
   assert.deepEqual((await zk.getChildren('/protected')).children, [path.split('/')[2]])
+})
+
+void test('a holder that was suspended knows that its lock is in doubt before any timer fires', async t => {
+  const zk = await client()
+  const hold = await new Lock(zk, '/locks/suspended').acquire()
+  assert.equal(hold.isCertain, true)
+  const doubt = t.mock.getter(zk, 'isInDoubt', () => true)
+  assert.equal(hold.isCertain, false)
+  doubt.mock.restore()
+  assert.ok(hold.signal.reason instanceof LostHoldError)
 })

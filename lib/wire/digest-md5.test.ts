@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
+import { cpuTimeMs } from '../../tools/cpu-time.ts'
 import type { Hash } from '../base/ports.ts'
 import { TestRandom } from '../base/testing/random.ts'
 import {
@@ -126,14 +127,14 @@ test('every part of the response must match the challenge', () => {
 })
 
 test('parsing a malicious response takes linear time', () => {
-  const beganMs = performance.now()
-  // Each of these once blocked the member for a quarter of a second.
-  for (let i = 0; i < 20; i++)
-    match(
-      verdictOn(() => `a=${' '.repeat(4000)}"`),
-      /unreadable/,
-    )
-  const tookMs = performance.now() - beganMs
+  const tookMs = cpuTimeMs(() => {
+    // Each of these once blocked the member for a quarter of a second.
+    for (let i = 0; i < 20; i++)
+      match(
+        verdictOn(() => `a=${' '.repeat(4000)}"`),
+        /unreadable/,
+      )
+  })
   ok(tookMs < 1000, `${tookMs} ms`)
 })
 
@@ -152,4 +153,13 @@ test('a server that does not know the password is refused', () => {
 
 test('a nonce is 40 characters of base64', () => {
   ok(/^[A-Za-z0-9+/]{40}$/.test(makeNonce(new TestRandom(1))))
+})
+
+test('a proof is refused if it only begins like the right one', () => {
+  for (const proof of ['$1', '$1$2f']) {
+    match(
+      verdictOn(response => response.replace(/(response=\w{31})(\w)/, proof)),
+      /wrong password/,
+    )
+  }
 })

@@ -6,6 +6,7 @@ import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { requestOf } from '../../lib/wire/records/operations.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
+import { cpuTimeMs } from '../../tools/cpu-time.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
 
@@ -46,13 +47,14 @@ test('many ACL entries for few ids are refused as well, and quickly', () => {
   for (const user of ['a', 'b', 'c', 'd']) authenticate(client, user)
   // Comparing these ids in pairs would take more than half a minute.
   const acl = Array.from({ length: 60_000 }, (_, perms) => ({ perms, scheme: 'auth', id: '' }))
-  const startMs = performance.now()
-  client.ask(OpCode.create, writer =>
-    proto.createRequest.write(writer, { path: '/a', data: null, acl, flags: 0 }),
-  )
-  member.settle()
+  const tookMs = cpuTimeMs(() => {
+    client.ask(OpCode.create, writer =>
+      proto.createRequest.write(writer, { path: '/a', data: null, acl, flags: 0 }),
+    )
+    member.settle()
+  })
   assert.equal(client.last.err, ErrorCode.marshallingError)
-  assert.ok(performance.now() - startMs < 20_000)
+  assert.ok(tookMs < 20_000, `${tookMs} ms`)
 })
 
 test('the ephemerals of a session are listed unless there are too many', () => {

@@ -10,7 +10,7 @@ import { within } from '../../../test/interop/harness/wait.ts'
 
 test('a page shows the leader, its failure, its successor, and its removal', {
   timeout: 90_000,
-}, async t => {
+}, async () => {
   const cfg = {
     // Long enough that a busy machine causes no election.
     tickTime: 3000,
@@ -56,12 +56,9 @@ test('a page shows the leader, its failure, its successor, and its removal', {
     await until('the hand-over is an event', () => events.includes(`handover ${leader.id}`))
     await until('only its successor leads', () => leads().join() === String(leader.id))
     roles.clear()
-    const killedAtMs = performance.now()
     await leader.server.kill()
     await until('the old leader is down', () => members.get(leader.id)?.role === 'down')
-    const shownMs = Math.round(performance.now() - killedAtMs)
-    t.diagnostic(`the failure was shown after ${shownMs} ms`)
-    assert.ok(shownMs < 1000, `${shownMs} ms`)
+    // live-state.test.ts shows, with fake timers, that such a change is reported at once.
     // The AdminServer that the probe finds for it is that of another member, which is LOOKING.
     assert.ok(!roles.has(`${leader.id} looking`))
     await until('another member leads', () => leads().length === 1 && leads()[0] !== leader.id)

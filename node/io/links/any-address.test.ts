@@ -5,6 +5,7 @@ import { createServer, type Server, type Socket } from 'node:net'
 import { after, before, test } from 'node:test'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
+import { WITH_SEVERAL_ADDRESSES } from '../../../tools/loopback.ts'
 import { type SilentHost, silentHost } from '../../../tools/silent-host.ts'
 import { connectToAny, watchAddress } from './any-address.ts'
 import { PLAINTEXT } from './link-security.ts'
@@ -56,40 +57,52 @@ test('the first address that answers is used, whatever the others do', async () 
   socket.destroy()
 })
 
-test('connecting fails soon after a refusal, or at the timeout if no address answers', async () => {
-  const [port = 0] = await freePorts(1)
-  const refusing = ['127.0.0.1', '127.0.0.3'].map(host => ({ host, port }))
-  await rejects(reach(refusing), /ECONNREFUSED/)
-  await rejects(reach([silent, ...refusing]), /ECONNREFUSED/)
-  await rejects(reach([silent], 200), /timed out/)
-})
+test(
+  'connecting fails soon after a refusal, or at the timeout if no address answers',
+  WITH_SEVERAL_ADDRESSES,
+  async () => {
+    const [port = 0] = await freePorts(1)
+    const refusing = ['127.0.0.1', '127.0.0.3'].map(host => ({ host, port }))
+    await rejects(reach(refusing), /ECONNREFUSED/)
+    await rejects(reach([silent, ...refusing]), /ECONNREFUSED/)
+    await rejects(reach([silent], 200), /timed out/)
+  },
+)
 
-test('a name with several addresses fails with the reason of each', async t => {
-  const [port = 0] = await freePorts(1)
-  const found = ['127.0.0.4', '127.0.0.5'].map(address => ({ address, family: 4 }))
-  t.mock.method(dns, 'lookup', (_name: string, _options: unknown, answer: Answer) => {
-    answer(null, found)
-  })
-  const error = { code: 'ECONNREFUSED', message: /127\.0\.0\.4.*127\.0\.0\.5/ }
-  await rejects(reach([{ host: 'twice.invalid', port }]), error)
-})
-
-test('a connection is closed if its address is down and another one answers', async () => {
-  const [port = 0] = await freePorts(1)
-  const there = { host: '127.0.0.1', port }
-  await listen(port)
-  const talking = await reach([there])
-  const gone: string[] = []
-  const thrice = Promise.withResolvers<void>()
-  const watch = (name: string, socket: Socket, addresses: readonly HostPort[]): void =>
-    watchAddress(socket, addresses, { silentMs: 20, timeoutMs: 50 }, () => {
-      gone.push(name)
-      if (gone.length >= 3) thrice.resolve()
+test(
+  'a name with several addresses fails with the reason of each',
+  WITH_SEVERAL_ADDRESSES,
+  async t => {
+    const [port = 0] = await freePorts(1)
+    const found = ['127.0.0.4', '127.0.0.5'].map(address => ({ address, family: 4 }))
+    t.mock.method(dns, 'lookup', (_name: string, _options: unknown, answer: Answer) => {
+      answer(null, found)
     })
-  watch('its machine answers', talking, [there, silent])
-  watch('no other address', mute.connection, [silent])
-  watch('another address', mute.connection, [silent, there])
-  await thrice.promise
-  deepEqual(new Set(gone), new Set(['another address']))
-  talking.destroy()
-})
+    const error = { code: 'ECONNREFUSED', message: /127\.0\.0\.4.*127\.0\.0\.5/ }
+    await rejects(reach([{ host: 'twice.invalid', port }]), error)
+  },
+)
+
+test(
+  'a connection is closed if its address is down and another one answers',
+  WITH_SEVERAL_ADDRESSES,
+  async () => {
+    const [port = 0] = await freePorts(1)
+    const there = { host: '127.0.0.1', port }
+    await listen(port)
+    const talking = await reach([there])
+    const gone: string[] = []
+    const thrice = Promise.withResolvers<void>()
+    const watch = (name: string, socket: Socket, addresses: readonly HostPort[]): void =>
+      watchAddress(socket, addresses, { silentMs: 20, timeoutMs: 50 }, () => {
+        gone.push(name)
+        if (gone.length >= 3) thrice.resolve()
+      })
+    watch('its machine answers', talking, [there, silent])
+    watch('no other address', mute.connection, [silent])
+    watch('another address', mute.connection, [silent, there])
+    await thrice.promise
+    deepEqual(new Set(gone), new Set(['another address']))
+    talking.destroy()
+  },
+)

@@ -12,6 +12,7 @@ import {
   readInitialMessage,
 } from '../../../lib/wire/records/quorum.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
+import { WITH_SEVERAL_ADDRESSES } from '../../../tools/loopback.ts'
 import { Secret } from '../../config/secret.ts'
 import type { NetworkEvents } from '../../member/ports.ts'
 import { ElectionLinks } from './election-links.ts'
@@ -80,7 +81,7 @@ test('a member with a larger id connects back to an unlisted one with a smaller 
   await callsBack(false)
 })
 
-test('it connects back to any of several addresses', async () => {
+test('it connects back to any of several addresses', WITH_SEVERAL_ADDRESSES, async () => {
   await callsBack(true)
 })
 
@@ -258,32 +259,36 @@ function alsoAt(host: string, membership: Membership): Membership {
   return { ...membership, members: withSecond }
 }
 
-test('a member listens at all its addresses, and sends them if multiAddress is enabled', async t => {
-  const [own = 0, peer = 0] = await freePorts(2)
-  const membership = alsoAt('127.0.0.2', members({ 1: peer, 2: own }))
-  const { addressList, oneAddress } = InitialVersion
-  for (const [enabled, version, address] of [
-    [false, oneAddress, `127.0.0.1:${own}`],
-    [true, addressList, `127.0.0.1:${own}|127.0.0.2:${own}`],
-  ] as const) {
-    const heard = Promise.withResolvers<Buffer>()
-    const server = createServer(socket => socket.once('data', heard.resolve))
-    t.after(() => server.close())
-    await new Promise<void>(resolve => server.listen(peer, '127.0.0.1', resolve))
-    const two = links(2, membership, enabled)
-    await two.start(
-      { onPeerUp: NOTHING, onPeerDown: NOTHING } as unknown as NetworkEvents,
-      noneSeen,
-    )
-    for (const host of ['127.0.0.1', '127.0.0.2']) equal(await takes(own, host), true, host)
-    two.notify(1, new Uint8Array([1]))
-    const { message } = readInitialMessage(await heard.promise) ?? {}
-    deepEqual(message, { version, serverId: 2n, address })
-    two.stop()
-    server.close()
-    await until('it ends', async () => !(await takes(own)))
-  }
-})
+test(
+  'a member listens at all its addresses, and sends them if multiAddress is enabled',
+  WITH_SEVERAL_ADDRESSES,
+  async t => {
+    const [own = 0, peer = 0] = await freePorts(2)
+    const membership = alsoAt('127.0.0.2', members({ 1: peer, 2: own }))
+    const { addressList, oneAddress } = InitialVersion
+    for (const [enabled, version, address] of [
+      [false, oneAddress, `127.0.0.1:${own}`],
+      [true, addressList, `127.0.0.1:${own}|127.0.0.2:${own}`],
+    ] as const) {
+      const heard = Promise.withResolvers<Buffer>()
+      const server = createServer(socket => socket.once('data', heard.resolve))
+      t.after(() => server.close())
+      await new Promise<void>(resolve => server.listen(peer, '127.0.0.1', resolve))
+      const two = links(2, membership, enabled)
+      await two.start(
+        { onPeerUp: NOTHING, onPeerDown: NOTHING } as unknown as NetworkEvents,
+        noneSeen,
+      )
+      for (const host of ['127.0.0.1', '127.0.0.2']) equal(await takes(own, host), true, host)
+      two.notify(1, new Uint8Array([1]))
+      const { message } = readInitialMessage(await heard.promise) ?? {}
+      deepEqual(message, { version, serverId: 2n, address })
+      two.stop()
+      server.close()
+      await until('it ends', async () => !(await takes(own)))
+    }
+  },
+)
 
 test('a connection without answers is replaced, from either side', async t => {
   const [own = 0, peer = 0] = await freePorts(2)

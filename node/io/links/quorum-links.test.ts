@@ -12,6 +12,7 @@ import {
   type QuorumPacket,
 } from '../../../lib/wire/records/quorum.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
+import { WITH_SEVERAL_ADDRESSES } from '../../../tools/loopback.ts'
 import type { NetworkEvents } from '../../member/ports.ts'
 import { PLAINTEXT } from './link-security.ts'
 import { QuorumLinks } from './quorum-links.ts'
@@ -295,7 +296,7 @@ test('a former leader accepts no learners, wherever its server line points', asy
   leader.closeAll()
 })
 
-test('a leader accepts learners at each of its addresses', async () => {
+test('a leader accepts learners at each of its addresses', WITH_SEVERAL_ADDRESSES, async () => {
   const [port = 0] = await freePorts(1)
   const [leader, , learner, ofLearner] = pair(port)
   leader.reconfigure(leaderAt(port, ['127.0.0.1', '127.0.0.2']))

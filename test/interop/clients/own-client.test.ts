@@ -9,7 +9,7 @@ import { playScenes } from '../../../client/io/testing/scenes.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { type Ensemble, type Member, withEnsemble } from '../ensemble/ensemble.ts'
 import { type Server, serverKinds, startServer } from '../harness/server.ts'
-import { until } from '../harness/wait.ts'
+import { pause, until } from '../harness/wait.ts'
 import { guardedServer, testLogins } from './logins.ts'
 
 /** Timeout of a client that must keep its session while members restart. */
@@ -106,9 +106,10 @@ async function endsWithoutQuorum(
   const id = reader.session?.id
   const [first, second] = ensemble.members
   await Promise.all([first?.server.kill(), second?.server.kill()])
-  const startedMs = performance.now()
-  assert.notEqual(await outcomeOf(hasty.create('/late')), 'happened')
-  assert.ok(performance.now() - startedMs < SHORT_TIMEOUT_MS + 500)
+  const outcome = outcomeOf(hasty.create('/late'))
+  // Timers of one process fire in order, so a busy machine delays this one as much as the client's.
+  const late = pause(SHORT_TIMEOUT_MS + 500, 'still waiting')
+  assert.match(await Promise.race([outcome, late]), /^(did not happen|unknown)$/)
   await until('reads continue', () => reader.state === 'read-only')
   assert.ok((await reader.exists('/watched')) !== undefined)
   await assert.rejects(reader.create('/late'), { code: 'notReadOnly', mayHaveHappened: false })

@@ -1,5 +1,5 @@
 /** Servers under test: Apache's and ours, started in the same way with the same configuration. */
-import type { ChildProcess } from 'node:child_process'
+import { type ChildProcess, execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -138,9 +138,7 @@ export class Server {
     this.#signal('SIGSTOP')
     await poll(`${this.kind} is stopped`, async () => {
       if (!this.isRunning) throw new Error(`${this.kind} ended by itself\n${this.logTail()}`)
-      // The state follows the program's name, which may contain spaces and brackets.
-      const state = readFileSync(`/proc/${this.pid}/stat`, 'utf8').split(') ').at(-1)
-      return state?.startsWith('T') === true ? true : undefined
+      return stateOf(this.pid).startsWith('T') || undefined
     })
   }
 
@@ -243,6 +241,14 @@ export class Server {
     const args = [...JVM_ARGUMENTS, ...flags, '-cp', peer.classPath, main, this.configFile]
     return ['java', args, {}]
   }
+}
+
+function stateOf(pid: number): string {
+  if (process.platform !== 'linux') {
+    return execFileSync('ps', ['-o', 'state=', '-p', String(pid)], { encoding: 'utf8' }).trim()
+  }
+  // The state follows the program's name, which may contain spaces and brackets.
+  return readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1) ?? ''
 }
 
 const REPOSITORY = join(import.meta.dirname, '..', '..', '..')

@@ -1,4 +1,5 @@
 /** The TCP sockets of a process, as Linux lists them. */
+import { spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 interface Socket {
@@ -14,6 +15,12 @@ const LISTEN = '0A'
 
 /** Whether the process accepts connections on a port in its own network namespace. */
 export function listensOn(pid: number, port: number): boolean {
+  // `npm test` also runs on macOS, which has no /proc.
+  if (process.platform !== 'linux') {
+    return (
+      spawnSync('lsof', ['-nP', '-a', `-p${pid}`, `-iTCP:${port}`, '-sTCP:LISTEN']).status === 0
+    )
+  }
   return socketsAround(pid).some(({ state, local }) => state === LISTEN && local === port)
 }
 
