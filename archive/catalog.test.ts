@@ -4,7 +4,7 @@ import { zxid } from '../lib/wire/ids.ts'
 import { type Catalog, catalogOf, chainsTo, timelineIn } from './catalog.ts'
 import { windowOf } from './choice.ts'
 import { keyOf, type Named, parseKey, timelineName } from './names.ts'
-import { entryOf, placeAfter, refusalText } from './ownership.ts'
+import { entryOf, mustLeave, placeAfter, refusalText } from './ownership.ts'
 import type { Cause, HeaderFields } from './records.ts'
 import { expiryOf, promisedMs } from './retention.ts'
 import { NEWEST, parseTarget, type Target } from './target.ts'
@@ -223,4 +223,13 @@ test('the gap after a timeline that was deleted by hand begins where that timeli
   const all = described({ [A]: header }, { kind: 'owner', timeline: A })
   const { parent } = placeAfter(all, timelineIn(all, A)!, true)
   deepEqual(parent, { timeline: A, zxid: '0x5', time: began })
+})
+
+test('an archiver leaves its timeline after a take-over, but not because another owner exists', () => {
+  const own = { cause: 'first', began: '', ensemble: '0x10', owner: 'old' } as const
+  const leaves = (replaces: readonly string[]): boolean => {
+    const other = { ...own, ensemble: '0x20', owner: 'new', replaces }
+    return mustLeave(described({ [A]: own, [B]: other }, OLD, copy(9, 6000, B)), A, own)
+  }
+  deepEqual([leaves([]), leaves([A])], [false, true])
 })

@@ -222,3 +222,14 @@ test('old files are purged after a snapshot, unless purging is off', async () =>
     assert.equal(names.filter(name => name.startsWith('snapshot.')).length, left)
   }
 })
+
+test('a connection without a session is closed after its timeout, and others stay open', async () => {
+  const scene = new Scene()
+  const { member } = scene
+  const [silent, connected] = [member.open(), member.connect(40_000)]
+  const { client, tickTimeMs } = member.pipeline.config
+  await scene.pass(client.sessionlessTimeoutMs)
+  assert.deepEqual([silent.isOpen, connected.isOpen], [true, true])
+  await scene.pass(tickTimeMs)
+  assert.deepEqual([silent.isOpen, connected.isOpen], [false, true])
+})

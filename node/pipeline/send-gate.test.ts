@@ -161,3 +161,24 @@ test('a silent client is disconnected after its timeout, and a quarter tick befo
     assert.equal(silentMs - closedMs, 500)
   }
 })
+
+for (const [when, renewedMs, isOpen] of [
+  ['before it ends keeps serving the holders of locks', 99, true],
+  ['after it has ended needs its leader to confirm the holders of locks', 100, false],
+] as const) {
+  test(`a learner whose lease is renewed ${when}`, () => {
+    const member = new TestMember()
+    const { clock, pipeline } = member
+    const { gate } = pipeline
+    holder(member)
+    const [connection] = pipeline.connections
+    assert.ok(connection !== undefined)
+    gate.confirmed(connection, connection.doubt)
+    pipeline.turn(() => gate.openUntil(clock.nowMs + 100, true))
+    member.advance(renewedMs)
+    pipeline.turn(() => gate.openUntil(clock.nowMs + 1000, true))
+    assert.equal(gate.isOpen(connection), isOpen)
+    gate.confirmed(connection, connection.doubt)
+    assert.ok(gate.isOpen(connection))
+  })
+}

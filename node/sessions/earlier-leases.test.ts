@@ -99,3 +99,9 @@ test('a long lease is granted only while all members and a quorum know of it', (
   assert.deepEqual([long.mayGrant(1000), long.mayGrant(2000)], [false, true])
   assert.equal(long.announce(2, LONGEST_MS), false)
 })
+
+test('a member that joins after the earlier leases have ended does not extend them', () => {
+  const earlier = begin()
+  earlier.joined(1, {}, LONGEST_MS + 5000)
+  assert.equal(earlier.endMs, LONGEST_MS)
+})

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { failInvariant, InvariantError } from '../../lib/base/invariant.ts'
 import { hex, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
@@ -395,4 +396,13 @@ test('a replay returns the memory of deleted znodes before it creates larger one
   assert.equal(database.znodeCount, 120)
   const { reservedBytes } = database.tree.slabs
   assert.ok(reservedBytes < 30_000_000, `${reservedBytes} bytes for 20 MB of values`)
+})
+
+test('a failed assertion while a snapshot loads is not mistaken for a damaged file', async t => {
+  const disk = diskOf('00-ok')
+  const read = disk.read.bind(disk)
+  t.mock.method(disk, 'read', (...args: Parameters<typeof read>) =>
+    args[0].includes('snapshot.') && args[1] === 0 ? failInvariant('a bug') : read(...args),
+  )
+  await assert.rejects(recover(recoveryOptions(disk)), InvariantError)
 })
