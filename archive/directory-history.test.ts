@@ -80,7 +80,9 @@ function statsOf({ tree }: Database) {
 const APP = new Scope(['/app'], 'subtree')
 const ALL_LOGS = 0b11111
 
-test('whichever log file or epoch is lost, no moment gives another state', async () => {
+test('whichever log file or epoch is lost, no moment gives another state', {
+  tags: ['slow'],
+}, async () => {
   const moments = TXNS.flatMap(({ zxid, timeMs }, i): [Target, number][] => [
     [{ kind: 'before', zxid }, i],
     [{ kind: 'zxid', zxid }, i + 1],

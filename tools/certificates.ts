@@ -1,5 +1,5 @@
 /** Certificates for tests: a CA and the certificates that it signs. */
-import { createPrivateKey, generateKeyPairSync } from 'node:crypto'
+import { createPrivateKey, generateKeyPairSync, sign } from 'node:crypto'
 import forge from 'node-forge'
 
 export interface Certificate {
@@ -72,7 +72,13 @@ export class Authority {
     certificate.setSubject([{ name: 'commonName', value: name }])
     certificate.setIssuer([{ name: 'commonName', value: this.#name }])
     certificate.setExtensions([...extensions])
-    certificate.sign(this.#keys.privateKey, forge.md[digest].create())
+    // node-forge's own RSA takes a tenth of a second for each signature.
+    const { privateKey } = this.#keys
+    const signNatively = (): string => {
+      const signed = Buffer.from(forge.asn1.toDer(certificate.tbsCertificate).getBytes(), 'binary')
+      return sign(digest, signed, forge.pki.privateKeyToPem(privateKey)).toString('binary')
+    }
+    certificate.sign({ ...privateKey, sign: signNatively }, forge.md[digest].create())
     return forge.pki.certificateToPem(certificate)
   }
 }

@@ -46,7 +46,7 @@ void describe('the command line', () => {
     rmSync(FOLDER, { recursive: true })
   })
 
-  void test('as a program: results, errors and exit codes', async () => {
+  void test('as a program: results, errors and exit codes', { tags: ['slow'] }, async () => {
     const run = async (...args: readonly string[]): Promise<Printed> => {
       return await program('zk.ts', '-server', at(), ...args)
     }
@@ -66,7 +66,9 @@ void describe('the command line', () => {
     assert.equal(unknown.exitCode, 127)
   })
 
-  void test('zkServer.sh status prints the role, and starts nothing', async () => {
+  void test('zkServer.sh status prints the role, and starts nothing', {
+    tags: ['slow'],
+  }, async () => {
     const file = server?.configFile ?? ''
     const [status, start] = await Promise.all([
       program('zk-server.ts', 'status', file),
@@ -294,7 +296,7 @@ void describe('the command line', () => {
     assert.match((await typed(at(), ['migrate'])).err, /expected --check/)
   })
 
-  void test('health checks the members that the user names', async () => {
+  void test('health checks the members that the user names', { tags: ['slow'] }, async () => {
     const [free = 0] = await freePorts(1)
     const run = async (server: string, ...words: readonly string[]): Promise<Printed> => {
       return await program('zk.ts', '-server', server, 'health', ...words)
@@ -316,7 +318,9 @@ void describe('the command line', () => {
     assert.equal(file.out, 'The member serves.\n', 'a zoo.cfg comes first')
   })
 
-  void test('health notices a member that serves nothing and does not allow srvr', async () => {
+  void test('health notices a member that serves nothing and does not allow srvr', {
+    tags: ['slow'],
+  }, async () => {
     const closed = createTcp(socket => {
       socket.on('error', () => {})
       socket.once('data', data => {

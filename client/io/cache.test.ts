@@ -162,7 +162,9 @@ async function write(zk: ZkClient, random: TestRandom): Promise<void> {
   }
 }
 
-void test(`a cache follows through lost connections and sessions (seed ${SEED})`, async () => {
+void test(`a cache follows through lost connections and sessions (seed ${SEED})`, {
+  tags: ['slow'],
+}, async () => {
   const random = new TestRandom(SEED)
   await one.create('/wild')
   const cache = await Cache.open(two, '/wild')

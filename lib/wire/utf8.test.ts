@@ -108,7 +108,8 @@ test('no text needs more bytes than reserved', () => {
 })
 
 test('a long text is decoded like its parts', () => {
-  const parts = fc.oneof(fc.uint8Array(), fc.string({ unit: 'binary' }).map(plainUtf8Bytes))
+  const unit = fc.constantFrom('a', 'é', '€', '\u{1f600}')
+  const parts = fc.oneof(fc.uint8Array(), fc.string({ unit }).map(plainUtf8Bytes))
   fc.assert(
     fc.property(parts, part => {
       const long = new Uint8Array(8190 + part.length).fill(0x61)

@@ -132,7 +132,7 @@ function sync(ensemble: TestEnsemble, { client, asked }: Asker): Sync {
   return { client, xid, atLeast }
 }
 
-test('on every member, each request gets a reply, in order', () => {
+test('on every member, each request gets a reply, in order', { tags: ['slow'] }, () => {
   let answers = 0
   fc.assert(
     fc.property(fc.integer(), seed => {
@@ -215,7 +215,7 @@ test('across changes of leader and broken links, each request gets a reply and i
   assert.ok(answers > 1000 && checked > 500, 'too few cases were checked')
 })
 
-test('on every member, reads show the state of their zxid', () => {
+test('on every member, reads show the state of their zxid', { tags: ['slow'] }, () => {
   let checks = 0
   fc.assert(
     fc.property(fc.integer(), seed => {
@@ -236,7 +236,9 @@ test('on every member, reads show the state of their zxid', () => {
   assert.ok(checks > 250, `${checks}: too few cases were checked`)
 })
 
-test('after a sync, a member has everything that the leader had committed before it', () => {
+test('after a sync, a member has everything that the leader had committed before it', {
+  tags: ['slow'],
+}, () => {
   let checks = 0
   fc.assert(
     fc.property(fc.integer(), seed => {

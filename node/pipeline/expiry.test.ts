@@ -92,7 +92,7 @@ test('closing a session examines only its own ephemerals, however many other ses
   for (const id of ids) assert.deepEqual([...changes.ephemeralsOf(id)], [])
 })
 
-test('many local sessions may expire at once', () => {
+test('many local sessions may expire at once', { tags: ['slow'] }, () => {
   const { pipeline, clock } = new TestMember()
   for (let id = 1n; id <= 200_000n; id++) {
     pipeline.sessions.local.add(id as SessionId, 10_000, 0).isLocal = true

@@ -55,7 +55,9 @@ test('a long list of children needs little memory, and shows the moment of its r
   assert.equal(tree.streams.size, 0)
 })
 
-test('long lists between writes keep their order, also after they have waited for a lease', () => {
+test('long lists between writes keep their order, also after they have waited for a lease', {
+  tags: ['slow'],
+}, () => {
   const { member, reader } = wideTree()
   const { pipeline } = member
   pipeline.gate.close()

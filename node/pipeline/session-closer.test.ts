@@ -97,7 +97,9 @@ test('a small session does not wait for the end of a large one', () => {
   assert.deepEqual([...ensemble.leader.database.sessions.keys()], [large.session])
 })
 
-test('under the next leader, a session that has lost znodes cannot continue', () => {
+test('under the next leader, a session that has lost znodes cannot continue', {
+  tags: ['slow'],
+}, () => {
   const ensemble = new TestEnsemble(1)
   const closer = lead(ensemble.leader)
   const client = owner(ensemble, 0, 3 * CLOSED_AT_ONCE_MAX)

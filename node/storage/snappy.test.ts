@@ -49,7 +49,7 @@ test('all three kinds of copies are read', () => {
   assert.equal(text, 'abcdabcdabcdabcd')
 })
 
-test('damage never reads or writes outside the block', () => {
+test('damage never reads or writes outside the block', { tags: ['slow'] }, () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), bytes => {
       try {

@@ -216,7 +216,7 @@ function byValue(shown: Record<string, unknown>): unknown {
   }))
 }
 
-test('chunks of any size give the same tree', async () => {
+test('chunks of any size give the same tree', { tags: ['slow'] }, async () => {
   const bytes = bytesOf('snapshot.100000023')
   for (let chunkBytes = 1; chunkBytes < 300; chunkBytes++) {
     const database = newDatabase()
@@ -226,7 +226,7 @@ test('chunks of any size give the same tree', async () => {
   }
 })
 
-test('any flipped bit and any truncation is detected', async () => {
+test('any flipped bit and any truncation is detected', { tags: ['slow'] }, async () => {
   const bytes = bytesOf('snapshot.100000023')
   let found = 0
   for (let bit = 0; bit < bytes.length * 8; bit += 19) {
@@ -439,7 +439,9 @@ test('a fuzzy snapshot and the log after it give the same tree', async () => {
   assert.ok(fuzzy > 20, `only ${fuzzy} snapshots saw changes while they were written`)
 })
 
-test('a consistent snapshot shows the tree at one moment, whatever changes meanwhile', async () => {
+test('a consistent snapshot shows the tree at one moment, whatever changes meanwhile', {
+  tags: ['slow'],
+}, async () => {
   let changed = 0
   const change = fc.tuple(fc.nat(20), fc.nat(50), fc.nat(500))
   const changes = fc.array(change, { minLength: 20, maxLength: 120 })

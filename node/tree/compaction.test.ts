@@ -85,7 +85,9 @@ test('a few survivors of many znodes pin no pages, and no record moves during a 
   assert.deepEqual(contentOf(tree), before)
 })
 
-test('a tree that is compacted between any changes equals one that is not', () => {
+test('a tree that is compacted between any changes equals one that is not', {
+  tags: ['slow'],
+}, () => {
   fc.assert(
     fc.property(fc.integer(), seed => {
       const txns = new RandomTxns(new Model(), new TestRandom(seed))
@@ -116,7 +118,9 @@ test('a tree that is compacted between any changes equals one that is not', () =
   )
 })
 
-test('a watch needs less than 150 bytes, and those that remain survive a compaction', () => {
+test('a watch needs less than 150 bytes, and those that remain survive a compaction', {
+  tags: ['slow'],
+}, () => {
   const database = new Database(TREE_OPTIONS)
   const { watches } = database
   const [many, few] = [0, 1].map(() => ({ notify: () => {}, mayRead: () => true }))

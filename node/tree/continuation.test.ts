@@ -48,7 +48,7 @@ function changes(epoch: number, ...paths: readonly string[]): readonly Txn[] {
   }))
 }
 
-test('no later state of a tree contradicts it', () => {
+test('no later state of a tree contradicts it', { tags: ['slow'] }, () => {
   fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 0, max: 200 }), (seed, count) => {
       const txns = history(seed, 200)

@@ -232,7 +232,7 @@ test('a subtree is counted once, and its cached size stays correct', () => {
   assert.ok(calls <= paths.length * 2, `${calls} calls`)
 })
 
-test('a quota counts a tree of any depth', () => {
+test('a quota counts a tree of any depth', { tags: ['slow'] }, () => {
   const { database, create } = world()
   let path = ''
   for (let depth = 0; depth < 10_000; depth++) create((path += '/a'))

@@ -18,7 +18,7 @@ function fillBlock(slabs: Slabs, { ref, length, fill }: Block): void {
 function isIntact(slabs: Slabs, { ref, length, fill }: Block): boolean {
   const at = slabs.offset(ref)
   const bytes = slabs.bytes(ref).subarray(at, at + length)
-  return bytes.length === length && bytes.every(byte => byte === fill)
+  return Buffer.alloc(length, fill).equals(bytes)
 }
 
 /** All sizes: tiny, around the steps of the classes, and larger than a quarter of a slab. */

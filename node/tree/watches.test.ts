@@ -160,7 +160,7 @@ function assertTables(watches: Watches, naive: NaiveWatches, clients: readonly C
   }
 }
 
-test('watches fire as specified, for any registrations and changes', () => {
+test('watches fire as specified, for any registrations and changes', { tags: ['slow'] }, () => {
   let fired = 0
   fc.assert(
     fc.property(fc.integer(), seed => {

@@ -300,14 +300,14 @@ function garbageOnTheWay(me: number, way: readonly Outside[]): Set<string> {
   return reached
 }
 
-test("random input at any point of a learner's start", () => {
+test("random input at any point of a learner's start", { tags: ['slow'] }, () => {
   const reached = garbageOnTheWay(1, LEARNER_WAY)
   for (const phase of ['promising', 'promised', 'syncing', 'logging', 'acked', 'serving']) {
     assert.ok(reached.has(phase), `${phase} of ${[...reached].join(' ')}`)
   }
 })
 
-test("random input at any point of a leader's start", () => {
+test("random input at any point of a leader's start", { tags: ['slow'] }, () => {
   const reached = garbageOnTheWay(3, LEADER_WAY)
   for (const phase of ['discovery', 'promises', 'synchronisation', 'established']) {
     assert.ok(reached.has(phase), `${phase} of ${[...reached].join(' ')}`)

@@ -32,7 +32,9 @@ test('a new ensemble waits for its passwords, and needs no restart', async () =>
   deepEqual(stages(world), ['required'])
 })
 
-test('auth costs one restart for clients and three for members, and leaves no trace', async () => {
+test('auth costs one restart for clients and three for members, and leaves no trace', {
+  tags: ['slow'],
+}, async () => {
   const world = new TestWorld(SEED, {})
   await change(world, {})
   equal(world.kube.find('Secret', 'zk-logins'), undefined)
@@ -47,7 +49,9 @@ test('auth costs one restart for clients and three for members, and leaves no tr
   deepEqual(template(), before)
 })
 
-test('members change between passwords and Kerberos at any moment, and keep the quorum', async () => {
+test('members change between passwords and Kerberos at any moment, and keep the quorum', {
+  tags: ['slow'],
+}, async () => {
   for (const rounds of [15, 45]) {
     const world = new TestWorld(SEED, { auth: { members: {} } })
     world.issue('keytab')

@@ -6,7 +6,7 @@ import { objectAt, textAt } from '../api/read.ts'
 import { Annotation } from '../desired/labels.ts'
 import { assertHealthy, settled } from './testing/story.ts'
 
-test('no pod is deleted while Velero restores its volume', async () => {
+test('no pod is deleted while Velero restores its volume', { tags: ['slow'] }, async () => {
   const world = await settled({ observers: { replicas: 1 } })
   world.copy('original', ['ConfigMap', 'Secret', 'Service', 'StatefulSet', 'Pod'])
   const pods = world.kube.all('Pod').sort((a, b) => a.metadata.name.localeCompare(b.metadata.name))

@@ -104,7 +104,9 @@ test("a dedicated pool gets no clients from the cluster's Service", async () => 
   )
 })
 
-test('an observer that does not stop delays restarts, and a condition names it', async () => {
+test('an observer that does not stop delays restarts, and a condition names it', {
+  tags: ['slow'],
+}, async () => {
   const world = await settled({ observers: { replicas: 2 } })
   world.stranded = new Set(['zk-observers-1'])
   world.deletePod('zk-observers-1')

@@ -187,7 +187,7 @@ test('a member that cannot be chosen is reported with those that can', async () 
   match(said(world, 'Degraded'), /spec.recover names zk-0, expected a voter that answers: zk-2;/)
 })
 
-test('the operator may crash between any two calls of a recovery', async () => {
+test('the operator may crash between any two calls of a recovery', { tags: ['slow'] }, async () => {
   for (let call = 0; call < 12; call++) {
     const world = await lostQuorum()
     decide(world, 'zk-2')

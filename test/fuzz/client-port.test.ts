@@ -5,7 +5,7 @@ import { fuzzMembers } from './member.ts'
 
 const INPUTS = 20_000
 
-test('malformed input disturbs no other client', () => {
+test('malformed input disturbs no other client', { tags: ['slow'] }, () => {
   for (const seed of seeds(2)) {
     try {
       const { inputs, frames, rounds, txns } = fuzzMembers(seed, INPUTS / 2)

@@ -1,20 +1,33 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { seeds } from '../../tools/seed.ts'
 import { PROCEDURES } from './administrator/procedures.ts'
 import { FAULTS } from './faults/table.ts'
 import { play } from './io/play.ts'
 import { planOf } from './run.ts'
 
-/** With one core, CI runs these in about a minute. */
 const SEEDS = 200
+const QUICK_SEEDS = 4
 
-test('ensembles keep all promises under random faults', async () => {
+async function playAll(chosen: readonly number[]): Promise<ReadonlyMap<string, number>> {
   const checks = new Map<string, number>()
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of chosen) {
     const result = await play({ seed })
     for (const [name, more] of result.checks) checks.set(name, (checks.get(name) ?? 0) + more)
   }
-  for (const [name, count] of checks) assert.ok(count > SEEDS, `${name} was checked ${count} times`)
+  return checks
+}
+
+test('ensembles keep all promises under random faults', async () => {
+  const checks = await playAll(seeds(QUICK_SEEDS))
+  assert.ok([...checks.values()].some(count => count > 0))
+})
+
+test('they do so with many seeds, which check every promise', { tags: ['slow'] }, async () => {
+  const all = seeds(SEEDS)
+  for (const [name, count] of await playAll(all)) {
+    assert.ok(count > all.length, `${name} was checked ${count} times`)
+  }
 })
 
 test("every fault and procedure occurs in some seed, and so do Apache's rules and a calm end", () => {
@@ -30,7 +43,9 @@ test("every fault and procedure occurs in some seed, and so do Apache's rules an
   )
 })
 
-test('the same seed gives the same trace, and the trace changes nothing', async () => {
+test('the same seed gives the same trace, and the trace changes nothing', {
+  tags: ['slow'],
+}, async () => {
   for (const seed of [1, 2, 3]) {
     const first = await play({ seed, isTracing: true })
     const again = await play({ seed, isTracing: true })

@@ -19,7 +19,9 @@ test('backups fails if the newest state is too old, or its chain lacks an object
   await expect('', 1, /NOT HEALTHY: .*snapshot.gz: is missing/)
 })
 
-test('a window that has vanished stays visible after the new copy', async () => {
+test('a window that has vanished stays visible after the new copy', {
+  tags: ['slow'],
+}, async () => {
   await using stage = new Stage()
   const running = stage.archive(await stage.serve())
   await running.reaches(0n)

@@ -87,7 +87,9 @@ test('the member executes no requests from a client that does not read its repli
   member.checkQuiet()
 })
 
-test('deferred reads wait until their client reads, unless a write follows them', () => {
+test('deferred reads wait until their client reads, unless a write follows them', {
+  tags: ['slow'],
+}, () => {
   const member = new TestMember()
   const [reading, slow, lazy] = [member.connect(), member.connect(), member.connect()]
   reading.create('/big', new Uint8Array(500_000))
@@ -116,7 +118,7 @@ test('deferred reads wait until their client reads, unless a write follows them'
   member.checkRecovery()
 })
 
-test('connections paused by each other and by the limit all continue', () => {
+test('connections paused by each other and by the limit all continue', { tags: ['slow'] }, () => {
   const member = new TestMember({ config: { globalOutstandingLimit: 5 } })
   const clients = Array.from({ length: 4 }, () => member.connect())
   clients[0]!.create('/big', new Uint8Array(900_000))
@@ -135,7 +137,9 @@ test('connections paused by each other and by the limit all continue', () => {
   member.checkQuiet()
 })
 
-test('hundreds of paused connections all continue, though not every turn checks all', () => {
+test('hundreds of paused connections all continue, though not every turn checks all', {
+  tags: ['slow'],
+}, () => {
   for (const passingMs of [0, 1]) {
     const member = new TestMember({ config: { globalOutstandingLimit: 10 } })
     const clients = Array.from({ length: 500 }, () => member.connect())
@@ -183,7 +187,7 @@ test('the events of one transaction are sent before all of them are made', () =>
   assert.ok(watcher.connection.output.longestBytes < 100_000)
 })
 
-test('a single reply may exceed the limit of unread output', () => {
+test('a single reply may exceed the limit of unread output', { tags: ['slow'] }, () => {
   const member = new TestMember({ config: { 'jute.maxbuffer': 100 << 20 } })
   const client = member.connect()
   client.create('/huge', new Uint8Array(UNREAD_REPLIES_MAX_BYTES + 5_000_000))
@@ -200,7 +204,7 @@ test('a single reply may exceed the limit of unread output', () => {
   assert.ok(client.last.body.length > UNREAD_REPLIES_MAX_BYTES)
 })
 
-test('the bytes that may arrive before the session exists have a limit', () => {
+test('the bytes that may arrive before the session exists have a limit', { tags: ['slow'] }, () => {
   const member = new TestMember()
   const client = member.open()
   client.attach()
@@ -217,7 +221,9 @@ test('the bytes that may arrive before the session exists have a limit', () => {
   member.checkQuiet()
 })
 
-test('auth requests are throttled like others, and the number of ids is limited', () => {
+test('auth requests are throttled like others, and the number of ids is limited', {
+  tags: ['slow'],
+}, () => {
   const member = new TestMember()
   const client = member.connect()
   client.isReading = false
@@ -384,7 +390,9 @@ test('unread output of closing sessions counts towards the limit', () => {
   member.checkQuiet()
 })
 
-test('an event for many watchers counts as unread output while it is sent', () => {
+test('an event for many watchers counts as unread output while it is sent', {
+  tags: ['slow'],
+}, () => {
   const member = new TestMember({ config: { 'client.unreadMaxBytes': 3_000_000 } })
   const path = `/${'x'.repeat(500_000)}`
   const writer = member.connect()

@@ -46,7 +46,9 @@ test('the smaller of the key and of the real limit counts, also after a change',
   assert.equal(memory.tree.bytes >>> 20, 652)
 })
 
-test('a client that leaks watches is refused and named, and the others are not', () => {
+test('a client that leaks watches is refused and named, and the others are not', {
+  tags: ['slow'],
+}, () => {
   const { member, memory } = smallMember()
   const treeBytes = memory.tree.bytes
   const [leaking, other] = [member.connect(), member.connect()]
@@ -59,7 +61,9 @@ test('a client that leaks watches is refused and named, and the others are not',
   assert.deepEqual([leaking.isOpen, memory.tree.bytes], [true, treeBytes])
 })
 
-test('the largest holder of watches is disconnected when others or the tree need its memory', () => {
+test('the largest holder of watches is disconnected when others or the tree need its memory', {
+  tags: ['slow'],
+}, () => {
   for (const needs of ['watches', 'tree']) {
     const { member } = smallMember()
     const [leaking, other] = [member.connect(), member.connect()]
@@ -108,7 +112,9 @@ test('what the kernel holds for a client counts as its memory', () => {
   )
 })
 
-test('clients get less when the process is larger than the sums explain', () => {
+test('clients get less when the process is larger than the sums explain', {
+  tags: ['slow'],
+}, () => {
   let usedBytes = 0
   const { member, review } = smallMember({ usedBytes: () => usedBytes })
   const [large, small] = [member.connect(), member.connect()]
@@ -167,7 +173,9 @@ test('an address with too many sessions can still send four-letter words', () =>
   assert.deepEqual([...admitted, memory.offenders.disconnections], [false, true, 0])
 })
 
-test('a crowd of small watchers displaces neither a larger cache nor a new client', () => {
+test('a crowd of small watchers displaces neither a larger cache nor a new client', {
+  tags: ['slow'],
+}, () => {
   const { member, memory } = smallMember()
   const cache = member.connect()
   watch(cache, 20)
@@ -226,7 +234,9 @@ test('a large buffer with little output leads to a review, also while the gate i
   }
 })
 
-test('the largest session keeps its watches if many smaller ones of another address leak', () => {
+test('the largest session keeps its watches if many smaller ones of another address leak', {
+  tags: ['slow'],
+}, () => {
   const { member, memory, review } = smallMember()
   const steady = member.open('10.0.0.2')
   steady.attach({ timeOut: 10_000 })

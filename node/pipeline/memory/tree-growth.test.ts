@@ -75,7 +75,7 @@ test('locks that have each created half of their path can complete it', () => {
   assert.equal(errorOf(client, client.create('/x16', empty)), ok)
 })
 
-test('writes in flight count before they are applied', () => {
+test('writes in flight count before they are applied', { tags: ['slow'] }, () => {
   const member = new TestMember({ config: SMALL })
   const client = member.connect()
   for (let i = 0; i < 2 * FITTING; i++) client.create(`/n${i}`, VALUE)

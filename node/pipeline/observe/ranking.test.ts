@@ -94,7 +94,9 @@ test('a member counts only while it is asked, and malformed requests do no harm'
   assert.equal(ranking.counts, undefined)
 })
 
-test('very many paths need little memory, and show their subtree beside a busy path', () => {
+test('very many paths need little memory, and show their subtree beside a busy path', {
+  tags: ['slow'],
+}, () => {
   const tallies = new PathTallies()
   const count = (path: string): void => {
     const bytes = utf8Bytes(path)

@@ -1,7 +1,9 @@
 /** node-zookeeper-client, the pure JavaScript client: create, watch, transaction, ephemerals. */
 import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Ensemble } from '../ensemble/ensemble.ts'
 import { suite } from '../harness/suite.ts'
-import { within } from '../harness/wait.ts'
+import { poll, within } from '../harness/wait.ts'
 import { nodeClientEntry } from '../peers/node-client.ts'
 
 /** The part of the package's API that the test uses. The package has no types. */
@@ -37,15 +39,11 @@ interface Transaction {
   commit(callback: Callback): void
 }
 
+const TIMEOUT_MS = 40_000
+
 suite('node-zookeeper-client', {}, item => {
   item('238: create, watch, transaction and ephemerals', async ({ connect, server, root }) => {
-    const module = (await import(await nodeClientEntry())) as { default: Library }
-    const library = module.default
-    const session = library.createClient(server.connectString, { sessionTimeout: 10_000 })
-    const { promise: connected, resolve } = Promise.withResolvers<void>()
-    session.once('connected', resolve)
-    session.connect()
-    await within(connected, 'connected')
+    const { library, session } = await open(server.connectString)
     const events: string[] = []
     const note = (event: Event) => events.push(`${event.name} ${event.path}`)
     try {
@@ -82,6 +80,42 @@ suite('node-zookeeper-client', {}, item => {
     assert.equal((await other.exists(`${root}/never`)).err, -101)
   })
 })
+
+void test('a session and its ephemeral znode survive the loss of the leader', async () => {
+  const ours = { kind: 'ours' } as const
+  const ensemble = await Ensemble.start([ours, ours, ours], {
+    cfg: { tickTime: 2000, maxSessionTimeout: TIMEOUT_MS },
+  })
+  await ensemble.during(async () => {
+    const addresses = ensemble.members.map(({ server }) => server.connectString)
+    const { library, session } = await open(addresses.join())
+    try {
+      const mode = library.CreateMode.EPHEMERAL
+      await call(done => session.create('/owner', Buffer.from('before'), mode, done))
+      await (await ensemble.leader()).server.kill()
+      await ensemble.awaitServing()
+      const read = () => call(done => session.getData('/owner', done)).catch(() => undefined)
+      assert.deepEqual(
+        await poll('the client reads again', read, TIMEOUT_MS),
+        Buffer.from('before'),
+      )
+      await call(done => session.setData('/owner', Buffer.from('after'), done))
+      assert.deepEqual(await read(), Buffer.from('after'))
+    } finally {
+      session.close()
+    }
+  })
+})
+
+async function open(addresses: string): Promise<{ library: Library; session: Session }> {
+  const { default: library } = (await import(await nodeClientEntry())) as { default: Library }
+  const session = library.createClient(addresses, { sessionTimeout: TIMEOUT_MS })
+  const { promise: connected, resolve } = Promise.withResolvers<void>()
+  session.once('connected', resolve)
+  session.connect()
+  await within(connected, 'connected')
+  return { library, session }
+}
 
 /** The first result that a callback receives. */
 async function call(start: (done: Callback) => void): Promise<unknown> {

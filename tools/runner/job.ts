@@ -1,0 +1,77 @@
+/** Runs test files, or another check, in a process of their own and collects the results. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Result } from './reporter.ts'
+
+export interface Job {
+  readonly name: string
+  /** Empty for a check that only has an exit code. */
+  readonly files: readonly string[]
+  /** The arguments of Node.js before the files. */
+  readonly flags: readonly string[]
+  readonly env?: Readonly<Record<string, string>>
+  /** Ends a process that hangs, for example because a test has left a server behind. */
+  readonly limitMs: number
+}
+
+export interface Finished {
+  readonly results: readonly Result[]
+  /** Empty if the output went to the terminal. */
+  readonly output: string
+}
+
+const KILL_AFTER_MS = 5000
+
+/** The output goes to a file in `logs`, or to the terminal if `isLive`. */
+export async function runJob(job: Job, logs: string, isLive: boolean): Promise<Finished> {
+  const stem = join(logs, job.name.replaceAll(/[^\w.]+/g, '-'))
+  const [logPath, resultsPath] = [`${stem}.log`, `${stem}.jsonl`]
+  rmSync(resultsPath, { force: true })
+  const log = openSync(logPath, 'w')
+  const child = spawn(process.execPath, argumentsOf(job, resultsPath), {
+    env: { ...process.env, ...job.env },
+    stdio: isLive ? 'inherit' : ['ignore', log, log],
+  })
+  closeSync(log)
+  const deadline = setTimeout(() => {
+    child.kill()
+    // A test in an endless loop never handles SIGTERM.
+    setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS).unref()
+  }, job.limitMs)
+  await once(child, 'exit')
+  clearTimeout(deadline)
+
+  const results = readResults(resultsPath)
+  const fail = (name: string): void => {
+    results.push({ outcome: 'failed', file: job.name, name, durationMs: 0 })
+  }
+  if (child.killed) fail(`the process had not ended after ${job.limitMs / 1000} s`)
+  else if (child.exitCode !== 0 && !results.some(({ outcome }) => outcome === 'failed')) {
+    fail(`the process ended with ${child.signalCode ?? `exit code ${child.exitCode}`}`)
+  }
+  return { results, output: readFileSync(logPath, 'utf8') }
+}
+
+function argumentsOf({ files, flags }: Job, resultsPath: string): readonly string[] {
+  if (files.length === 0) return flags
+  const hasProperties = files.some(file => readFileSync(file, 'utf8').includes("'fast-check'"))
+  return [
+    ...flags,
+    ...(hasProperties ? [`--import=${import.meta.resolve('./seed-properties.ts')}`] : []),
+    '--disable-warning=ExperimentalWarning',
+    '--test-reporter=spec',
+    '--test-reporter-destination=stdout',
+    `--test-reporter=${import.meta.resolve('./reporter.ts')}`,
+    `--test-reporter-destination=${resultsPath}`,
+    ...files,
+  ]
+}
+
+function readResults(path: string): Result[] {
+  if (!existsSync(path)) return []
+  // The last line is empty, or incomplete if the process was killed.
+  const lines = readFileSync(path, 'utf8').split('\n').slice(0, -1)
+  return lines.map(line => JSON.parse(line) as Result)
+}

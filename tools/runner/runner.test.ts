@@ -1,0 +1,93 @@
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { runJob } from './job.ts'
+import { SLOW_FILES } from './slow-files.ts'
+import { SUITES } from './suites.ts'
+
+const FILES = globSync('**/*.test.ts', {
+  exclude: ['node_modules', 'build', 'dist', 'test/e2e', 'test/docker'],
+})
+
+function temporary(t: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), 'zkcluster-runner-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  return folder
+}
+
+/** Runs a suite in a project that has only these test files. */
+function run(t: TestContext, suite: string, ...sources: readonly string[]) {
+  const cwd = temporary(t)
+  mkdirSync(join(cwd, 'lib/io'), { recursive: true })
+  for (const [i, source] of sources.entries()) {
+    writeFileSync(join(cwd, `lib/io/${i}.test.ts`), `import { test } from 'node:test'\n${source}`)
+  }
+  const args = [resolve('tools/run-tests.ts'), suite, 'lib']
+  return spawnSync(process.execPath, args, { cwd, env: { ZKCLUSTER_SEED: '42' }, encoding: 'utf8' })
+}
+
+test('every test file belongs to a suite of test:all', () => {
+  const jobs = ['quick', 'slow', 'interop'].flatMap(name => SUITES[name]!([]).workers.flat())
+  deepEqual(new Set(jobs.flatMap(({ files }) => files)), new Set(FILES))
+  deepEqual(
+    SLOW_FILES.filter(file => !existsSync(file)),
+    [],
+  )
+})
+
+test('no subtest has a tag, because the slow suite would not run its parent', () => {
+  const tagged = /\w\.test\(\s*['"`].*\s*\{\s*tags\b/
+  deepEqual(
+    FILES.filter(file => tagged.test(readFileSync(file, 'utf8'))),
+    [],
+  )
+})
+
+test('a test runs in either the quick or the slow suite', { tags: ['slow'] }, t => {
+  const source = `test('a', () => {}); test('b', () => {}); test('c', { tags: ['slow'] }, () => {})`
+  const [quick, slow] = [run(t, 'quick', source), run(t, 'slow', source)]
+  match(quick.stdout, /^2 passed, 0 failed$/m)
+  match(slow.stdout, /^1 passed, 0 failed$/m)
+  deepEqual([quick.status, slow.status], [0, 0])
+})
+
+test('failures and crashes fail the run, and a skip is no pass', { tags: ['slow'] }, t => {
+  const { stdout, status } = run(
+    t,
+    'quick',
+    `test('good', () => {}); test('bad', () => { throw new Error('the cause') })`,
+    `test('absent', { skip: 'the reason' }, () => {})`,
+    `test('crash', () => process.kill(process.pid, 'SIGKILL'))`,
+    `import './missing.ts'`,
+  )
+  equal(status, 1)
+  match(stdout, /^1 passed, 3 failed, 1 skipped$/m)
+  for (const text of ['the cause', 'the reason', 'SIGKILL', 'missing.ts'])
+    ok(stdout.includes(text), text)
+})
+
+test('fast-check gets the seed of the run', { tags: ['slow'] }, t => {
+  const source = `import fc from '${import.meta.resolve('fast-check')}' // 'fast-check'
+    test('false', () => fc.assert(fc.property(fc.nat(), () => false)))`
+  match(run(t, 'quick', source).stdout, /seed: 42,/)
+})
+
+test('a process that hangs is ended and counts as a failure', async t => {
+  const job = { name: 'hang', files: [], flags: ['-e', 'setInterval(() => {}, 1000)'], limitMs: 10 }
+  const { results } = await runJob(job, temporary(t), false)
+  deepEqual(
+    results.map(({ outcome }) => outcome),
+    ['failed'],
+  )
+})

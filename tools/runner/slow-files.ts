@@ -1,0 +1,61 @@
+/**
+ * Files in which most tests are slow, so that `npm test` doesn't even load them. To mark a single
+ * test as slow, give it the option `{ tags: ['slow'] }`.
+ */
+export const SLOW_FILES: readonly string[] = [
+  // They build the product.
+  'client/io/package',
+  'node/io/dev/fresh-clone',
+
+  // They start many processes, or wait for real timeouts.
+  'archive/io/archiver',
+  'archive/io/s3-store',
+  'cli/io/backups/past',
+  'cli/io/backups/undo',
+  'cli/io/members/cluster',
+  'cli/io/members/server-trust',
+  'cli/io/shell',
+  'client/io/outage',
+  'client/io/refusals',
+  'client/io/spread',
+  'node/io/dev/laptop',
+  'node/io/gateway/gateway',
+  'node/io/gateway/live-ensemble',
+  'node/io/gateway/page-login',
+  'node/io/process/adopted-pod',
+  'node/io/process/member-config',
+  'node/io/process/restored-pod',
+  'node/io/process/run-program',
+  'node/io/start',
+  'operator/io/member-client',
+  'test/interop/behaviours/restart',
+  'test/interop/behaviours/time',
+
+  // They generate many RSA keys.
+  'node/io/tls/certificate-path',
+  'node/io/tls/credentials',
+  'node/io/tls/member-tls',
+  'node/io/tls/same-names',
+  'node/io/tls/shown-certificate',
+  'node/io/tls/stores',
+  'operator/io/kubeconfig',
+
+  // They reach the real size limits of a member.
+  'cli/io/large-trees',
+  'node/pipeline/memory/large-reads',
+  'node/pipeline/session-closer',
+
+  // They simulate long histories.
+  'archive/io/simulation',
+  'operator/controller/chaos',
+  'operator/controller/edits',
+  'operator/controller/kerberos',
+  'operator/controller/member-tls',
+  'operator/controller/move',
+  'operator/controller/on-demand',
+  'operator/controller/rebalance',
+  'operator/controller/refusals',
+  'operator/migration/migration',
+  'test/sim/crash-points',
+  'test/sim/recipes/recipes',
+].map(name => `${name}.test.ts`)

@@ -1,0 +1,172 @@
+/** Which test files each suite has, and which of them share a process or run at the same time. */
+import { globSync, readFileSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
+import { resolve } from 'node:path'
+import { apachePeer } from '../../test/interop/peers/apache.ts'
+import { BUNDLED_MEMBER, bundleMember } from './bundle-member.ts'
+import type { Job } from './job.ts'
+import { SLOW_FILES } from './slow-files.ts'
+
+export interface Plan {
+  /** Each worker goes through its list, and runs the jobs that no other worker has taken. */
+  readonly workers: readonly (readonly Job[])[]
+  readonly setUp?: () => Promise<unknown>
+  /** Printed after the total. */
+  readonly hint?: string
+}
+
+const MINUTE_MS = 60_000
+const PRODUCT = 'lib,archive,client,cli,dashboard,node,operator'
+const OWN = `{${PRODUCT},test/sim,test/fuzz,test/bench,tools}/**/*.test.ts`
+/** The interop tests that need only Node.js, as long as they leave out Apache. */
+const BEHAVIOURS = 'test/interop/{behaviours/*,clients/node-client}.test.ts'
+
+/** Tests start many processes. With this cache, each module is compiled once for all of them. */
+const ENV = { NODE_COMPILE_CACHE: resolve('build', 'compiled') }
+
+/** Each process optimises its code anew, so tests of the same pure code share one. */
+const GROUPS = ['operator', 'test/sim', 'node/pipeline', 'node']
+
+/** All cores are busy, so helper threads of the garbage collector would only cost time. */
+const ONE_PROCESS = ['--test', '--test-isolation=none', '--no-parallel-scavenge']
+
+const QUICK_CHECKS = [
+  jobOf('format', [], ['--run', 'check:format']),
+  jobOf('lint', [], ['node_modules/oxlint/bin/oxlint', '--deny-warnings']),
+  jobOf('types', [], ['--run', 'check:types']),
+]
+/** The lint rules that need types take twice as long as the compiler. */
+const SLOW_CHECKS = [jobOf('lint with types', [], ['--run', 'check'])]
+
+export const SUITES: Readonly<Record<string, (filters: readonly string[]) => Plan>> = {
+  quick,
+  slow,
+  unit: filters => planOf(jobsOf(find(OWN, filters).filter(isPure))),
+  io: filters => planOf(jobsOf(find(OWN, filters).filter(file => !isPure(file)))),
+  interop,
+  coverage,
+}
+
+function quick(filters: readonly string[]): Plan {
+  const quickOf = (pattern: string): readonly string[] =>
+    find(pattern, filters).filter(file => !SLOW_FILES.includes(file))
+  const notSlow = withTags('not slow')
+  const behaviours = {
+    ...jobOf('behaviour tests and a real client', quickOf(BEHAVIOURS), [notSlow, ...ONE_PROCESS]),
+    env: { ...ENV, ZKCLUSTER_SERVERS: 'ours', ZKCLUSTER_ENTRY: BUNDLED_MEMBER },
+  }
+  const hasBehaviours = behaviours.files.length > 0
+  return {
+    ...planOf([
+      ...(filters.length === 0 ? QUICK_CHECKS : []),
+      ...(hasBehaviours ? [behaviours] : []),
+      ...jobsOf(quickOf(OWN), [notSlow]),
+    ]),
+    ...(hasBehaviours && { setUp: bundleMember }),
+    hint: '`npm run test:slow` runs the slow tests, and `npm run test:all` also those with Apache and Kubernetes.',
+  }
+}
+
+/** What `quick` leaves out, except for slow behaviour tests, which `interop` runs anyway. */
+function slow(filters: readonly string[]): Plan {
+  const { whole = [], others = [] } = Object.groupBy(find(OWN, filters), file =>
+    SLOW_FILES.includes(file) ? 'whole' : 'others',
+  )
+  const tagged = others.filter(file => /\btags\b/.test(readFileSync(file, 'utf8')))
+  const parts = jobsOf(tagged, [withTags('slow')]).map(job => ({
+    ...job,
+    name: `${job.name}, tagged slow`,
+  }))
+  return planOf([...parts, ...jobsOf(whole), ...(filters.length === 0 ? SLOW_CHECKS : [])])
+}
+
+/** Two files run at a time, because each waits for timeouts about half of its time. */
+function interop(filters: readonly string[]): Plan {
+  // A test may have to install or compile its peer first.
+  const jobs = find('test/interop/**/*.test.ts', filters).map(file => jobOf(file, [file], [], 30))
+  const below = (...folders: readonly string[]): readonly Job[] =>
+    jobs.filter(({ name }) => folders.some(folder => name.startsWith(`test/interop/${folder}`)))
+  const onlyApache = below('behaviours', 'ensemble', 'procedures', 'storage', 'wrong-disks')
+  const withHelm = below('charts', 'operator/api-server')
+  const installing = jobs.filter(job => !onlyApache.includes(job) && !withHelm.includes(job))
+  return {
+    // apt-get and Maven cannot run twice at once, so only the first worker installs packages. The
+    // tests with Helm come last, when CI has installed it.
+    workers: [
+      [...installing, ...onlyApache],
+      [...onlyApache, ...withHelm],
+    ],
+    ...(jobs.length > 1 && { setUp: apachePeer }),
+  }
+}
+
+function coverage(filters: readonly string[]): Plan {
+  const files = find(`{${PRODUCT},test/sim}/**/*.test.ts`, filters)
+  const flags = [
+    '--test',
+    '--experimental-test-coverage',
+    `--test-coverage-include={${PRODUCT}}/**`,
+    '--test-coverage-exclude=**/{*.test.ts,testing/**}',
+    '--test-reporter=lcov',
+    '--test-reporter-destination=build/lcov.info',
+  ]
+  // Coverage is imprecise for code from the compile cache.
+  const job = { ...jobOf('coverage', files, flags, 60), env: {} }
+  return { workers: files.length === 0 ? [] : [[job]] }
+}
+
+function find(pattern: string, filters: readonly string[]): readonly string[] {
+  return globSync(pattern)
+    .filter(file => filters.length === 0 || filters.some(filter => file.includes(filter)))
+    .sort()
+}
+
+/** Pure code has no global state, so its tests can share a process. */
+function isPure(file: string): boolean {
+  return !file.includes('/io/') && !file.startsWith('test/interop/')
+}
+
+function withTags(filter: string): string {
+  return `--experimental-test-tag-filter=${filter}`
+}
+
+function jobsOf(files: readonly string[], flags: readonly string[] = []): readonly Job[] {
+  const shared = [...flags, ...ONE_PROCESS]
+  const groups = Map.groupBy(files.filter(isPure), file =>
+    GROUPS.find(group => file.startsWith(`${group}/`)),
+  )
+  const together = [...GROUPS, undefined].flatMap(group => {
+    const own = groups.get(group)
+    return own === undefined ? [] : jobOf(`unit tests of ${group ?? 'other folders'}`, own, shared)
+  })
+  const alone = files.filter(file => !isPure(file))
+  return [...together, ...alone.map(file => jobOf(file, [file], flags))]
+}
+
+function jobOf(
+  name: string,
+  files: readonly string[],
+  flags: readonly string[],
+  minutesPerTest: number = 15,
+): Job {
+  const testMs = minutesPerTest * MINUTE_MS
+  return {
+    name,
+    files,
+    flags: [`--test-timeout=${testMs}`, ...flags],
+    env: ENV,
+    limitMs: 2 * testMs,
+  }
+}
+
+/**
+ * Tests with sockets spend much of their time waiting. So two more workers than cores start with
+ * them at once, while the others compute.
+ */
+function planOf(jobs: readonly Job[]): Plan {
+  const { computing = [], waiting = [] } = Object.groupBy(jobs, ({ files }) =>
+    files.every(isPure) ? 'computing' : 'waiting',
+  )
+  const cores = Array.from({ length: availableParallelism() }, () => [...computing, ...waiting])
+  return { workers: [...cores, waiting, waiting] }
+}
