@@ -1,5 +1,5 @@
 # Looks for known vulnerabilities in what we ship. It doesn't run for pull requests, because a new
-# advisory would fail changes that have nothing to do with it.
+# advisory would fail changes that have nothing to do with it. .grype.yaml lists accepted advisories.
 name: Vulnerability scan
 
 on:
@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - run: npm audit --package-lock-only --include=dev --audit-level=high
 
   images:
@@ -28,11 +28,11 @@ jobs:
       matrix:
         target: [node, operator, kerberos, as-bitnami, as-official]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - run: docker build --target ${{ matrix.target }} --tag zkcluster:scan .
-      - uses: anchore/scan-action@v6
+      - uses: anchore/scan-action@e1165082ffb1fe366ebaf02d8526e7c4989ea9d2 # v7.4.0
         with:
           image: zkcluster:scan
           severity-cutoff: high
