@@ -21,7 +21,7 @@ Waiting requests of a closed connection are always dropped.
   property request_stale_connection_check=true
 Time limits for stopping are fixed: two seconds to answer requests, four for connections.
   property request_throttler.shutdownTimeout=10000
-Replies are copied from the tree, so there is no cache to size.
+The cache of large replies takes its size from the memory limit.
   property maxResponseCacheSize=400 maxGetChildrenResponseCacheSize=400
 Each connection keeps its buffer, which grows as needed.
   property nio.directBufferBytes=65536 intBufferStartingSizeBytes=1024

@@ -2,7 +2,7 @@
 import type { Connection } from '../connection.ts'
 import { SMALL_OUTPUT_BYTES } from '../memory/policy.ts'
 
-/** The member executes no further request of a client that has this many bytes of unread replies. */
+/** The member executes no request of a client that has this many bytes of unread replies. */
 export const UNREAD_REPLIES_PAUSE_BYTES: number = 1 << 20
 /** A client with this many bytes of unread output (mostly notifications) is disconnected. */
 export const UNREAD_REPLIES_MAX_BYTES: number = 64 << 20

@@ -5,7 +5,7 @@
  */
 import type { Holding } from './holdings.ts'
 
-/** After this time without progress a socket is still. It is also the shortest time between checks. */
+/** After this time without progress a socket is still. Checks are at least this far apart. */
 const STILL_MS = 500
 /** It takes two checks to see progress, and both have to come before the session expires. */
 const CHECKS_PER_TIMEOUT = 5
