@@ -6,6 +6,7 @@ import { createServer, type Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
+import { WITH_SEVERAL_ADDRESSES } from '../../../tools/loopback.ts'
 import { silentHost } from '../../../tools/silent-host.ts'
 import { connectToAny } from './any-address.ts'
 import { type LinkSecurity, PLAINTEXT } from './link-security.ts'
@@ -28,21 +29,25 @@ async function listen(t: TestContext, port: number): Promise<void> {
   await once(server.listen({ host, port }), 'listening')
 }
 
-test('a silent address of a name hides no refusal, and is tried last from then on', async t => {
-  const silent = await silentHost()
-  t.after(silent.close)
-  const found = [silent.at.host, host].map(address => ({ address, family: 4 }))
-  t.mock.method(dns, 'lookup', (name: string, _options: unknown, answer: Answer) => {
-    setImmediate(answer, null, name === host ? found.slice(1) : found)
-  })
-  const named = [{ host: 'dual.invalid', port: silent.at.port }]
-  await rejects(reach(named), { code: 'ECONNREFUSED' }, 'the silent address comes first')
-  await rejects(reach(named), { code: 'ECONNREFUSED' }, 'the silent address comes last')
-  await listen(t, silent.at.port)
-  const socket = await reach(named)
-  socket.destroy()
-  deepEqual(socket.autoSelectFamilyAttemptedAddresses, [`${host}:${silent.at.port}`])
-})
+test(
+  'a silent address of a name hides no refusal, and is tried last from then on',
+  WITH_SEVERAL_ADDRESSES,
+  async t => {
+    const silent = await silentHost()
+    t.after(silent.close)
+    const found = [silent.at.host, host].map(address => ({ address, family: 4 }))
+    t.mock.method(dns, 'lookup', (name: string, _options: unknown, answer: Answer) => {
+      setImmediate(answer, null, name === host ? found.slice(1) : found)
+    })
+    const named = [{ host: 'dual.invalid', port: silent.at.port }]
+    await rejects(reach(named), { code: 'ECONNREFUSED' }, 'the silent address comes first')
+    await rejects(reach(named), { code: 'ECONNREFUSED' }, 'the silent address comes last')
+    await listen(t, silent.at.port)
+    const socket = await reach(named)
+    socket.destroy()
+    deepEqual(socket.autoSelectFamilyAttemptedAddresses, [`${host}:${silent.at.port}`])
+  },
+)
 
 test('a refusal at one address does not end a slow handshake at another', async t => {
   const ports = await freePorts(2)
