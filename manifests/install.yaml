@@ -491,8 +491,8 @@ spec:
                     type: integer
                   resources:
                     description: Requests and limits of the archiver, which holds
-                      the tree while it takes or verifies a copy. Defaults to a member's
-                      resources.
+                      the tree while it takes or verifies a copy. Defaults to a voter's
+                      resources, but with a CPU request of at most 100m.
                     properties:
                       claims:
                         description: Devices.
@@ -3205,6 +3205,61 @@ spec:
                     description: Its last transaction.
                     maxLength: 18
                     type: string
+                type: object
+              room:
+                description: Present while a voter competes with observers or the
+                  archiver for a node or a quota.
+                properties:
+                  lastStopped:
+                    description: The last running observer or archiver that was stopped
+                      for the voter.
+                    maxLength: 1024
+                    type: string
+                  limits:
+                    description: How many pods may exist for now. Absent after an
+                      attempt that did not help.
+                    items:
+                      description: The limit for a pool of observers or for the archiver.
+                      properties:
+                        replicas:
+                          description: The number of pods.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        workload:
+                          description: The name of the StatefulSet or Deployment.
+                          maxLength: 1024
+                          type: string
+                      required:
+                      - workload
+                      - replicas
+                      type: object
+                    maxItems: 12
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  since:
+                    description: When this situation began.
+                    format: date-time
+                    type: string
+                  situation:
+                    description: A hash of the voter's situation. A change starts
+                      a new attempt.
+                    maxLength: 1024
+                    type: string
+                  time:
+                    description: When `limits` last changed.
+                    format: date-time
+                    type: string
+                  voter:
+                    description: The name of the voter's pod.
+                    maxLength: 1024
+                    type: string
+                required:
+                - voter
+                - situation
+                - since
+                - time
                 type: object
               secureClientEndpoint:
                 description: Connect string for clients with TLS, with `tls.clients`.

@@ -116,7 +116,7 @@ backup:
   retention: 7d
   # Seconds between uploads of new transactions.
   intervalSeconds: 5
-  # Resource requests and limits of the archiver. Default: the same as for a member.
+  # Resource requests and limits of the archiver. Default: those of a voter, with a CPU request of at most 100m.
   resources: {}
 
 restore:

@@ -45,3 +45,24 @@ test('a single busy client is told apart from many', () => {
   const shares = [1, 4].map(count => measure({}, requests(count, 50, 0)).busiestClientShare)
   deepEqual(shares, [1, 0.25])
 })
+
+test('owners of ephemeral znodes count by their requests, not by their number', () => {
+  const { ownerShare } = measure({}, member => {
+    requests(3, 10, 0)(member)
+    const owner = member.connect()
+    owner.create('/lock', null, 1)
+    for (let i = 0; i < 300; i++) owner.read(OpCode.exists, '/')
+    member.settle()
+  })
+  equal(ownerShare.toFixed(1), '0.9')
+})
+
+test('waiting for a core counts as CPU pressure, which is forgotten after a while', () => {
+  const meter = new LoadMeter(new TestMember().pipeline)
+  meter.sample(IDLE, 0)
+  const pressures = Array.from({ length: 24 }, (_, i) => {
+    meter.sample({ ...IDLE, threadMs: 100, threadWaitMs: 3900 }, (i + 1) * 5000)
+    return meter.view().cpuPressure
+  })
+  deepEqual([pressures[0], pressures[12], pressures[23]], [0.8, 0.8, 0])
+})

@@ -26,6 +26,9 @@ export interface CpuTimes {
 const READS_PER_WRITE = 5
 const WRITE_CPU_MAX_MS = 1
 
+/** CPU pressure explains high percentiles of latency, so it is remembered for longer than those. */
+const PRESSURE_SAMPLES: number = 90_000 / LOAD_SAMPLE_MS
+
 interface Sample extends CpuTimes {
   readonly atMs: number
   readonly zxid: Zxid
@@ -36,7 +39,14 @@ export class LoadMeter {
   readonly #pipeline: Pipeline
   readonly #requestsBefore = new WeakMap<Connection, number>()
   #samples: readonly Sample[] = []
-  #figures = { utilization: 0, writeUtilization: 0, readsPerSecond: 0, busiestClientShare: 0 }
+  #figures = {
+    utilization: 0,
+    writeUtilization: 0,
+    readsPerSecond: 0,
+    busiestClientShare: 0,
+    ownerShare: 0,
+  }
+  #pressures: readonly number[] = []
 
   constructor(pipeline: Pipeline) {
     this.#pipeline = pipeline
@@ -47,7 +57,7 @@ export class LoadMeter {
     for (const connection of this.#pipeline.connections) {
       if (ownsEphemerals(this.#pipeline, connection)) ephemeralOwners++
     }
-    return { ...this.#figures, ephemeralOwners }
+    return { ...this.#figures, ephemeralOwners, cpuPressure: Math.max(0, ...this.#pressures) }
   }
 
   /** Call it every LOAD_SAMPLE_MS. */
@@ -55,15 +65,18 @@ export class LoadMeter {
     const { database, metrics, stats } = this.#pipeline
     const reads = stats.packetsSent - metrics.updatelatency.count
     const now = { ...cpu, atMs, zxid: database.lastZxid, reads }
-    const busiestClientShare = this.#busiestClientShare()
+    const shares = this.#requestShares()
     const [first] = this.#samples
     this.#samples = [...this.#samples.slice(-1), now]
     if (first === undefined || atMs <= first.atMs) return
-    this.#figures = { ...figuresBetween(first, now), busiestClientShare }
+    this.#figures = { ...figuresBetween(first, now), ...shares }
+    const wantedMs = now.threadMs + now.threadWaitMs - first.threadMs - first.threadWaitMs
+    const pressure = Math.min(1, wantedMs / (atMs - first.atMs))
+    this.#pressures = [...this.#pressures, pressure].slice(-PRESSURE_SAMPLES)
   }
 
-  #busiestClientShare(): number {
-    let [most, total] = [0, 0]
+  #requestShares(): Pick<LoadView, 'busiestClientShare' | 'ownerShare'> {
+    let [most, ofOwners, total] = [0, 0, 0]
     for (const connection of this.#pipeline.connections) {
       const { received } = connection.stats
       // `crst` resets the counter.
@@ -71,8 +84,12 @@ export class LoadMeter {
       this.#requestsBefore.set(connection, received)
       most = Math.max(most, requests)
       total += requests
+      if (requests > 0 && ownsEphemerals(this.#pipeline, connection)) ofOwners += requests
     }
-    return most / Math.max(1, total)
+    return {
+      busiestClientShare: most / Math.max(1, total),
+      ownerShare: ofOwners / Math.max(1, total),
+    }
   }
 }
 

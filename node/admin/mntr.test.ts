@@ -19,14 +19,14 @@ test('220: every line is zk_name, a tab and a value, the state first', () => {
   assert.ok(text.endsWith('\n'))
 })
 
-test('a standalone member prints the keys of Apache without a quorum, and ten of its own', () => {
+test('a standalone member prints the keys of Apache without a quorum, and twelve of its own', () => {
   const keys = linesOf(fakeView())
   for (const absent of ['quorum_size', 'learners', 'synced_observers', 'last_proposal_size']) {
     assert.equal(keys.has(`zk_${absent}`), false, absent)
   }
   // Counted on Apache 3.9.6: 2 lines of state, 24 gauges, 51 counters, 42 BASIC and 23 ADVANCED
   // summaries. There is one quota in addition here.
-  assert.equal(keys.size, 2 + 24 + 51 + 42 * 5 + 23 * 9 + 1 + 10)
+  assert.equal(keys.size, 2 + 24 + 51 + 42 * 5 + 23 * 9 + 1 + 12)
   assert.equal(keys.get('zk_load_utilization_percent'), '42')
   assert.equal(keys.get('zk_memory_refusal_bytes'), '600')
 })

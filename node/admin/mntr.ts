@@ -150,6 +150,8 @@ function ownEntries(view: AdminView): readonly (readonly [string, number])[] {
     ['load_reads_per_second', Math.round(load.readsPerSecond)],
     ['load_busiest_client_percent', Math.round(100 * load.busiestClientShare)],
     ['load_ephemeral_owners', load.ephemeralOwners],
+    ['load_ephemeral_owner_requests_percent', Math.round(100 * load.ownerShare)],
+    ['load_cpu_pressure_percent', Math.round(100 * load.cpuPressure)],
   ]
 }
 

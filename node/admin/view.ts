@@ -130,6 +130,10 @@ export interface LoadView {
   readonly busiestClientShare: number
   /** Connections whose sessions own ephemeral znodes now. */
   readonly ephemeralOwners: number
+  /** The share of the requests that came from such connections. */
+  readonly ownerShare: number
+  /** The recent peak of the share of time in which the main thread ran or waited for a core. */
+  readonly cpuPressure: number
 }
 
 /** What may become a problem. Growth is in bytes. */

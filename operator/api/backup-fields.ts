@@ -175,7 +175,7 @@ export const BACKUP: Field = {
       ...RESOURCES,
       description:
         'Requests and limits of the archiver, which holds the tree while it takes or verifies ' +
-        "a copy. Defaults to a member's resources.",
+        "a copy. Defaults to a voter's resources, but with a CPU request of at most 100m.",
     },
   },
 }

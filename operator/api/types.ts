@@ -749,6 +749,30 @@ export interface RebalanceStatus {
   readonly progress?: RebalanceProgress
 }
 
+/** The limit for a pool of observers or for the archiver. */
+export interface RoomLimit {
+  /** The name of the StatefulSet or Deployment. */
+  readonly workload: string
+  /** The number of pods. */
+  readonly replicas: number
+}
+
+/** Present while a voter competes with observers or the archiver for a node or a quota. */
+export interface RoomStatus {
+  /** The name of the voter's pod. */
+  readonly voter: string
+  /** A hash of the voter's situation. */
+  readonly situation: string
+  /** When this situation began. */
+  readonly since: string
+  /** When `limits` last changed. */
+  readonly time: string
+  /** The last running observer or archiver that was stopped for the voter. */
+  readonly lastStopped?: string
+  /** How many pods may exist for now. */
+  readonly limits?: readonly RoomLimit[]
+}
+
 /** The set-aside data of one member. */
 export interface SetAsideStatus {
   /** Name of the pod. */
@@ -965,6 +989,10 @@ export interface ZkClusterStatus {
   readonly autoscaling?: readonly PoolScaling[]
   /** The last rebalancing of the cluster and of each dedicated pool. */
   readonly rebalance?: readonly RebalanceStatus[]
+  /**
+   * Present while a voter competes with observers or the archiver for a node or a quota.
+   */
+  readonly room?: RoomStatus
   /** Members that keep data which the ensemble does not serve. */
   readonly setAside?: readonly SetAsideStatus[]
   /**

@@ -20,6 +20,7 @@ import { foreignList, NETWORK_POLICY, OPTIONAL_VOLUMES, POD, PROBES, UPDATE } fr
 import { REBALANCE_CLIENTS, REBALANCE_EXEMPT, REBALANCE_STATUS } from './rebalance-fields.ts'
 import { RECOVER, RECOVERY } from './recover-fields.ts'
 import { MEMBER_RESOURCES } from './resource-fields.ts'
+import { ROOM_STATUS } from './room-fields.ts'
 import {
   column,
   integer,
@@ -388,6 +389,7 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
     load: LOAD,
     autoscaling: CLUSTER_AUTOSCALING,
     rebalance: REBALANCE_STATUS,
+    room: ROOM_STATUS,
     setAside: {
       kind: 'list',
       listType: 'map',

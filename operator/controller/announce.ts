@@ -57,6 +57,17 @@ export function restoreAnnouncements(
   return [{ type: 'Warning', reason: 'StartedEmpty', message }]
 }
 
+/** Each running pod that has to stop for a voter. */
+export function roomAnnouncements(
+  { room: now }: ZkClusterStatus,
+  { room: before }: ZkClusterStatus,
+): readonly Announcement[] {
+  if (now?.limits === undefined || now.lastStopped === undefined) return []
+  if (before?.limits !== undefined && before.lastStopped === now.lastStopped) return []
+  const message = `Stopping ${now.lastStopped} to make room for the voter ${now.voter}.`
+  return [{ type: 'Warning', reason: 'MakingRoom', message }]
+}
+
 /** The first round of a rebalancing, and its end. One that moves no client has no events. */
 export function rebalanceAnnouncements(
   now: ZkClusterStatus,

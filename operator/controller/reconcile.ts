@@ -100,10 +100,12 @@ export async function reconcile(
     ...pools.flatMap(pool => drainOf(observed, pool) ?? []),
   ]
   let isRefused = false
+  let hasNewLimits = false
   const isStatusWritten = await unlessConflict(async () => {
     const { meta } = observed.cluster
     // Only a round that the status counts may close connections. Otherwise rounds have no limit.
     if (!meta.isDeleting && (await writeAllStatuses(controller, observed, decided, status))) {
+      hasNewLimits = status.room !== observed.cluster.status.room
       await shedClients(
         ports,
         moves.flatMap(each => each.sheds ?? []),
@@ -113,10 +115,10 @@ export async function reconcile(
     isRefused = await retryRefusedPods(ports.kube, observed)
   })
   await markEvictable(ports.kube, observed)
-  const isDone = isCurrent && isStatusWritten
+  const isDone = isCurrent && isStatusWritten && !hasNewLimits
   const pauseMs = isDone ? againMs(decided, failure) : AGAIN_MS.change
   const isCopying = await serveRequests(ports, observed)
-  const isBusy = isCopying || moves.some(each => each.isActive)
+  const isBusy = isCopying || status.room?.limits !== undefined || moves.some(each => each.isActive)
   const afterMs = Math.min(
     pauseMs,
     isRefused ? POD_RETRY_MS : pauseMs,
@@ -208,7 +210,7 @@ function isAtRest({ step }: Plan): boolean {
 /**
  * The operator restarts no member on older observations: a drain may have evicted another
  * voter since, and the pod's uid does not show that. Timeouts of unreachable members take
- * four seconds of it.
+ * up to nine seconds of it.
  */
 const OBSERVATION_SECONDS_MAX = 10
 const NEED_FRESH_OBSERVATION: readonly Step['step'][] = ['restartPod', 'passLead', 'recover']

@@ -20,6 +20,7 @@ import {
   poolAnnouncements,
   rebalanceAnnouncements,
   restoreAnnouncements,
+  roomAnnouncements,
   scalingAnnouncements,
 } from './announce.ts'
 
@@ -70,6 +71,7 @@ export async function writeStatuses(
     const events = [
       ...announcements(status.conditions ?? [], cluster.status.conditions ?? []),
       ...restoreAnnouncements(status, cluster.status),
+      ...roomAnnouncements(status, cluster.status),
       ...rebalanceAnnouncements(status, cluster.status),
     ]
     await announce(kube, KINDS.cluster, cluster.meta, events)

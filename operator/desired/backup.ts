@@ -6,6 +6,8 @@ import { dataDirOn } from '../../node/config/adopted-disk.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
 import { KINDS } from '../api/kinds.ts'
 import { contentHash, type Labels, type Manifest, type Part } from '../api/manifest.ts'
+import { parseQuantity } from '../api/quantity.ts'
+import { objectAt } from '../api/read.ts'
 import type { BackupDestination, Restore } from '../api/types.ts'
 import { LOGINS_FLAG, LoginsKey, loginsMount, passwordConfig } from './auth.ts'
 import {
@@ -190,6 +192,17 @@ function kerberosMountsOf(setup: KerberosSetup | undefined): readonly Mount[] {
   }))
 }
 
+/**
+ * The archiver needs a voter's memory for a copy of the tree, but it serves no clients. With a
+ * voter's CPU request, it would need a fourth node beside three small ones.
+ */
+function archiverResources(ofVoters: Part): Part {
+  const requests = objectAt(ofVoters, 'requests')
+  const cpu = requests['cpu'] ?? objectAt(ofVoters, 'limits')['cpu']
+  const cores = typeof cpu === 'string' ? parseQuantity(cpu) : Number(cpu ?? 0)
+  return (cores ?? 0) > 0.1 ? { ...ofVoters, requests: { ...requests, cpu: '100m' } } : ofVoters
+}
+
 /** In the order in which they are applied; none without spec.backup. */
 export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   const { meta, spec } = input.cluster
@@ -243,7 +256,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
       { name: 'ZK_SERVER', value: `${service(meta.name)}:${PORTS.client}` },
     ],
     ports: [{ name: 'archiver', containerPort: PORTS.admin, protocol: 'TCP' }],
-    resources: backup.resources ?? spec.resources,
+    resources: backup.resources ?? archiverResources(spec.resources),
     livenessProbe: {
       httpGet: { path: '/status', port: 'archiver' },
       timeoutSeconds: 10,
@@ -270,7 +283,8 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     },
     spec: podSpec(input, [...own, ...mounts], container, { ...named, tolerations }),
   }
-  const replicas = input.facts.isStopped === true ? 0 : 1
+  const replicas =
+    input.facts.isStopped === true || input.facts.isArchiverDisplaced === true ? 0 : 1
   // A claim may allow only one pod.
   const body = { replicas, strategy: { type: 'Recreate' }, revisionHistoryLimit: 0 }
   return [

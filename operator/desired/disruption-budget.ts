@@ -37,7 +37,8 @@ export function poolBudget(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
   const body = {
     // A number, because Kubernetes rounds percentages up and the operator's restarts round down.
-    maxUnavailable: allowedAway(spec.maxUnavailable, spec.replicas),
+    // Observers without room would otherwise use up the budget, and block every drain and rollout.
+    maxUnavailable: allowedAway(spec.maxUnavailable, spec.replicas) + (pool.waitingForRoom ?? 0),
     // Observers hold no data that other members lack.
     unhealthyPodEvictionPolicy: 'AlwaysAllow',
     selector: { matchLabels: poolSelector(spec.cluster, meta.name) },

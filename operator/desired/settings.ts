@@ -55,6 +55,8 @@ export interface Facts {
   readonly claimSettings?: ReadonlyMap<string, ClaimSettings> | undefined
   /** spec.stopped is true, and no member has a pod. */
   readonly isStopped?: boolean
+  /** The archiver must not run for now, because a voter needs its room. */
+  readonly isArchiverDisplaced?: boolean
   /** Absent: the cluster has no old members. */
   readonly migration?: MigrationRecord | undefined
 }
@@ -62,6 +64,8 @@ export interface Facts {
 export interface Pool {
   readonly resource: ZkObservers
   readonly firstId: number
+  /** How many of its observers can't start for lack of room on the nodes or in a quota. */
+  readonly waitingForRoom?: number
 }
 
 export interface DesiredInput {

@@ -132,3 +132,19 @@ test('a member without a quorum reports its disk, and recovers with fewer voters
   ok(version > 2n ** 53n)
   equal(version, BigInt(after.epochRecovered) << 32n)
 })
+
+test('a slow member is heard only if its pod is ready', { tags: ['slow'] }, async t => {
+  const facts = { myid: 1, zabstate: 'broadcast', error: null, server_state: 'follower' }
+  const { promise: hasGivenUp, resolve } = Promise.withResolvers<void>()
+  const server = http.createServer((_request, response) => {
+    void hasGivenUp.then(() => response.end(JSON.stringify(facts)))
+  })
+  await once(server.listen(0, HOST), 'listening')
+  t.after(() => void server.close())
+  const { port } = server.address() as AddressInfo
+  const members = new MemberClient({ admin: port, client: port })
+  const ready = members.describe(HOST, true)
+  equal(await members.describe(HOST, false), undefined)
+  resolve()
+  equal((await ready)?.isServing, true)
+})

@@ -38,6 +38,8 @@ interface MemberPorts {
 }
 
 const TIMEOUT_MS = 2000
+/** For all requests to a busy member together. An observation expires after ten seconds. */
+const BUSY_TIMEOUT_MS = 7000
 const COMMAND_TIMEOUT_MS = 10_000
 
 export class MemberClient implements EnsembleApi {
@@ -47,15 +49,17 @@ export class MemberClient implements EnsembleApi {
     this.#ports = ports
   }
 
-  async describe(host: string): Promise<MemberAnswer | undefined> {
+  async describe(host: string, isReady: boolean = false): Promise<MemberAnswer | undefined> {
+    const endMs = performance.now() + (isReady ? BUSY_TIMEOUT_MS : 0)
+    const leftMs = (): number => Math.max(TIMEOUT_MS, Math.round(endMs - performance.now()))
     try {
       const [pod, zab, monitor] = await Promise.all([
-        this.#get(host, '/pod'),
-        this.#get(host, '/commands/zabstate'),
-        this.#get(host, '/commands/monitor'),
+        this.#get(host, '/pod', leftMs()),
+        this.#get(host, '/commands/zabstate', leftMs()),
+        this.#get(host, '/commands/monitor', leftMs()),
       ])
       // Last, because this connection would count among the client connections.
-      const conf = await askPlainWord(host, this.#ports.client, 'conf', TIMEOUT_MS)
+      const conf = await askPlainWord(host, this.#ports.client, 'conf', leftMs())
       // A part of the answer would be a membership without some members.
       return answerOf(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
     } catch {
@@ -68,8 +72,8 @@ export class MemberClient implements EnsembleApi {
     return `http://${printHostPort({ host, port: this.#ports.admin })}${path}`
   }
 
-  async #get(host: string, path: string): Promise<Answer> {
-    const { status, text } = await askHttp(this.#url(host, path), TIMEOUT_MS)
+  async #get(host: string, path: string, timeoutMs: number): Promise<Answer> {
+    const { status, text } = await askHttp(this.#url(host, path), timeoutMs)
     if (status !== 200) return {}
     const answer: unknown = JSON.parse(text)
     return typeof answer === 'object' && answer !== null ? (answer as Answer) : {}
@@ -186,6 +190,8 @@ function loadOf(monitor: Answer): MemberLoad | undefined {
     readsPerSecond: figure('load_reads_per_second'),
     busiestClientPercent: figure('load_busiest_client_percent'),
     ephemeralOwners: figure('load_ephemeral_owners'),
+    ownerRequestPercent: asNumber(monitor['load_ephemeral_owner_requests_percent']),
+    cpuPressurePercent: asNumber(monitor['load_cpu_pressure_percent']),
     flushMs: monitorP99(monitor, 'sync_processor_queue_flush_time_ms') ?? 0,
     treeBytes: figure('memory_used_bytes'),
   }

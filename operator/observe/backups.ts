@@ -92,6 +92,9 @@ async function observeArchiver(
   const refusal = textAt(conditionOf(deployment, 'ReplicaFailure'), 'message')
   const [container] = listAt(deployment, 'spec', 'template', 'spec', 'containers')
   return {
+    pods: pods
+      .filter(each => !['Failed', 'Succeeded'].includes(textAt(each, 'status', 'phase') ?? ''))
+      .map(({ metadata: { name, uid }, spec }) => ({ name, uid, node: textAt(spec, 'nodeName') })),
     image: textAt(container, 'image'),
     address,
     answer,

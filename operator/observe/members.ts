@@ -1,5 +1,5 @@
 /** Asks the member in a pod for its state. */
-import { listAt, textAt } from '../api/read.ts'
+import { conditionOf, listAt, textAt } from '../api/read.ts'
 import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 
@@ -21,6 +21,6 @@ export async function askMember(
 ): Promise<MemberAnswer | undefined> {
   const address = textAt(pod, 'status', 'podIP')
   if (address === undefined || textAt(pod, 'status', 'phase') !== 'Running') return undefined
-  const answer = await ensemble.describe(address)
+  const answer = await ensemble.describe(address, conditionOf(pod, 'Ready')?.['status'] === 'True')
   return answer?.id === id ? answer : undefined
 }

@@ -1,4 +1,5 @@
 /** Converts pods to the planner's view. */
+
 import type { Json } from '../api/crd.ts'
 import { CONTAINER } from '../api/limits.ts'
 import { conditionOf, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
@@ -8,6 +9,7 @@ import { ordinalOf } from '../desired/names.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type { ObservedPod, PodSetup } from '../ports/observed.ts'
 import { containerStatuses, crashedMs, isLooping } from './crashes.ts'
+import { readFootprint } from './footprint.ts'
 import { readAuth } from './logins.ts'
 import { readClientTls, readKerberos, readMemberTls } from './tls.ts'
 
@@ -71,6 +73,7 @@ export function readSetup(pod: unknown): PodSetup {
     image: textAt(member, 'image'),
     restartedAt: textAt(pod, 'metadata', 'annotations', Annotation.restartedAt),
     restartAsked: textAt(pod, 'metadata', 'annotations', Annotation.restartAsked),
+    footprint: readFootprint(pod),
     configMaps: listAt(pod, 'spec', 'volumes')
       .map(volume => textAt(volume, 'configMap', 'name'))
       .filter(name => name !== undefined),

@@ -3,6 +3,7 @@
  * recorded there, and the next pass carries it out. That changes the generation of the pool, so the
  * step happens exactly once, even if the operator restarts in between.
  */
+
 import { defined } from '../../lib/base/defined.ts'
 import { SCALE_UP_AFTER_SECONDS } from '../api/autoscaling-fields.ts'
 import type { ZkObservers } from '../api/objects.ts'
@@ -22,6 +23,7 @@ import {
   readsOf,
 } from './demand.ts'
 import { leavingPods } from './drain-observers.ts'
+import { waitingForRoom } from './no-room.ts'
 import { OBSTACLES, obstacleToGrowth, otherTrouble } from './scaling-obstacles.ts'
 import { type Need, needsOf } from './scaling-targets.ts'
 
@@ -122,9 +124,13 @@ function decide(situation: Situation, needs: readonly Need[]): Decision {
   if (counted !== undefined && clamp(counted.replicas, limits) > now) {
     return step(situation, clamp(counted.replicas, limits), counted)
   }
+  if (observed.cluster.status.room?.limits !== undefined) return { reason: 'Settling' }
+  const isTooLarge = clamp(largest.replicas, limits) < now
+  // Pending pods stay for as long as the load needs them, so that a node autoscaler can react.
+  const lacksRoom = waitingForRoom(observed, names.pool(pool.meta.name)).length > 0
+  if (lacksRoom && !isTooLarge) return { reason: 'NoRoom' }
   if (areClientsMoving(situation)) return { reason: 'Settling' }
   if (largest.replicas > now) return grow(situation, largest)
-  const isTooLarge = clamp(largest.replicas, limits) < now
   const known = group.pods.filter(pod => pod.isReady && pod.answer !== undefined)
   // The last step cannot be judged before its observers serve, so its baseline has to stay.
   if (!isTooLarge && known.length < group.size) return { reason: 'Settling' }

@@ -12,7 +12,9 @@ import { authOf, memberStage } from './auth.ts'
 import { latestMs } from './clocks.ts'
 import { kerberosOf } from './kerberos.ts'
 import { memberTlsOf } from './member-tls.ts'
+import { waitingForRoom } from './no-room.ts'
 import { restartAsked, restartsOf } from './restarts.ts'
+import { roomLimit } from './room.ts'
 import { clientTlsOf } from './tls-secrets.ts'
 import { isOlder } from './versions.ts'
 import { isInitialized, isRestoring, isStopped, voterPods, voterSetOf } from './world.ts'
@@ -57,6 +59,7 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
     inherited: inheritedDisks(observed),
     claimSettings: voterSetOf(observed)?.claimSettings,
     isStopped: isStopped(observed),
+    isArchiverDisplaced: roomLimit(observed, names.archiver(observed.cluster.meta.name)) === 0,
   }
 }
 
@@ -176,7 +179,8 @@ function poolsWithIds(observed: Observed): readonly Pool[] {
     const firstId = known.get(resource.meta.name) ?? freeBlock(observed, taken)
     if (firstId === undefined) continue
     taken.add(firstId)
-    pools.push({ resource, firstId })
+    const waiting = waitingForRoom(observed, names.pool(resource.meta.name))
+    pools.push({ resource, firstId, waitingForRoom: waiting.length })
   }
   return pools
 }

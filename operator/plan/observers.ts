@@ -9,7 +9,9 @@ import type { Observed } from '../ports/observed.ts'
 import { dueStep } from './autoscale.ts'
 import { keptReplicas, leavingPods } from './drain-observers.ts'
 import { problemSuffix, servingLeader } from './gate.ts'
+import { expectedReplicas } from './no-room.ts'
 import { isLate } from './repair.ts'
+import { roomLimit } from './room.ts'
 import {
   applicable,
   committedMember,
@@ -51,7 +53,10 @@ export const pools: Rule = ({ observed, desired }) => {
     const { name } = pool.pool.resource.meta
     const set = observed.sets.get(names.pool(name))
     if (set?.isDeleting === true) continue
-    const replicas = poolReplicas(observed, pool, set?.replicas ?? 0)
+    const replicas = Math.min(
+      poolReplicas(observed, pool, set?.replicas ?? 0),
+      roomLimit(observed, names.pool(name)),
+    )
     const wanted = pool.set(replicas)
     // The applied hash does not show that a user has scaled the set itself.
     const isScaled = set !== undefined && set.replicas !== replicas
@@ -158,7 +163,8 @@ export const observersReady: Rule = ({ observed, desired }) => {
     const { meta, spec } = pool.resource
     const pods = observed.pods.filter(pod => pod.set === names.pool(meta.name))
     const ready = pods.filter(pod => pod.isReady && !pod.isTerminating)
-    if (ready.length === spec.replicas && pods.length === spec.replicas) continue
+    const expected = expectedReplicas(observed, pool.resource)
+    if (ready.length >= expected && pods.length <= spec.replicas) continue
     const leaving = leavingPods(observed, pool.resource).map(pod => pod.name)
     if (keptReplicas(observed, pool.resource) > spec.replicas) {
       return wait('ObserversDraining', `moving clients away from ${listed(leaving)}`)

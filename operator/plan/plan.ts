@@ -46,7 +46,8 @@ import {
 } from './repair.ts'
 import { restore } from './restore.ts'
 import { awaitRestoredPods, awaitRestoredVoters } from './restored-pods.ts'
-import { awaitTemplate, drain, roll } from './roll.ts'
+import { awaitTemplate, drain, reportHeldObservers, roll } from './roll.ts'
+import { awaitRoom } from './room.ts'
 import { cleanUpRemovedVoter, removeDemoted, shrink, shrinkDead } from './shrink.ts'
 import { SETTLED, type Step } from './steps.ts'
 import { reportHeldStop, stop } from './stop.ts'
@@ -154,6 +155,7 @@ const REPAIR: Rules = {
 const SETTLE: Rules = {
   passwordNeeded: always(passwordNeeded),
   awaitDecision: always(awaitDecision),
+  awaitRoom: always(awaitRoom),
   oneAtATime: always(oneAtATime),
   waitUntilSettled: always(waitUntilSettled),
 }
@@ -189,6 +191,7 @@ const REPORT: Rules = {
   reportAuth: always(reportAuth),
   reportLittleRoom: always(reportLittleRoom),
   reportHeldMove: outsideMigration(reportHeldMove),
+  reportHeldObservers: outsideMigration(reportHeldObservers),
   observersReady: outsideMigration(observersReady),
   reportHeldStop: always(reportHeldStop),
   reportLateMigration: always(reportLateMigration),

@@ -14,6 +14,7 @@ import { type ClientGroup, clientGroups, isOverloaded, movableConnections } from
 import { leavingPods } from './drain-observers.ts'
 import type { Plan } from './plan.ts'
 import type { PodShed } from './steps.ts'
+import { isStale, voterPods } from './world.ts'
 
 export interface Rebalancing {
   readonly status: RebalanceStatus
@@ -36,13 +37,25 @@ export function rebalancings(observed: Observed, plan: Plan): readonly Rebalanci
   const { cluster, migration } = observed
   if (!cluster.spec.rebalanceClients) return undefined
   // Observers that cannot start must not keep clients from those that have started.
-  const isQuiet = plan.step.step === 'settled' || plan.rule === 'observersReady'
-  const isSettled = isQuiet && plan.gate.isSettled && migration === undefined
+  const isQuiet =
+    plan.step.step === 'settled' || ['observersReady', 'reportHeldObservers'].includes(plan.rule)
+  const isSettled =
+    ((isQuiet && plan.gate.isSettled) || isOnlyBusy(observed, plan)) && migration === undefined
   return clientGroups(observed).map(group => {
     const pods = group.pods.filter(pod => pod.isVoter || pod.isReady || pod.problem === undefined)
     const isShrinking = group.pools.some(pool => leavingPods(observed, pool).length > 0)
     return advance(observed, group, pods, isSettled && !isShrinking && pods.every(takesClients))
   })
+}
+
+/** An overloaded voter lags behind its leader, which closes the gate when clients must move. */
+function isOnlyBusy(observed: Observed, { rule }: Plan): boolean {
+  return (
+    rule === 'waitUntilSettled' &&
+    clientGroups(observed).some(isOverloaded) &&
+    voterPods(observed).length === observed.cluster.spec.voters &&
+    !observed.pods.some(pod => isStale(observed, pod))
+  )
 }
 
 /** Whether the rebalancing has an outcome. */

@@ -2,11 +2,13 @@
  * Rolling restarts: observers first, then followers. The leader restarts last, after it has handed
  * over its leadership.
  */
+
 import { allowedAway } from '../desired/disruption-budget.ts'
 import { names } from '../desired/names.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { canaryMs } from './clocks.ts'
 import { type LeadingPod, problemSuffix } from './gate.ts'
+import { fitsInPlaceOf, waitingForRoom } from './no-room.ts'
 import { isLate } from './repair.ts'
 import type { Step } from './steps.ts'
 import { growingClaims, growsAtStart, mountProblem } from './volumes.ts'
@@ -106,7 +108,8 @@ function restartLeader(observed: Observed, leader: LeadingPod): Step {
 
 /**
  * Restarts pools in batches of `maxUnavailable`. An observer that fails stops all
- * further restarts.
+ * further restarts. One that is only waiting for room says nothing about the new template, and
+ * never delays the voters.
  */
 function rollObservers(observed: Observed): Step | undefined {
   for (const resource of observed.pools) {
@@ -114,7 +117,10 @@ function rollObservers(observed: Observed): Step | undefined {
     const pods = observed.pods.filter(pod => pod.set === set)
     const due = pods.filter(pod => isStale(observed, pod) && !pod.isTerminating)
     const broken = due.find(pod => !pod.isReady)
-    const away = pods.filter(pod => !pod.isReady || pod.isTerminating)
+    const waiting = waitingForRoom(observed, set)
+    const away = pods.filter(
+      pod => pod.isTerminating || !(pod.isReady || waiting.includes(pod.name)),
+    )
     // On an unreachable node, the old pod never finishes stopping, and its replacement
     // waits for that.
     const failed = away.find(
@@ -129,24 +135,41 @@ function rollObservers(observed: Observed): Step | undefined {
       )
     }
     const fresh = away.filter(pod => pod.isTerminating || !isStale(observed, pod))
-    const next = broken ?? due[0]
+    const found = observed.sets.get(set)
+    // Without spare room, a larger pod would not start, and the pool would lose one after another.
+    const next =
+      broken ??
+      due.find(pod => waiting.length === 0 || fitsInPlaceOf(found?.footprint, pod.footprint))
     if (next === undefined && fresh.length === 0) continue
     // Between the end of a pod and the creation of the next one, an observer is away too.
-    const replicas = Math.max(pods.length, observed.sets.get(set)?.replicas ?? 0)
-    const missing = next === broken ? 0 : replicas - pods.length
+    const replicas = Math.max(pods.length, found?.replicas ?? 0)
+    const known = new Set([...pods.map(pod => pod.name), ...waiting])
+    const missing = next === broken ? 0 : Math.max(0, replicas - known.size)
     const allowed = allowedAway(resource.spec.maxUnavailable, replicas)
     if (next !== undefined && fresh.length + missing < allowed) return restart(observed, next)
     if (!hasWork(observed)) continue
     if (fresh.length > 0) {
       return wait('ObserverStarting', `waiting for ${listed(fresh.map(pod => pod.name))}`)
     }
-    const found = observed.sets.get(set)
     const refusal = found && refusedPod(observed, found)
     return refusal === undefined
       ? wait('ObserverStarting', `waiting for a new pod of ${set}`)
       : refused('ObserverRefused', refusal)
   }
   return undefined
+}
+
+/** Reports the observers that `rollObservers` has left out. */
+export const reportHeldObservers: Rule = ({ observed }) => {
+  if (observed.cluster.spec.update.strategy === 'OnDelete') return undefined
+  const held = observed.pods.filter(
+    pod => !pod.isVoter && isStale(observed, pod) && waitingForRoom(observed, pod.set).length > 0,
+  )
+  if (held.length === 0) return undefined
+  return refused(
+    'ObserverNotReady',
+    `the restart of ${listed(held.map(pod => pod.name))} is on hold, because there is no room for observers with the new resources or placement. Add capacity, or undo that change`,
+  )
 }
 
 /** Whether any member still has to restart. If not, an unready observer delays nothing. */

@@ -27,6 +27,10 @@ export const OBSTACLES = {
     'Reads are slow although the observers have little to do, so more observers would not help. Check the other workloads on their nodes.',
   ClientsNotMoving:
     "Clients are not moving to the observers. Check that rebalanceClients is true, that the clients connect through the Service, and that rebalanceExempt doesn't cover all of them.",
+  ClientsExempt:
+    'Clients that own ephemeral znodes cause most of the load, and rebalanceExempt keeps them from moving to observers. Remove rebalanceExempt if they tolerate a reconnect, or give the members more CPU.',
+  NoRoom:
+    'Some observers cannot start, because the nodes or a ResourceQuota have no room for them. Add capacity, or lower the resource requests of the observers.',
   NoEffect:
     'The last scale-up neither lowered the utilization nor raised the throughput, so no more observers are added for this load. Check with zk top which clients cause it, and whether the nodes have CPU left.',
   AtMaximum: 'The load needs more observers than maxReplicas allows.',
@@ -40,6 +44,10 @@ export type Obstacle = keyof typeof OBSTACLES
 export const BUSY_PERCENT = 30
 const SATURATED_PERCENT = 90
 const SLOW_FLUSH_MS = 500
+/** A member with this much CPU pressure notices late that a flush has ended. */
+const STARVED_PERCENT = 50
+/** If exempt clients send more of the requests, moving all the others brings too little relief. */
+const EXEMPT_PERCENT_MAX = 75
 
 /** A saturated member cannot show how much more its clients would ask for. */
 export function isSaturated(percent: number): boolean {
@@ -54,6 +62,7 @@ export function obstacleToGrowth(
   demand: Demand | undefined,
 ): Obstacle | undefined {
   if (demand !== undefined && isWriteHeavy(demand)) return 'WriteHeavy'
+  if (demand !== undefined && isMostlyExempt(observed, demand)) return 'ClientsExempt'
   const own = podsOf(group, pool)
   const share = mean(demand?.pods ?? own, pod => movableConnections(observed, pod))
   const isUnused = own.some(
@@ -61,6 +70,16 @@ export function obstacleToGrowth(
   )
   if (share < 1 || isUnused) return 'ClientsNotMoving'
   return hadNoEffect(group, pool) ? 'NoEffect' : undefined
+}
+
+function isMostlyExempt({ cluster: { spec } }: Observed, { pods }: Demand): boolean {
+  if (!spec.rebalanceClients || spec.rebalanceExempt !== 'EphemeralOwners') return false
+  const percents = pods.flatMap(({ answer }) => {
+    if (answer?.load === undefined) return []
+    const { ownerRequestPercent, ephemeralOwners } = answer.load
+    return ownerRequestPercent ?? (100 * ephemeralOwners) / Math.max(1, answer.connections)
+  })
+  return mean(percents, percent => percent) > EXEMPT_PERCENT_MAX
 }
 
 function isWriteHeavy({ percent, writePercent }: Demand): boolean {
@@ -99,7 +118,9 @@ export function otherTrouble(
   if (busy.some(hasHotClient)) return 'HotClient'
   // A write waits for a quorum of disks, and a read waits for earlier writes of its session.
   const voters = loadsOf(observed.pods.filter(pod => pod.isVoter))
-  const slow = voters.filter(load => load.flushMs > (isSlow ? limitMs : SLOW_FLUSH_MS))
+  const slow = voters
+    .filter(load => (load.cpuPressurePercent ?? load.utilizationPercent) < STARVED_PERCENT)
+    .filter(load => load.flushMs > (isSlow ? limitMs : SLOW_FLUSH_MS))
   if (slow.length > voters.length / 2) return 'SlowDisk'
   return isSlow ? 'NotBusy' : undefined
 }

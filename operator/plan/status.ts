@@ -22,9 +22,11 @@ import type { Finding } from './finding.ts'
 import type { Leader } from './gate.ts'
 import { servingLeader } from './gate.ts'
 import { externalAddress, externalEndpoint } from './member-services.ts'
+import { expectedReplicas } from './no-room.ts'
 import type { Plan } from './plan.ts'
 import { rebalancings } from './rebalance.ts'
 import { recoveryStatus } from './recover.ts'
+import { roomStatus } from './room.ts'
 import { setAsideData } from './set-aside.ts'
 import { reasonOf } from './steps.ts'
 import { STOPPED_TEXT } from './stop.ts'
@@ -85,6 +87,7 @@ export function clusterStatus(
     ...scalingStatus(observed, plan),
     ...defined({
       rebalance: rebalancings(observed, plan)?.map(each => each.status),
+      room: roomStatus(observed),
       setAside: setAside.length === 0 ? undefined : setAside,
       recovery: recoveryStatus(observed),
       backup: backupStatus(observed),
@@ -198,12 +201,12 @@ function poolReadiness(
   const { meta, spec } = pool.resource
   if (isStopped(observed)) return { status: 'True', reason: 'Stopped', message: STOPPED_TEXT }
   const ready = pods.filter(pod => pod.isReady).length
-  if (pods.length !== spec.replicas || ready !== spec.replicas) {
+  if (pods.length > spec.replicas || ready < expectedReplicas(observed, pool.resource)) {
     const reason = isInitialized(observed) ? 'ObserversNotReady' : reasonOf(step)
     return { status: 'False', reason, message: `${ready} of ${spec.replicas} observers are ready` }
   }
   const { paused, update } = observed.cluster.spec
-  const wanted = desired.pools.flatMap(each => (each.pool === pool ? each.set(ready) : []))
+  const wanted = desired.pools.flatMap(each => (each.pool === pool ? each.set(spec.replicas) : []))
   const isOld =
     outdated(observed, wanted).length > 0 ||
     observed.sets.get(names.pool(meta.name))?.revision === undefined ||

@@ -35,6 +35,10 @@ export interface MemberLoad {
   readonly busiestClientPercent: number
   /** Connections whose sessions own ephemeral znodes. */
   readonly ephemeralOwners: number
+  /** The share of the requests that came from those connections. Reported from 0.4.0 on. */
+  readonly ownerRequestPercent?: number | undefined
+  /** The recent peak of the time that it ran or waited for a core. Reported from 0.4.0 on. */
+  readonly cpuPressurePercent?: number | undefined
   /** 99th percentile of the time to flush the transaction log. */
   readonly flushMs: number
   readonly treeBytes: number
@@ -137,8 +141,11 @@ export interface EnsembleApi {
   describeArchiver(host: string): Promise<ArchiverStatus | undefined>
   /** Asks the archiver for a full copy, once for each name. Returns the refusal, if any. */
   requestCopy(host: string, token: string, name: string): Promise<string | undefined>
-  /** Undefined: there was no answer in time. Never rejects. */
-  describe(host: string): Promise<MemberAnswer | undefined>
+  /**
+   * Undefined: there was no answer in time. Never rejects. A member whose pod is ready gets more
+   * time, because it is more likely to be busy than gone.
+   */
+  describe(host: string, isReady?: boolean): Promise<MemberAnswer | undefined>
   /** Undefined: there was no answer, or the member is too old to recover. Never rejects. */
   describeDisk(host: string): Promise<DiskAnswer | undefined>
   /**

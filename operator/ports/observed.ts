@@ -39,6 +39,14 @@ export interface ObservedObject {
   readonly isManaged: boolean
 }
 
+/** What a pod needs of a node and of a quota. */
+export interface Footprint {
+  /** The sums over its containers, with keys such as `requests.cpu`. */
+  readonly amounts: ReadonlyMap<string, number>
+  /** Equal for pods with the same node selector and affinity. */
+  readonly nodeChoice: string
+}
+
 /** What a pod was created with, or what the template of a set gives to new pods. */
 export interface PodSetup {
   /** Image of the member. */
@@ -47,6 +55,7 @@ export interface PodSetup {
   readonly restartedAt: string | undefined
   /** When a restart of the whole cluster was last requested. */
   readonly restartAsked: string | undefined
+  readonly footprint?: Footprint
   /** ConfigMaps that it mounts. */
   readonly configMaps: readonly string[]
   /** How it uses TLS between members; undefined: plaintext. */
@@ -168,6 +177,8 @@ export interface ObservedService {
 }
 
 export interface ObservedArchiver {
+  /** Includes a pod that is stopping. */
+  readonly pods: readonly Pick<ObservedPod, 'name' | 'uid' | 'node'>[]
   /** The image in its Deployment. */
   readonly image: string | undefined
   readonly address: string | undefined

@@ -275,6 +275,8 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
       readsPerSecond: 900,
       busiestClientShare: 0.05,
       ephemeralOwners: 1,
+      ownerShare: 0.1,
+      cpuPressure: 0.5,
     }),
     setLogLevel: () => {},
     resetObserverConnectionStats: () => {},

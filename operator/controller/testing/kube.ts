@@ -44,6 +44,8 @@ export class TestKube implements KubeApi {
   onRemovePod: (pod: Mutable) => void = () => {}
   /** Why a pod with this name is refused, for example by a quota; undefined: it is allowed. */
   refusePod: (name: string) => string | undefined = () => undefined
+  /** The same for a quota that counts the pod's resources (nodes.ts). */
+  checkQuota: (name: string, template: JsonObject) => string | undefined = () => undefined
   /** Why applying an object is refused, by `Kind/name`; undefined: it is allowed. */
   refuseObject: (what: string) => string | undefined = () => undefined
   /** The answer to every eviction; undefined: the budgets decide. */
@@ -290,6 +292,25 @@ export class TestKube implements KubeApi {
     }
   }
 
+  /** One round of the Deployment controller, for at most one pod and the strategy Recreate. */
+  runDeployments(): void {
+    for (const owner of this.all('Deployment')) {
+      const template = structured(objectAt(owner, 'spec', 'template'))
+      const name = `${owner.metadata.name}-${contentHash(template)}`
+      const isWanted = numberAt(owner, 'spec', 'replicas') === 1
+      const [pod] = this.podsOf(owner)
+      if (pod !== undefined && (!isWanted || pod.metadata.name !== name)) this.terminate(pod)
+      const isDue = isWanted && pod === undefined
+      const message = isDue ? this.checkQuota(name, template) : undefined
+      this.setStatus(owner, { conditions: message ? [{ type: 'ReplicaFailure', message }] : [] })
+      if (!isDue || message !== undefined) continue
+      const { namespace } = owner.metadata
+      const ownerReferences = [{ ...ownerOf(owner), kind: 'Deployment' }]
+      const metadata = { ...objectAt(template, 'metadata'), name, namespace, ownerReferences }
+      this.create({ ...template, apiVersion: 'v1', kind: 'Pod', metadata })
+    }
+  }
+
   /** After a refusal, the controller backs off, unless the set changes. */
   #isTried({ metadata, spec }: Mutable): boolean {
     const known = this.#tries.get(metadata.uid)
@@ -368,12 +389,12 @@ export class TestKube implements KubeApi {
       return
     }
     if (!this.#isTried(set)) return
-    const refusal = this.refusePod(podName)
+    const template = objectAt(set, 'spec', 'template')
+    const refusal = this.refusePod(podName) ?? this.checkQuota(podName, template)
     if (refusal !== undefined) this.#refused(set)
     const outcome = refusal === undefined ? 'successful' : `failed error: ${refusal}`
     this.#tell(set.metadata, `create Pod ${podName} in StatefulSet ${name} ${outcome}`)
     if (refusal !== undefined) return
-    const template = objectAt(set, 'spec', 'template')
     const labels = objectAt(template, 'metadata', 'labels') as Record<string, string>
     const annotations = objectAt(template, 'metadata', 'annotations') as Record<string, string>
     this.create({

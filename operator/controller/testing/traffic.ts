@@ -25,8 +25,10 @@ export class Traffic {
     spec: JsonObject,
     clients: number = 300,
     seed: number = SEED,
+    prepare: (world: TestWorld) => void = () => {},
   ): Promise<Traffic> {
     const world = new TestWorld(seed, spec)
+    prepare(world)
     const traffic = new Traffic(world, clients)
     if (!(await world.settle())) throw new Error(`not settled: ${world.log.join('\n')}`)
     traffic.sizes.push(traffic.pool().spec.replicas)

@@ -1,4 +1,5 @@
 /** The test world: Kubernetes, an ensemble and the operator together. */
+
 import type { DigestAlgorithm } from '../../../lib/base/ports.ts'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { API_VERSION } from '../../../lib/kubernetes/zk-cluster.ts'
@@ -23,6 +24,7 @@ import { type Controller, reconcile } from '../reconcile.ts'
 import { type Disk, emptyDisk, TestEnsemble } from './ensemble.ts'
 import { type Mutable, TestKube } from './kube.ts'
 import { linksOf, refusalOf } from './links.ts'
+import { TestNodes } from './nodes.ts'
 
 const WORLD_SETTINGS: OperatorSettings = {
   image: 'node:good',
@@ -36,6 +38,7 @@ class Crash extends Error {}
 export class TestWorld {
   readonly random: TestRandom
   readonly kube: TestKube
+  readonly nodes: TestNodes
   readonly ensemble: TestEnsemble
   readonly old: TestOldEnsemble
   readonly plans: Plan[] = []
@@ -59,6 +62,7 @@ export class TestWorld {
   constructor(seed: number, spec: JsonObject = {}) {
     this.random = new TestRandom(seed)
     this.kube = new TestKube(this.random)
+    this.nodes = new TestNodes(this.kube)
     this.ensemble = new TestEnsemble(this.random)
     this.old = new TestOldEnsemble(this.ensemble)
     this.ensemble.isServed = () => this.kube.find('Service', 'zk') !== undefined
@@ -146,6 +150,10 @@ export class TestWorld {
     this.kube.collectGarbage()
     this.kube.runSets()
     this.kube.runClaims()
+    if (this.nodes.areModelled) {
+      this.kube.runDeployments()
+      this.nodes.schedule()
+    }
     this.#runPods()
     this.ensemble.hasClients = this.kube.find('Service', 'zk') !== undefined
     this.ensemble.tick()
@@ -262,13 +270,16 @@ export class TestWorld {
 
   #runPods(): void {
     for (const pod of this.kube.all('Pod')) {
-      if (pod.metadata.labels?.[Label.backupOf] !== undefined) continue
+      const isMember = pod.metadata.labels?.[Label.backupOf] === undefined
+      if (!isMember && !this.nodes.areModelled) continue
       if (pod.metadata.deletionTimestamp !== undefined) {
         this.ensemble.stop(pod.metadata.uid)
         const isGone = !this.stranded.has(pod.metadata.name) && !this.random.oneIn(3)
         if (isGone) this.kube.delete(pod)
         continue
       }
+      const hasNode = !this.nodes.areModelled || textAt(pod, 'spec', 'nodeName') !== undefined
+      if (!isMember || !hasNode) continue
       if (textAt(pod, 'status', 'phase') === 'Running' || this.random.oneIn(3)) continue
       this.#startPod(pod)
     }

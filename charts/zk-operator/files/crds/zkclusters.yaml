@@ -831,7 +831,8 @@ spec:
                             description: An entry.
                           description: Devices.
                       description: Requests and limits of the archiver, which holds the tree while it takes or verifies a
-                        copy. Defaults to a member's resources.
+                        copy. Defaults to a voter's resources, but with a CPU request of at most
+                        100m.
                   description: Continuous backups, from which a new ZkCluster can start at any moment. Deleting the
                     ZkCluster or this field deletes no backup. A change restarts no member.
                 restore:
@@ -2510,6 +2511,57 @@ spec:
                         description: The rounds so far, while clients move.
                     description: A rebalancing of the members behind one Service.
                   description: The last rebalancing of the cluster and of each dedicated pool.
+                room:
+                  type: object
+                  required:
+                    - voter
+                    - situation
+                    - since
+                    - time
+                  properties:
+                    voter:
+                      type: string
+                      maxLength: 1024
+                      description: The name of the voter's pod.
+                    situation:
+                      type: string
+                      maxLength: 1024
+                      description: A hash of the voter's situation. A change starts a new attempt.
+                    since:
+                      type: string
+                      format: date-time
+                      description: When this situation began.
+                    time:
+                      type: string
+                      format: date-time
+                      description: When `limits` last changed.
+                    lastStopped:
+                      type: string
+                      maxLength: 1024
+                      description: The last running observer or archiver that was stopped for the voter.
+                    limits:
+                      type: array
+                      maxItems: 12
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        required:
+                          - workload
+                          - replicas
+                        properties:
+                          workload:
+                            type: string
+                            maxLength: 1024
+                            description: The name of the StatefulSet or Deployment.
+                          replicas:
+                            type: integer
+                            format: int64
+                            minimum: 0
+                            maximum: 9007199254740991
+                            description: The number of pods.
+                        description: The limit for a pool of observers or for the archiver.
+                      description: How many pods may exist for now. Absent after an attempt that did not help.
+                  description: Present while a voter competes with observers or the archiver for a node or a quota.
                 setAside:
                   type: array
                   maxItems: 256

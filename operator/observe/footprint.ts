@@ -1,0 +1,25 @@
+/** Reads what a pod needs of a node and of a quota. */
+import { canonical } from '../api/manifest.ts'
+import { parseQuantity } from '../api/quantity.ts'
+import { listAt, objectAt } from '../api/read.ts'
+import type { Footprint } from '../ports/observed.ts'
+
+/** `pod` is a pod or the template of a set. */
+export function readFootprint(pod: unknown): Footprint {
+  const amounts = new Map<string, number>()
+  const containers = ['initContainers', 'containers'].flatMap(key => listAt(pod, 'spec', key))
+  for (const container of containers) {
+    const limits = objectAt(container, 'resources', 'limits')
+    // Kubernetes takes a missing request from the limit.
+    const requests = { ...limits, ...objectAt(container, 'resources', 'requests') }
+    for (const [kind, resources] of Object.entries({ requests, limits })) {
+      for (const [resource, value] of Object.entries(resources)) {
+        const key = `${kind}.${resource}`
+        const amount = typeof value === 'string' ? parseQuantity(value) : Number(value)
+        amounts.set(key, (amounts.get(key) ?? 0) + (amount ?? 0))
+      }
+    }
+  }
+  const choice = ['nodeSelector', 'affinity'].map(key => objectAt(pod, 'spec', key))
+  return { amounts, nodeChoice: canonical(choice) }
+}

@@ -1,0 +1,49 @@
+/** Recognizes pods for which the nodes or a ResourceQuota have no room. */
+import type { ZkObservers } from '../api/objects.ts'
+import { names, podName } from '../desired/names.ts'
+import type { Footprint, Observed } from '../ports/observed.ts'
+
+export type Shortage = 'nodes' | 'quota'
+
+/**
+ * Kubernetes gives the cause only as text. Other causes, such as a taint or a quota for storage,
+ * don't go away when another pod stops.
+ */
+export function shortageIn(problem: string | undefined = ''): Shortage | undefined {
+  if (/Unschedulable: .*\d+ (Insufficient |Too many pods)/.test(problem)) return 'nodes'
+  return /pods "[^"]+" is forbidden: exceeded quota/.test(problem) ? 'quota' : undefined
+}
+
+/** Why the member's pod doesn't run, or why it can't be created. */
+export function problemOf({ pods, refusedPods }: Observed, name: string): string | undefined {
+  const pod = pods.find(each => each.name === name)
+  return pod === undefined ? refusedPods.get(name) : pod.problem
+}
+
+/** The names of the observers in this StatefulSet that are waiting for room. */
+export function waitingForRoom(observed: Observed, set: string): readonly string[] {
+  const length = observed.sets.get(set)?.replicas ?? 0
+  const all = Array.from({ length }, (_, ordinal) => podName(set, ordinal))
+  const isWaiting = (name: string): boolean => shortageIn(problemOf(observed, name)) !== undefined
+  // The StatefulSet controller gives up at the first refusal, so later pods have no event.
+  const missing = all.filter(name => !observed.pods.some(pod => pod.name === name))
+  const refused = missing.filter((_, i) => missing.slice(0, i).some(isWaiting))
+  return all.filter(name => isWaiting(name) || refused.includes(name))
+}
+
+/** The number of observers that the user asks for, whatever the load is. */
+export function fixedReplicas({ spec }: ZkObservers): number {
+  return Math.min(spec.replicas, spec.autoscaling?.minReplicas ?? spec.replicas)
+}
+
+/** How many observers must be ready. Those that the autoscaler has added may wait for room. */
+export function expectedReplicas(observed: Observed, pool: ZkObservers): number {
+  const waiting = waitingForRoom(observed, names.pool(pool.meta.name))
+  return Math.max(fixedReplicas(pool), pool.spec.replicas - waiting.length)
+}
+
+/** Whether a new pod can run in the room that an old one leaves. */
+export function fitsInPlaceOf(next: Footprint | undefined, old: Footprint | undefined): boolean {
+  if (next === undefined || next.nodeChoice !== old?.nodeChoice) return false
+  return [...next.amounts].every(([key, amount]) => amount <= (old.amounts.get(key) ?? 0))
+}
