@@ -6,6 +6,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
+import { seeds } from '../../tools/seed.ts'
 import { readCredentials } from '../act/credentials.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { formatTime } from '../api/time.ts'
@@ -13,8 +14,7 @@ import { Annotation } from '../desired/labels.ts'
 import { isChange } from '../plan/steps.ts'
 import { TestWorld } from './testing/world.ts'
 
-const RUNS = Number(process.env['OPERATOR_RUNS'] ?? 8)
-const FIRST_SEED = Number(process.env['OPERATOR_SEED'] ?? Math.floor(Math.random() * 1e6))
+const SEEDS = seeds(8)
 const EVENTS = 12
 /** For TLS. */
 const SECRETS = ['members', 'clients', 'others'] as const
@@ -218,17 +218,17 @@ async function run(seed: number): Promise<TestWorld> {
   await live(world)
   calm(world)
   const isSettled = await world.settle(1500)
-  const story = `seed ${seed}: OPERATOR_SEED=${seed} OPERATOR_RUNS=1\n${world.log.slice(-60).join('\n')}`
+  const story = `seed ${seed}: ZKCLUSTER_SEED=${seed} ZKCLUSTER_SEEDS=1\n${world.log.slice(-60).join('\n')}`
   deepEqual(world.ensemble.violations, [], story)
   const now = world.plans.length === 0 ? 'nothing' : JSON.stringify(world.plan.step)
   ok(isSettled, `${story}\nnow ${now}`)
   return world
 }
 
-test(`${RUNS} random histories end with a healthy cluster, from seed ${FIRST_SEED}`, async () => {
+test('random histories end with a healthy cluster', async () => {
   let changes = 0
-  for (let i = 0; i < RUNS; i++) {
-    const world = await run(FIRST_SEED + i)
+  for (const seed of SEEDS) {
+    const world = await run(seed)
     changes += world.plans.filter(plan => isChange(plan.step)).length
     equal(world.condition('Ready')['status'], 'True')
     equal(world.condition('MembersAligned')['status'], 'True')
@@ -243,7 +243,7 @@ test(`${RUNS} random histories end with a healthy cluster, from seed ${FIRST_SEE
       'only existing members are named',
     )
   }
-  ok(changes > RUNS * 10, 'the check found nothing to check')
+  ok(changes > SEEDS.length * 10, 'the check found nothing to check')
 })
 
 test('the operator may crash between any two calls of creation, growth and a roll', async () => {

@@ -1,16 +1,16 @@
 /** Observers on demand: the whole control loop, with a model of the clients' load. */
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { SEED } from '../../tools/seed.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
-import { assertHealthy, SEED } from './testing/story.ts'
+import { assertHealthy } from './testing/story.ts'
 import { Traffic } from './testing/traffic.ts'
 
 const RANGE = { minReplicas: 0, maxReplicas: 20, scaleDownAfterSeconds: 60 }
 const AUTOSCALING = { ...RANGE, targetUtilizationPercent: 60 }
 const ON_DEMAND = scaledBy(AUTOSCALING)
-const seed = Number(process.env['OPERATOR_SEED'] ?? SEED)
 
 function scaledBy(autoscaling: JsonObject) {
   return { rebalanceClients: true, observers: { autoscaling } }
@@ -264,8 +264,8 @@ test('changing connections and utilization are written once a minute', async () 
   ok(written.size >= 5 && written.size <= 6, [...written].join())
 })
 
-test(`an operator that crashes all the time takes each step once (seed ${seed})`, async () => {
-  const traffic = await Traffic.begin(ON_DEMAND, 300, seed)
+test(`an operator that crashes all the time takes each step once (seed ${SEED})`, async () => {
+  const traffic = await Traffic.begin(ON_DEMAND, 300, SEED)
   const { world } = traffic
   const crash = () => void (world.crashIn ??= world.random.int(8))
   traffic.reads = 290
@@ -285,12 +285,12 @@ const DAY = [
 /** OPERATOR_HOUR=3600 runs the day at its real length, which takes a few minutes. */
 const HOUR_SECONDS = Number(process.env['OPERATOR_HOUR'] ?? 300)
 
-test(`the pool follows 50,000 clients through a day (seed ${seed})`, async t => {
+test(`the pool follows 50,000 clients through a day (seed ${SEED})`, async t => {
   const scaleDownAfterSeconds = Math.max(30, HOUR_SECONDS / 12)
   const traffic = await Traffic.begin(
     scaledBy({ ...AUTOSCALING, scaleDownAfterSeconds }),
     50_000,
-    seed,
+    SEED,
   )
   const { kube, ensemble, random } = traffic.world
   const startMs = kube.nowMs
