@@ -1115,7 +1115,7 @@ spec:
                   tlsSecret:
                     description: Secret with `ca.crt`, and optionally `tls.crt` and
                       `tls.key`, if `servers` names ports for TLS. For TLS between
-                      members, set `tls.members`.
+                      members, set `tls.members.secretName`.
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
@@ -2348,8 +2348,8 @@ spec:
                 - namespace
                 x-kubernetes-list-type: map
               tls:
-                description: 'Keys and certificates come from Secrets in the same
-                  namespace, in the format of cert-manager: `tls.key`, `tls.crt`,
+                description: 'Your own keys and certificates come from Secrets in
+                  the same namespace, in the format of cert-manager: `tls.key`, `tls.crt`,
                   `ca.crt`. Members load renewed ones without a restart.'
                 properties:
                   clients:
@@ -2378,13 +2378,29 @@ spec:
                     - secretName
                     type: object
                   members:
-                    description: TLS between members. In a running ensemble it is
-                      enabled and disabled in three rounds of restarts, so members
-                      can always communicate.
+                    description: TLS between members. With `{}`, the operator creates
+                      a CA for this ensemble, and issues and renews the certificates.
+                      In a running ensemble, TLS is enabled and disabled in three
+                      rounds of restarts, so members can always communicate.
                     properties:
+                      lifetimeSeconds:
+                        description: How long the operator's certificates are valid.
+                          The default is one year. They are renewed after a third
+                          of this time, so the operator must never be down or paused
+                          for the other two thirds. The CA lasts ten times as long.
+                        format: int64
+                        maximum: 63072000
+                        minimum: 120
+                        type: integer
+                      rotatedAt:
+                        description: A time such as `2026-11-25T14:05:59Z`. Whenever
+                          you set a new value, the operator replaces its CA and the
+                          certificates.
+                        format: date-time
+                        type: string
                       secretName:
-                        description: Secret with the certificate for connections between
-                          members. Every program with a certificate from `ca.crt`
+                        description: Secret with your own certificate for connections
+                          between members. Every program with a certificate from `ca.crt`
                           can join, so use a separate CA. Cannot be changed.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -2395,16 +2411,25 @@ spec:
                             renew the content of the Secret, or remove tls.members
                             first'
                           rule: self == oldSelf
-                    required:
-                    - secretName
                     type: object
+                    x-kubernetes-validations:
+                    - message: rotatedAt and lifetimeSeconds apply only to certificates
+                        that the operator issues. Remove them, or remove secretName
+                      rule: '!has(self.secretName) || (!has(self.rotatedAt) && !has(self.lifetimeSeconds))'
+                    - message: 'secretName: cannot be added or removed, because members
+                        with the old and the new certificates would not trust each
+                        other; remove tls.members first'
+                      rule: has(self.secretName) == has(oldSelf.secretName) || (has(self.secretName)
+                        && self.secretName.endsWith('-managed-tls')) || (has(oldSelf.secretName)
+                        && oldSelf.secretName.endsWith('-managed-tls'))
                 type: object
                 x-kubernetes-validations:
                 - message: 'members: use a separate Secret, because every program
                     with a certificate from its ca.crt can join the ensemble, and
                     clients have such certificates'
                   rule: '!has(self.clients) || !has(self.members) || self.clients.clientAuth
-                    == "none" || self.clients.secretName != self.members.secretName'
+                    == "none" || !has(self.members.secretName) || self.clients.secretName
+                    != self.members.secretName'
               update:
                 default: {}
                 description: How members are restarted.
@@ -2976,7 +3001,7 @@ spec:
                           tlsSecret:
                             description: Secret with `ca.crt`, and optionally `tls.crt`
                               and `tls.key`, if `servers` names ports for TLS. For
-                              TLS between members, set `tls.members`.
+                              TLS between members, set `tls.members.secretName`.
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             type: string

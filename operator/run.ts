@@ -12,6 +12,7 @@ import { serveHealth } from './io/health.ts'
 import { KubeClient, TIMEOUTS } from './io/kube-client.ts'
 import { MemberClient } from './io/member-client.ts'
 import { OperatorMetrics } from './io/metrics.ts'
+import { systemPki } from './io/pki.ts'
 import { TreeClient } from './io/tree-client.ts'
 import { watchAll } from './io/watches.ts'
 import { systemClock, systemHash, systemRandom, systemTimers } from './io/world.ts'
@@ -49,6 +50,7 @@ const controller: Controller = {
     old: OLD_ENSEMBLE,
     random: systemRandom,
     hash: systemHash,
+    pki: systemPki,
   },
   settings: { ...environment.settings, givesUsers },
   clock: systemClock,

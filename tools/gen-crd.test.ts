@@ -108,6 +108,7 @@ test('transition rules refuse changes that would lose data or have no effect', (
     'spec.storage.data',
     'spec.storage.ephemeral',
     'spec.storage.log',
+    'spec.tls.members',
     'spec.tls.members.secretName',
   ])
 })

@@ -60,7 +60,7 @@ const IMAGES: readonly Image[] = [
   {
     name: 'operator',
     entry: 'dist/operator/main.js',
-    packages: ['prom-client', '@kubernetes/client-node'],
+    packages: ['node-forge', 'prom-client', '@kubernetes/client-node'],
   },
 ]
 

@@ -375,7 +375,10 @@ tls:
     # TLS between members. In a running ensemble, three rounds of restarts enable or disable it.
     enabled: false
     # Secret with `tls.key`, `tls.crt` and `ca.crt`, from a CA that issues certificates only to members.
+    # Without it, the operator creates a CA, and issues and renews the certificates.
     existingSecret: ""
+    # A time such as `2026-11-25T14:05:59Z`. A new value makes the operator replace its CA and certificates.
+    rotatedAt: ""
 
 # Resource requests and limits of each voter: docs/operate/sizing.md.
 resources:

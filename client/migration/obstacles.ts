@@ -298,7 +298,7 @@ function* ofSecurity({ settings: { keys, hasAllKeys } = {} }: OldEnsemble, targe
       `Only the ${target.hasMemberTls ? 'new' : 'old'} members use TLS between each other.`,
       target.hasMemberTls
         ? 'Remove tls.members until the migration is over.'
-        : 'Set tls.members, with a certificate that the old members trust.',
+        : 'Set tls.members.secretName, with a certificate that the old members trust.',
     )
   }
   // A JAAS file may be for clients, for members, or for both.

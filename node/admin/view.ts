@@ -68,8 +68,11 @@ export interface AdminView {
   initialConfiguration(): string | null
   /** The newest snapshot taken or loaded; undefined before the first. */
   lastSnapshot(): SnapshotView | undefined
-  /** The TLS certificate that it presents; the one that expires first. Undefined: it has none. */
-  readonly certificate: () => CertificateView | undefined
+  /**
+   * The TLS certificate that it presents to other members, or by default the one that expires
+   * first. Undefined if it has none.
+   */
+  readonly certificate: (use?: 'members') => CertificateView | undefined
   /** The keys of `envi`, in Apache's order. */
   environment(): readonly (readonly [key: string, value: string])[]
   /** All `zookeeper.*` and other properties, secrets left out. */
@@ -160,6 +163,8 @@ interface SessionCount {
 export interface CertificateView {
   readonly fromMs: number
   readonly untilMs: number
+  /** SHA-256 of the certificate, and then of each CA that is trusted on the same port. */
+  readonly fingerprints?: readonly string[]
 }
 
 export interface TreeCounts {

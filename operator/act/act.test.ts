@@ -6,6 +6,7 @@ import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { encodeBase64 } from '../../lib/wire/base64.ts'
 import { TestEnsemble } from '../controller/testing/ensemble.ts'
 import { TestKube } from '../controller/testing/kube.ts'
+import { TestPki } from '../controller/testing/pki.ts'
 import { testCluster } from '../desired/testing/input.ts'
 import { TestOldEnsemble } from '../migration/testing/old-ensemble.ts'
 import type { PodRef } from '../plan/steps.ts'
@@ -38,6 +39,7 @@ function ports(ensemble: Partial<EnsembleApi> = {}): ActPorts & { readonly kube:
     old,
     random,
     hash: HASH,
+    pki: new TestPki(),
     ensemble: { ...silent, ...ensemble },
   }
 }

@@ -14,7 +14,9 @@ import type { OldCredentials, OldEnsembleApi, OldRef } from '../migration/old-en
 import { type Change, type GrowingClaim, isChange, type PodRef, type Step } from '../plan/steps.ts'
 import type { Credentials, EnsembleApi } from '../ports/ensemble-api.ts'
 import { annotate, type KubeApi, type RemoveOptions } from '../ports/kube-api.ts'
+import type { Pki } from '../ports/pki.ts'
 import { applyAll } from './apply.ts'
+import { writeCertificates } from './certificates.ts'
 import {
   credentialsManifest,
   newPassword,
@@ -29,6 +31,7 @@ export interface ActPorts {
   readonly old: OldEnsembleApi
   readonly random: Random
   readonly hash: Hash
+  readonly pki: Pki
 }
 
 /** The step could not be carried out. The next reconciliation decides again. */
@@ -55,6 +58,8 @@ async function carryOut(ports: ActPorts, step: Change, cluster: ObjectMeta): Pro
   switch (step.step) {
     case 'createCredentials':
       return createCredentials(ports, cluster, step.isReplacement)
+    case 'writeCertificates':
+      return writeCertificates(ports, step, cluster)
     case 'apply':
       return applyAll(kube, step)
     case 'remove':
@@ -256,6 +261,7 @@ async function oldCredentials(
 /** Event reasons of the steps that are reported as events. */
 const EVENTS: Readonly<Partial<Record<Step['step'], string>>> = {
   markInitialized: 'Initialized',
+  writeCertificates: 'CertificatesChanged',
   markLeft: 'MemberLeft',
   restartPod: 'MemberRestarted',
   passLead: 'LeadPassed',

@@ -360,12 +360,16 @@ export interface ClientTls {
 
 /** TLS between members. */
 export interface MemberTls {
-  /** Secret with the certificate for connections between members. */
-  readonly secretName: string
+  /** Secret with your own certificate for connections between members. */
+  readonly secretName?: string
+  /** A time such as `2026-11-25T14:05:59Z`. */
+  readonly rotatedAt?: string
+  /** How long the operator's certificates are valid. */
+  readonly lifetimeSeconds?: number
 }
 
 /**
- * Keys and certificates come from Secrets in the same namespace, in the format of
+ * Your own keys and certificates come from Secrets in the same namespace, in the format of
  * cert-manager: `tls.key`, `tls.crt`, `ca.crt`.
  */
 export interface Tls {
@@ -599,8 +603,8 @@ export interface ZkClusterSpec {
   /** Access to the members' ports. */
   readonly networkPolicy: NetworkPolicy
   /**
-   * Keys and certificates come from Secrets in the same namespace, in the format of
-   * cert-manager: `tls.key`, `tls.crt`, `ca.crt`.
+   * Your own keys and certificates come from Secrets in the same namespace, in the format
+   * of cert-manager: `tls.key`, `tls.crt`, `ca.crt`.
    */
   readonly tls?: Tls
   /** Clients may log in with Kerberos, and ACLs may have the scheme `sasl`. */

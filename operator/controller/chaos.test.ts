@@ -51,6 +51,8 @@ const EDITS: readonly Accident[] = [
     world.edit({ tls: { members, clients } })
   },
   world => world.edit({ update: { strategy: world.random.pick(['OnDelete', 'RollingUpdate']) } }),
+  world =>
+    world.edit({ tls: { members: { secretName: null, rotatedAt: formatTime(world.kube.nowMs) } } }),
   changeClass,
   rolloutRestart,
   releasePods,
@@ -140,6 +142,7 @@ const ACCIDENTS: readonly Accident[] = [
     if (world.random.oneIn(2)) world.revoke(name)
     else world.issue(name, world.random.pick(['Y2E=', '']))
   },
+  world => world.revoke(world.random.pick(['zk-managed-ca', 'zk-managed-tls'])),
   loseOneDisk,
   losePassword,
 ]

@@ -23,6 +23,7 @@ import { isChange, type Step } from '../plan/steps.ts'
 import { applicable, outdated, setGenerations } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
 import { refuseRequests, serveRequests } from './backup-requests.ts'
+import { deliverCertificates } from './deliver-certificates.ts'
 import { markEvictable } from './evictable.ts'
 import { stopOrphans } from './orphans.ts'
 import type { Result } from './queue.ts'
@@ -115,6 +116,7 @@ export async function reconcile(
     isRefused = await retryRefusedPods(ports.kube, observed)
   })
   await markEvictable(ports.kube, observed)
+  await deliverCertificates(ports.kube, observed)
   const isDone = isCurrent && isStatusWritten && !hasNewLimits
   const pauseMs = isDone ? againMs(decided, failure) : AGAIN_MS.change
   const isCopying = await serveRequests(ports, observed)

@@ -72,8 +72,12 @@ export const Annotation = {
   authProblem: 'zkcluster.dev/auth-trouble',
   /** `true` on the same Secret: the operator may have closed the root. */
   rootClosed: 'zkcluster.dev/root-closed',
-  /** On the Secret of a ZkUser: the `rotatedAt` for which its password was generated. */
+  /** On the Secret of a ZkUser or of a CA: the `rotatedAt` for which its content was generated. */
   rotatedAt: 'zkcluster.dev/rotated-at',
+  /** On the Secrets of managed TLS: the DNS domain of the members that they were made for. */
+  domain: 'zkcluster.dev/member-domain',
+  /** On the members' Secret of managed TLS: when the operator last changed its content. */
+  changedAt: 'zkcluster.dev/changed-at',
   /** On the pod of an observer: local volumes that do not keep the autoscaler from its node. */
   disposableVolumes: 'cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes',
   /** On a StatefulSet of observers: id of its first member. */

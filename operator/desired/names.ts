@@ -23,6 +23,10 @@ export const names: {
   readonly secret: (cluster: string) => string
   /** The Secret with the passwords of `spec.auth`. */
   readonly logins: (cluster: string) => string
+  /** The Secret with the CA that the operator creates for TLS between members. */
+  readonly managedCa: (cluster: string) => string
+  /** The Secret with the members' certificate from that CA. */
+  readonly managedTls: (cluster: string) => string
   readonly claim: (volume: VolumeName, pod: string) => string
   /** The ConfigMap that tells clients where the ensemble is. */
   readonly discovery: (cluster: string) => string
@@ -42,6 +46,8 @@ export const names: {
   ensemble: cluster => `${cluster}-ensemble`,
   secret: cluster => `${cluster}-operator`,
   logins: cluster => `${cluster}-logins`,
+  managedCa: cluster => `${cluster}-managed-ca`,
+  managedTls: cluster => `${cluster}-managed-tls`,
   claim: (volume, pod) => `${volume}-${pod}`,
   discovery: cluster => `${cluster}-discovery`,
   dashboard: cluster => `${cluster}-dashboard`,

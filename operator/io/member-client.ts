@@ -170,6 +170,7 @@ export function answerOf(
     ...(pod['confinesUsers'] === true && { confinesUsers: true }),
     ...('memory_clients_max_bytes' in monitor && { hasClientBudget: true }),
     loginRevision: asNumber(pod['loginRevision']),
+    ...(Array.isArray(pod['certificates']) && { certificates: pod['certificates'].map(String) }),
     space: spaceOf(pod),
     // The rest is a command for members on machines.
     refusal: zab.refusal?.split(' To decide:')[0],

@@ -34,7 +34,7 @@ const SOURCE_FIELDS: Readonly<Record<string, Field>> = {
     ...OBJECT_NAME,
     description:
       'Secret with `ca.crt`, and optionally `tls.crt` and `tls.key`, if `servers` names ports ' +
-      'for TLS. For TLS between members, set `tls.members`.',
+      'for TLS. For TLS between members, set `tls.members.secretName`.',
   },
   adminPort: {
     ...integer(1, 65_535),

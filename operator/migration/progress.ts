@@ -63,7 +63,7 @@ function targetOf(observed: Observed, migration: ObservedMigration): Target {
     voters: spec.voters,
     firstId: record.firstId,
     keys,
-    hasMemberTls: spec.tls?.members !== undefined,
+    hasMemberTls: spec.tls?.members?.secretName !== undefined,
     hasMemberSasl: (spec.kerberos ?? spec.auth)?.members !== undefined,
     hasClientTls: spec.tls?.clients !== undefined,
     hasClientSasl:

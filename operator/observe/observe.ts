@@ -21,7 +21,9 @@ import type {
   ObservedPod,
   ObservedStatefulSet,
 } from '../ports/observed.ts'
+import type { Pki } from '../ports/pki.ts'
 import { observeBackups } from './backups.ts'
+import { observeCertificates } from './certificates.ts'
 import { observeClaims, observeStorageClasses } from './claims.ts'
 import { isClosing } from './closing.ts'
 import { judgeLeaders } from './leaders.ts'
@@ -40,6 +42,7 @@ interface ObservePorts {
   readonly ensemble: EnsembleApi
   readonly old: OldEnsembleApi
   readonly clock: Clock
+  readonly pki: Pki
 }
 
 /** Kinds of which the operator only needs the hash. */
@@ -82,6 +85,7 @@ export async function observe(
     observeClaims(kube, cluster, claims, pods),
     observeBackups(ports, cluster, others),
   ])
+  const certificates = await observeCertificates(ports, cluster, [...ownSets.values(), ...seen])
   const observed: Observed = {
     nowMs: ports.clock.wallMs(),
     cluster: withSizes(cluster, ownSets.get(names.voters(name)), ownClaims),
@@ -89,10 +93,12 @@ export async function observe(
     pools: ownPools.map(readPool),
     backups: forBackups.backups,
     logins: await observeLogins(kube, cluster),
+    certificates,
     objects: new Map(
       [...sets, ...others, ...forBackups.objects, ...(secret === undefined ? [] : [secret])]
         .map(readObject)
         .concat(ownPools.map(pool => readOwnPool(pool, cluster)))
+        .concat(certificates?.authority ?? [], certificates?.members ?? [])
         .map(object => [shortKey(object), object]),
     ),
     sameNamed: new Map(),

@@ -1,4 +1,5 @@
 /** Reads how pods use TLS and Kerberos, and whether the Secrets for them exist. */
+
 import { KERBEROS_STAGES, type KerberosSetup } from '../api/kerberos-setup.ts'
 import { KINDS } from '../api/kinds.ts'
 import { MEMBER_TLS_STAGES, type MemberTls } from '../api/member-tls.ts'
@@ -8,6 +9,7 @@ import { CLIENT_AUTHS } from '../api/tls-fields.ts'
 import type { ClientTls } from '../api/types.ts'
 import { KEYTAB_VOLUME } from '../desired/kerberos.ts'
 import { Annotation } from '../desired/labels.ts'
+import { names } from '../desired/names.ts'
 import { TlsVolume } from '../desired/tls.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedPod } from '../ports/observed.ts'
@@ -54,20 +56,19 @@ function secretOf(pod: unknown, volume: string): string | undefined {
  */
 export async function observeSecrets(
   kube: KubeApi,
-  { meta: { namespace }, spec: { tls, kerberos } }: ZkCluster,
+  { meta: { namespace, name: cluster }, spec: { tls, kerberos } }: ZkCluster,
   sets: readonly LiveObject[],
   pods: readonly LiveObject[],
 ): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   const users = [...sets.map(set => objectAt(set, 'spec', 'template')), ...pods]
   const used = users.flatMap(pod => Object.values(TlsVolume).map(each => secretOf(pod, each)))
   const keytabs = [kerberos, ...users.map(readKerberos)].map(each => each?.secretName)
-  const names = new Set(
-    [tls?.clients?.secretName, tls?.members?.secretName, ...used, ...keytabs].filter(
-      name => name !== undefined,
-    ),
+  const members = tls?.members && (tls.members.secretName ?? names.managedTls(cluster))
+  const all = new Set(
+    [tls?.clients?.secretName, members, ...used, ...keytabs].filter(name => name !== undefined),
   )
   const found = await Promise.all(
-    [...names].map(name => kube.get({ ...KINDS.secret, namespace, name })),
+    [...all].map(name => kube.get({ ...KINDS.secret, namespace, name })),
   )
   return new Map(
     found.flatMap(secret => (secret === undefined ? [] : [[secret.metadata.name, keysOf(secret)]])),

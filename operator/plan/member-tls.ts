@@ -2,10 +2,13 @@
  * Switches TLS between members of a running ensemble on or off, in three rounds of restarts. The
  * templates of StatefulSets and the pods show how far it got; no other state exists.
  */
+
 import { MEMBER_TLS_STAGES, type MemberTls } from '../api/member-tls.ts'
+import { names } from '../desired/names.ts'
 import type { Facts } from '../desired/settings.ts'
 import { tlsSecrets } from '../desired/tls.ts'
 import type { Observed, ObservedStatefulSet, PodSetup } from '../ports/observed.ts'
+import { hasForeignSecret } from './certificates.ts'
 import { gate } from './gate.ts'
 import { missingSecret } from './tls-secrets.ts'
 import { isInitialized, type Rule, refused, voterSetOf } from './world.ts'
@@ -20,9 +23,16 @@ function rankOf(tls: MemberTls | undefined): Rank {
   return tls === undefined ? PLAINTEXT : MEMBER_TLS_STAGES.indexOf(tls.stage) + 1
 }
 
+/** The old members of a migration can't trust the operator's CA, so managed TLS begins afterwards. */
+function wantedTls({ cluster, migration }: Observed): Pick<MemberTls, 'secretName'> | undefined {
+  const members = cluster.spec.tls?.members
+  if (members?.secretName !== undefined) return { secretName: members.secretName }
+  return members && !migration ? { secretName: names.managedTls(cluster.meta.name) } : undefined
+}
+
 /** How new pods talk to other members. */
 export function memberTlsOf(observed: Observed): MemberTls | undefined {
-  const members = observed.cluster.spec.tls?.members
+  const members = wantedTls(observed)
   const seen = setupsInUse(observed).map(each => each.memberTls)
   const isNew = isNewEnsemble(observed)
   // On the way back to plaintext, the spec names no Secret. Another Secret may not trust
@@ -73,10 +83,10 @@ function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
  * To change the Secret, they first return to plaintext.
  */
 function goalOf(observed: Observed, usesPlaintext: boolean, secretName: string): Rank {
-  const members = observed.cluster.spec.tls?.members
+  const members = wantedTls(observed)
   if (members === undefined) return PLAINTEXT
   const isMissing = missingSecret(observed, tlsSecrets({ members })) !== undefined
-  if (isMissing) return usesPlaintext ? PLAINTEXT : REQUIRED
+  if (isMissing || hasForeignSecret(observed)) return usesPlaintext ? PLAINTEXT : REQUIRED
   return members.secretName === secretName ? REQUIRED : PLAINTEXT
 }
 
@@ -101,7 +111,7 @@ export function roundText(before: MemberTls | undefined, next: MemberTls | undef
 export const reportOldObservers: Rule = ({ observed, desired }) => {
   const { facts } = desired.input
   const text = STAGE_TEXTS[facts.memberTls?.stage ?? 'plaintext']
-  const isWanted = observed.cluster.spec.tls?.members !== undefined
+  const isWanted = wantedTls(observed) !== undefined
   return waitForOldObservers(observed, text, isWanted, facts, each => each.memberTls?.stage)
 }
 

@@ -76,8 +76,14 @@ export function neededKeys(observed: Observed, desired: Desired): readonly Objec
     ...[...allObjects(observed, desired), ...restoring].map(keyOf),
     ...requiredKeys(observed, desired),
     ...adoptionKeys(observed),
+    ...certificateKeys(observed),
   ]
   return [...new Map(keys.map(key => [shortKey(key), key])).values()]
+}
+
+function certificateKeys({ certificates, cluster: { meta } }: Observed): readonly ObjectKey[] {
+  const secrets = certificates ? [names.managedCa(meta.name), names.managedTls(meta.name)] : []
+  return secrets.map(name => ({ ...KINDS.secret, namespace: meta.namespace, name }))
 }
 
 /** The keys of objects without which no voter starts. */

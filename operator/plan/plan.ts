@@ -6,6 +6,7 @@ import type { Observed } from '../ports/observed.ts'
 import { checkAdoptedClaims } from './adopt.ts'
 import { awaitLogins, reportAuth } from './auth.ts'
 import { archiver, restoreBackup } from './backups.ts'
+import { awaitCertificates, certificates, reportCertificates } from './certificates.ts'
 import { annotateClaims, markMoves, renewClaimTemplates } from './claim-settings.ts'
 import {
   admitClients,
@@ -102,6 +103,7 @@ const HANDS_OFF: Rules = {
 /** Disks and objects that members need before they start. */
 const PREPARE: Rules = {
   credentials: always(credentials),
+  certificates: outsideMigration(certificates, { skippable: hasMembers }),
   awaitEarlierCluster: always(awaitEarlierCluster),
   deleteUnboundClaims: always(deleteUnboundClaims),
   refuseMovedLog: always(refuseMovedLog),
@@ -158,6 +160,7 @@ const SETTLE: Rules = {
   awaitRoom: always(awaitRoom),
   oneAtATime: always(oneAtATime),
   waitUntilSettled: always(waitUntilSettled),
+  awaitCertificates: always(awaitCertificates),
 }
 
 /** Changes of a settled ensemble, one member at a time. */
@@ -182,6 +185,7 @@ const REPORT: Rules = {
   secretMissing: always(secretMissing),
   passwordUnknown: always(passwordUnknown),
   otherNameTaken: always(otherNameTaken),
+  reportCertificates: always(reportCertificates),
   reportForeignServices: outsideMigration(reportForeignServices),
   reportOldObservers: always(reportOldObservers),
   reportObserversWithoutKerberos: always(reportObserversWithoutKerberos),

@@ -2,10 +2,12 @@
  * The possible next steps. Every step holds the uid or version that it was decided on, so it fails
  * without harm if the object has changed.
  */
+
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { Manifest, ObjectRef } from '../api/manifest.ts'
+import type { Labels, Manifest, ObjectRef } from '../api/manifest.ts'
 import type { OldRef } from '../migration/old-ensemble.ts'
+import type { Certificate } from '../ports/pki.ts'
 
 export interface ClaimRef {
   readonly name: string
@@ -37,12 +39,27 @@ export interface GrowingClaim extends ClaimRef {
 /** Why a member is restarted: the reason of the event. */
 type RestartReason = 'Unready' | 'Changed' | 'VolumeGrown' | 'Moved'
 
+/** A change of a Secret of managed TLS. Whatever it doesn't mention stays as it is. */
+export interface CertificateChange {
+  /** Without a version, the Secret must not exist yet. */
+  readonly secret: { readonly name: string; readonly resourceVersion?: string }
+  readonly annotations?: Labels
+  /** A new key and certificate: for the members if `member` is given, and otherwise for a CA. */
+  readonly create?: {
+    readonly fromMs: number
+    readonly untilMs: number
+    readonly member?: { readonly host: string; readonly issuer: Certificate }
+  }
+  readonly trusted?: readonly Certificate[]
+}
+
 /** `message` is a sentence for users. */
 export type Step = Action & { readonly message: string }
 
 type Action =
   /** Creates a random password in a Secret. */
   | { readonly step: 'createCredentials'; readonly isReplacement: boolean }
+  | ({ readonly step: 'writeCertificates' } & CertificateChange)
   | {
       readonly step: 'apply'
       readonly objects: readonly Manifest[]

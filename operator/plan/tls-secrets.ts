@@ -70,8 +70,9 @@ export function secretProblem(observed: Observed, desired: Desired): string | un
   const problem = missingPodSecret(observed, desired)
   if (problem !== undefined) return `${problem}, and no member starts without it`
   const { tls: { clients, members } = {}, kerberos } = observed.cluster.spec
+  const secretName = members?.secretName
   const missing = missingSecret(observed, [
-    ...tlsSecrets({ clients, members }),
+    ...tlsSecrets({ clients, members: secretName === undefined ? undefined : { secretName } }),
     ...keytabSecrets(kerberos),
   ])
   return missing === undefined

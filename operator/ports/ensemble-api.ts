@@ -73,6 +73,8 @@ export interface MemberAnswer {
   readonly settings: string | undefined
   /** The revision of its JAAS file; absent: the file has none. */
   readonly loginRevision?: number | undefined
+  /** Fingerprints of its certificate for other members, then of its CAs. Reported from 0.4.0 on. */
+  readonly certificates?: readonly string[] | undefined
   /** Absent: its version ignores the subtrees of users. */
   readonly confinesUsers?: boolean
   /** It limits the memory of clients. That tells release 0.2.0 from its development build. */

@@ -1,6 +1,8 @@
 /** The operator's port to Kubernetes. operator/io implements it, and the tests have a model. */
+import { textOfBase64 } from '../../lib/wire/base64.ts'
 import type { Kind } from '../api/kinds.ts'
 import type { JsonObject, Manifest, ObjectKey, ObjectRef } from '../api/manifest.ts'
+import { textAt } from '../api/read.ts'
 
 /** An object as the API server returns it. */
 export interface LiveObject extends Manifest {
@@ -75,4 +77,9 @@ export function annotate(
   annotations: JsonObject,
 ): Promise<void> {
   return kube.patch({ apiVersion, kind, namespace, name }, { metadata: { annotations } }, { uid })
+}
+
+/** The decoded value of a key in a Secret. Empty if the Secret or the key is missing. */
+export function secretText(secret: unknown, key: string): string {
+  return textOfBase64(textAt(secret, 'data', key) ?? '')
 }

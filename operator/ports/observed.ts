@@ -13,6 +13,7 @@ import type { ZkBackup, ZkCluster, ZkObservers } from '../api/objects.ts'
 import type { ClientTls, MigrationRecord, RestoreStatus } from '../api/types.ts'
 import type { OldRef, OldWorkload } from '../migration/old-ensemble.ts'
 import type { DiskAnswer, MemberAnswer } from './ensemble-api.ts'
+import type { Certificate } from './pki.ts'
 
 /**
  * An object that the operator applies, and of which it only needs to know whether it is up to
@@ -215,6 +216,26 @@ export interface ObservedLogins {
   readonly userNames: readonly string[]
 }
 
+/** One of the two Secrets of the member TLS that the operator manages. */
+export interface CertificateSecret extends ObservedObject {
+  readonly resourceVersion: string
+  /** Undefined if `tls.crt` is unreadable, or doesn't belong to `tls.key`. */
+  readonly certificate: Certificate | undefined
+  /** The CAs in `ca.crt`. */
+  readonly trusted: readonly Certificate[]
+  /** The one of those CAs that has signed the certificate. */
+  readonly issuer: Certificate | undefined
+  readonly domain: string | undefined
+  readonly rotatedAt: string | undefined
+  readonly changedMs: number
+}
+
+/** A Secret that doesn't exist is undefined. */
+export interface ObservedCertificates {
+  readonly authority: CertificateSecret | undefined
+  readonly members: CertificateSecret | undefined
+}
+
 export interface ObservedMigration {
   /** The record is stored, so members may have started beside the old ones. */
   readonly hasBegun: boolean
@@ -257,6 +278,8 @@ export interface Observed {
   readonly pools: readonly ZkObservers[]
   readonly backups: ObservedBackups
   readonly logins?: ObservedLogins | undefined
+  /** Absent unless the operator manages the members' certificates. */
+  readonly certificates?: ObservedCertificates | undefined
   /** By `Kind/name`; StatefulSets too. */
   readonly objects: ReadonlyMap<string, ObservedObject>
   /** Objects with a needed name but without the cluster's label, by `Kind/name`. */

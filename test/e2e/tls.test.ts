@@ -138,7 +138,7 @@ void describe('TLS', () => {
     await createEnsemble({ voters: 3, networkPolicy: { enabled: false } })
     await awaitSettled(NAME, 3, READY_MS)
     const old = await uids()
-    await follow('kubernetes/tls.md', 'Members')
+    await follow('kubernetes/tls.md', 'Use your own CA for members')
     await awaitCondition('Degraded', 'True', new RegExp(`Secret ${MEMBERS} does not exist`))
     assert.deepEqual(await uids(), old)
   })

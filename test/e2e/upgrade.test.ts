@@ -14,7 +14,7 @@ import { packageVersion } from '../../tools/release/version.ts'
 import { buildId } from '../../tools/source-digest.ts'
 import { poll } from '../interop/harness/wait.ts'
 import { clustersIn, has, isArchiving } from './backups.ts'
-import { apply, command, kubectl } from './kube.ts'
+import { apply, awaitSettled, command, kubectl } from './kube.ts'
 import {
   awaitCondition,
   removeEnsemble,
@@ -45,17 +45,19 @@ const { appVersion: PREVIOUS } = parse(
 const CURRENT = packageVersion()
 const REPOSITORY = 'localhost/zkcluster-node'
 const ARCHIVER = `deployment/${NAME}-archiver`
+const SECURED = 'secured'
 const CLAIM = 'upgrade-archive'
 const { awaitStatus } = clustersIn('default')
 
 /** Runs a code block of a section of the manual, with the names of this test. */
-function follow(heading: string, block = 0): Promise<string> {
+function follow(heading: string, block = 0, name: string = NAME): Promise<string> {
   const text = commandBlocks('kubernetes/upgrade.md', heading)[block]
   assert.ok(text !== undefined, heading)
   const own = text
     .replace('oci://registry.example/team/', '')
     .replace('zk-system', OPERATOR_NAMESPACE)
-    .replace(' zk zk ', ` zk ${NAME} `)
+    .replace(' zk zk ', ` zk ${name} `)
+    .replace('zk-managed-tls', `${name}-managed-tls`)
   return command('sh', '-ec', own)
 }
 
@@ -109,6 +111,7 @@ void describe('the previous release', () => {
   before(removeOperator)
 
   after(async () => {
+    await kubectl('delete', 'zk', SECURED, '--ignore-not-found')
     await removeEnsemble()
     await kubectl('delete', 'pvc', CLAIM, '--ignore-not-found', '--timeout=2m')
     await removeOperator()
@@ -143,6 +146,16 @@ void describe('the previous release', () => {
     await assertRuns(CURRENT)
   })
 
+  void test('an ensemble with managed TLS is prepared for the rollback', async () => {
+    const update = { allowDowngrade: true, minReadySeconds: 1 }
+    await createEnsemble(
+      { tls: { members: {} }, storage: { whenDeleted: 'Delete' }, update },
+      SECURED,
+    )
+    await awaitSettled(SECURED, 3, 2 * STEP_MS)
+    await follow('Before a rollback to 0.3.0', 0, SECURED)
+  })
+
   void test('returns with a rollback, and reads the data and backups of this release', async () => {
     await moveTo(PREVIOUS, 'rollback', async () => {
       await follow('Roll back')
@@ -152,5 +165,11 @@ void describe('the previous release', () => {
     })
     assert.equal(await zk('get', '/between'), 'from this release')
     await kubectl('exec', ARCHIVER, '--', 'node', '/app/bin/zk', 'backups', '--verify')
+    await awaitStatus(
+      SECURED,
+      status =>
+        has(status, 'Ready', 'Settled') &&
+        status.version?.includes(`-zkcluster-${PREVIOUS}`) === true,
+    )
   })
 })

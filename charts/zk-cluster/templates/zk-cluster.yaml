@@ -210,8 +210,15 @@ spec:
     {{- end }}
     {{- with .Values.tls.quorum }}
     {{- if .enabled }}
+    {{- if .existingSecret }}
     members:
-      secretName: {{ required "tls.quorum.existingSecret: expected the name of a Secret" .existingSecret | quote }}
+      secretName: {{ .existingSecret | quote }}
+    {{- else if .rotatedAt }}
+    members:
+      rotatedAt: {{ .rotatedAt | quote }}
+    {{- else }}
+    members: {}
+    {{- end }}
     {{- end }}
     {{- end }}
   {{- end }}

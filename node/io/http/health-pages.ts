@@ -27,7 +27,10 @@ export interface PodFacts {
 /** Undefined if there is no such page. */
 export function healthPage(
   path: string,
-  view: Pick<AdminView, 'isServing' | 'isWithdrawn' | 'mode' | 'lastProcessedZxid' | 'quorum'>,
+  view: Pick<
+    AdminView,
+    'isServing' | 'isWithdrawn' | 'mode' | 'lastProcessedZxid' | 'quorum' | 'certificate'
+  >,
   pod: PodFacts | undefined,
 ): HealthPage | undefined {
   switch (path) {
@@ -52,6 +55,8 @@ export function healthPage(
         loginRevision: pod.loginRevision?.(),
         // Earlier versions ignore the subtrees of users.
         confinesUsers: pod.loginRevision && true,
+        // The operator replaces a CA in steps, and waits until all members have loaded each.
+        certificates: view.certificate('members')?.fingerprints,
         ...pod.space(),
         ...pod.migration?.(),
       }

@@ -43,6 +43,7 @@ export class TlsCredentials {
   /** Why the files could not be read at the last attempt. */
   #unread: string | undefined
   #candidates: readonly Candidate[] = []
+  #authorities: readonly X509Certificate[] = []
   #peers!: PeerCertificates
   /** The outdated certificate that was last reported. */
   #outdated: X509Certificate | undefined
@@ -80,6 +81,11 @@ export class TlsCredentials {
   /** The certificate that the member presents now. */
   get certificate(): X509Certificate {
     return this.#best.certificate
+  }
+
+  /** The CAs of the trust store that is in force, in their order. */
+  get authorities(): readonly X509Certificate[] {
+    return this.#authorities
   }
 
   /** Whether our authorities also certify a client that another check has accepted. */
@@ -168,6 +174,7 @@ export class TlsCredentials {
       weakKey: this.#weakKey,
     })
     this.#candidates = candidates
+    this.#authorities = authorities ?? []
     const { weakness } = this.#best
     if (weakness === undefined || allowWeakCertificates) return
     // OpenSSL also presents certificates whose signatures peers do not accept.

@@ -57,13 +57,17 @@ export async function loadMemberTls(
     // The authorities of members decide who may connect. The authorities of clients decide which
     // subjects have permissions.
     adminSubject: socket => (own?.vouchFor(socket) === true ? peerSubject(socket) : undefined),
-    certificate: () => firstToEnd([own, peer, metrics].filter(each => each !== undefined)),
+    certificate: use =>
+      firstToEnd(
+        (use === 'members' ? [peer] : [own, peer, metrics]).filter(each => each !== undefined),
+      ),
   }
 }
 
 function firstToEnd(all: readonly TlsCredentials[]): CertificateView | undefined {
   const [first] = all
-    .map(({ certificate }) => ({
+    .map(({ certificate, authorities }) => ({
+      fingerprints: [certificate, ...authorities].map(each => each.fingerprint256),
       fromMs: certificate.validFromDate.getTime(),
       untilMs: certificate.validToDate.getTime(),
     }))

@@ -27,6 +27,7 @@ import type {
   ReconfigOutcome,
   Reconfiguration,
 } from '../../ports/ensemble-api.ts'
+import type { Certificate } from '../../ports/pki.ts'
 import { type Links, understand } from './links.ts'
 
 /** The content of a claim, or of the pod's own disk without one. */
@@ -91,6 +92,8 @@ export interface Process {
   /** How many of the connections own ephemeral znodes. */
   owners?: number
   unreadyUntilMs?: number
+  /** With managed TLS: its own certificate, followed by the CAs that it trusts. */
+  certificates?: readonly Certificate[] | undefined
 }
 
 const quorum = (voters: number): number => Math.floor(voters / 2) + 1
@@ -432,6 +435,7 @@ export class TestEnsemble implements EnsembleApi {
       setAside: disk.setAside ?? [],
       split: this.heardSplit,
       shadow: process.isMigrating === true ? this.shadow : undefined,
+      certificates: process.certificates?.map(each => each.fingerprint),
       ...this.figures(process),
     }
   }

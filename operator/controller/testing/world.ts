@@ -18,13 +18,16 @@ import { Annotation, Label } from '../../desired/labels.ts'
 import type { OperatorSettings } from '../../desired/settings.ts'
 import { TlsVolume } from '../../desired/tls.ts'
 import { TestOldEnsemble } from '../../migration/testing/old-ensemble.ts'
+import { readMemberTls } from '../../observe/tls.ts'
 import type { Plan } from '../../plan/plan.ts'
+import type { Certificate } from '../../ports/pki.ts'
 import type { Result } from '../queue.ts'
 import { type Controller, reconcile } from '../reconcile.ts'
 import { type Disk, emptyDisk, TestEnsemble } from './ensemble.ts'
 import { type Mutable, TestKube } from './kube.ts'
 import { linksOf, refusalOf } from './links.ts'
 import { TestNodes } from './nodes.ts'
+import { TestPki } from './pki.ts'
 
 const WORLD_SETTINGS: OperatorSettings = {
   image: 'node:good',
@@ -41,6 +44,7 @@ export class TestWorld {
   readonly nodes: TestNodes
   readonly ensemble: TestEnsemble
   readonly old: TestOldEnsemble
+  readonly pki: TestPki = new TestPki()
   readonly plans: Plan[] = []
   readonly log: string[] = []
   /** Clusters that a reconciliation did not find. */
@@ -56,6 +60,10 @@ export class TestWorld {
   lameStage: MemberTls['stage'] | undefined
   /** Pods on unreachable nodes: they are deleted, but never stop. */
   stranded: ReadonlySet<string> = new Set<string>()
+  /** Pods whose kubelets don't update the mounted Secrets. */
+  staleMounts: ReadonlySet<string> = new Set<string>()
+  /** For how long two members with managed TLS could not have opened a connection. */
+  distrustMs = 0
   /** Calls until the operator crashes; undefined: it does not. */
   crashIn: number | undefined
 
@@ -93,6 +101,7 @@ export class TestWorld {
         kube,
         ensemble,
         old: this.old,
+        pki: this.pki,
         random,
         hash: { digest: (_algorithm: DigestAlgorithm, bytes: Uint8Array) => bytes.slice(0, 20) },
       },
@@ -155,6 +164,7 @@ export class TestWorld {
       this.nodes.schedule()
     }
     this.#runPods()
+    this.#reloadCertificates(ms)
     this.ensemble.hasClients = this.kube.find('Service', 'zk') !== undefined
     this.ensemble.tick()
     this.#runReadiness()
@@ -335,11 +345,29 @@ export class TestWorld {
       },
       mounted: () => this.#mounted(),
       links: linksOf(zooCfg),
+      certificates: this.#certificatesOf(pod),
       operator: readCredentials(this.kube.find('Secret', 'zk-operator')),
       id: -1,
       state: 'waiting',
       connections: 0,
     })
+  }
+
+  #certificatesOf(pod: Mutable | undefined): readonly Certificate[] | undefined {
+    const name = readMemberTls(pod)?.secretName
+    return name === undefined ? undefined : this.pki.load(this.kube.find('Secret', name))
+  }
+
+  /** Each member notices a change at its own time, and ignores files that it can't use. */
+  #reloadCertificates(elapsedMs: number): void {
+    const members = [...this.ensemble.processes.values()].filter(each => each.certificates)
+    for (const member of members) {
+      if (this.staleMounts.has(member.pod) || !this.random.oneIn(4)) continue
+      member.certificates =
+        this.#certificatesOf(this.kube.find('Pod', member.pod)) ?? member.certificates
+    }
+    const loaded = members.map(each => each.certificates ?? [])
+    if (!this.pki.areCompatible(loaded, this.kube.nowMs)) this.distrustMs += elapsedMs
   }
 
   /** Whether the pod's Secrets exist and contain all keys that the member needs. */

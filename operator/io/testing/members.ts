@@ -21,6 +21,8 @@ interface Member {
   readonly line: string
   readonly client: MemberClient
   readonly process: ChildProcess
+  /** What it has logged so far. */
+  readonly log: () => string
 }
 
 /**
@@ -76,9 +78,12 @@ export async function ensemble(
         ...globalThis.process.env,
         SERVER_JVMFLAGS: `-Dzookeeper.DigestAuthenticationProvider.superDigest=super:${HIDDEN}`,
       },
-      stdio: 'ignore',
+      stdio: ['ignore', 'pipe', 'ignore'],
     })
+    let log = ''
+    process.stdout.setEncoding('utf8').on('data', (text: string) => (log += text))
     return {
+      log: () => log,
       id: i + 1,
       line: lines[i] ?? '',
       client: new MemberClient({ admin: each.admin, client: each.client }),

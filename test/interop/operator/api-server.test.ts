@@ -1,5 +1,6 @@
 /** What we ship and write, against the API server of the oldest Kubernetes that we support. */
-import { deepEqual, equal, ok } from 'node:assert/strict'
+
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { after, before, describe, test } from 'node:test'
 import { parseAllDocuments } from 'yaml'
@@ -8,6 +9,7 @@ import { listAt, objectAt, textAt } from '../../../operator/api/read.ts'
 import { desire } from '../../../operator/desired/desired.ts'
 import { testCluster, testInput } from '../../../operator/desired/testing/input.ts'
 import { type Rendered, render } from '../charts/render.ts'
+import { until } from '../harness/wait.ts'
 import { ApiServer } from './api-server.ts'
 
 function objectsIn(pattern: string): readonly Manifest[] {
@@ -124,5 +126,26 @@ void describe('Kubernetes 1.29', () => {
     const headless = await get('-n apps service zk-headless')
     deepEqual(listAt(headless, 'spec', 'ipFamilies'), ['IPv4', 'IPv6'])
     await server.kubectl('-n apps wait zkcluster/zk --for=condition=Ready=false')
+  })
+
+  void test("the operator issues and replaces the members' certificates", async () => {
+    const patch = (members: object): Promise<string> =>
+      server.kubectl(
+        `-n apps patch zk zk --type=merge -p ${JSON.stringify({ spec: { tls: { members } } })}`,
+      )
+    const fileOf = async (secret: string, key: string) =>
+      textAt(await get(`-n apps secret zk-managed-${secret}`), 'data', key)
+    await patch({})
+    const first = await fileOf('tls', 'ca.crt')
+    await patch({ rotatedAt: '2026-11-25T14:05:59Z' })
+    const isReplaced = async (): Promise<boolean> => {
+      const trusted = await fileOf('tls', 'ca.crt')
+      return trusted !== first && trusted === (await fileOf('ca', 'tls.crt'))
+    }
+    await until('members trust only a new CA', isReplaced, 120_000, 1000)
+    await rejects(patch({ secretName: 'mine', rotatedAt: null }), /cannot be added or removed/)
+    await rejects(patch({ secretName: 'zk-managed-tls' }), /apply only to certificates/)
+    await patch({ secretName: 'zk-managed-tls', rotatedAt: null })
+    await patch({ secretName: null })
   })
 })

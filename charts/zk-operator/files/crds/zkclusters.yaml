@@ -1018,7 +1018,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
                       description: Secret with `ca.crt`, and optionally `tls.crt` and `tls.key`, if `servers` names ports
-                        for TLS. For TLS between members, set `tls.members`.
+                        for TLS. For TLS between members, set `tls.members.secretName`.
                     adminPort:
                       type: integer
                       format: int64
@@ -1467,14 +1467,12 @@ spec:
                       description: TLS for clients, on port 2281.
                     members:
                       type: object
-                      required:
-                        - secretName
                       properties:
                         secretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Secret with the certificate for connections between members. Every program with a
+                          description: Secret with your own certificate for connections between members. Every program with a
                             certificate from `ca.crt` can join, so use a separate CA. Cannot be
                             changed.
                           x-kubernetes-validations:
@@ -1482,14 +1480,38 @@ spec:
                               message: "secretName: cannot be changed, because members with the old and the new one might not
                                 trust each other; renew the content of the Secret, or remove
                                 tls.members first"
-                      description: TLS between members. In a running ensemble it is enabled and disabled in three rounds
-                        of restarts, so members can always communicate.
-                  description: "Keys and certificates come from Secrets in the same namespace, in the format of
-                    cert-manager: `tls.key`, `tls.crt`, `ca.crt`. Members load renewed ones without
-                    a restart."
+                        rotatedAt:
+                          type: string
+                          format: date-time
+                          description: A time such as `2026-11-25T14:05:59Z`. Whenever you set a new value, the operator
+                            replaces its CA and the certificates.
+                        lifetimeSeconds:
+                          type: integer
+                          format: int64
+                          minimum: 120
+                          maximum: 63072000
+                          description: How long the operator's certificates are valid. The default is one year. They are
+                            renewed after a third of this time, so the operator must never be down
+                            or paused for the other two thirds. The CA lasts ten times as long.
+                      description: TLS between members. With `{}`, the operator creates a CA for this ensemble, and issues
+                        and renews the certificates. In a running ensemble, TLS is enabled and
+                        disabled in three rounds of restarts, so members can always communicate.
+                      x-kubernetes-validations:
+                        - rule: "!has(self.secretName) || (!has(self.rotatedAt) && !has(self.lifetimeSeconds))"
+                          message: rotatedAt and lifetimeSeconds apply only to certificates that the operator issues. Remove
+                            them, or remove secretName
+                        - rule: has(self.secretName) == has(oldSelf.secretName) || (has(self.secretName) &&
+                            self.secretName.endsWith('-managed-tls')) || (has(oldSelf.secretName) &&
+                            oldSelf.secretName.endsWith('-managed-tls'))
+                          message: "secretName: cannot be added or removed, because members with the old and the new
+                            certificates would not trust each other; remove tls.members first"
+                  description: "Your own keys and certificates come from Secrets in the same namespace, in the format
+                    of cert-manager: `tls.key`, `tls.crt`, `ca.crt`. Members load renewed ones
+                    without a restart."
                   x-kubernetes-validations:
                     - rule: '!has(self.clients) || !has(self.members) || self.clients.clientAuth == "none" ||
-                        self.clients.secretName != self.members.secretName'
+                        !has(self.members.secretName) || self.clients.secretName !=
+                        self.members.secretName'
                       message: "members: use a separate Secret, because every program with a certificate from its ca.crt
                         can join the ensemble, and clients have such certificates"
                 kerberos:
@@ -2886,7 +2908,7 @@ spec:
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                               maxLength: 253
                               description: Secret with `ca.crt`, and optionally `tls.crt` and `tls.key`, if `servers` names ports
-                                for TLS. For TLS between members, set `tls.members`.
+                                for TLS. For TLS between members, set `tls.members.secretName`.
                             adminPort:
                               type: integer
                               format: int64

@@ -1,0 +1,74 @@
+/** Writes the Secrets of the member TLS that the operator manages (plan/certificates.ts). */
+import { defined } from '../../lib/base/defined.ts'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
+import { encodeBase64 } from '../../lib/wire/base64.ts'
+import { utf8Bytes } from '../../lib/wire/utf8.ts'
+import { KINDS } from '../api/kinds.ts'
+import type { Labels } from '../api/manifest.ts'
+import type { ObjectMeta } from '../api/objects.ts'
+import { objectAt } from '../api/read.ts'
+import { commonLabels, Label } from '../desired/labels.ts'
+import { ownerOf } from '../desired/manifest.ts'
+import { names } from '../desired/names.ts'
+import type { CertificateChange } from '../plan/steps.ts'
+import { type KubeApi, secretText } from '../ports/kube-api.ts'
+import type { KeyPair, Pki } from '../ports/pki.ts'
+
+interface Ports {
+  readonly kube: KubeApi
+  readonly pki: Pki
+}
+
+/** Rejects with a conflict if the Secret or the CA has changed since the step was planned. */
+export async function writeCertificates(
+  ports: Ports,
+  { secret: { name, resourceVersion }, annotations, create, trusted }: CertificateChange,
+  cluster: ObjectMeta,
+): Promise<void> {
+  const { namespace } = cluster
+  const pair = create && (await newPair(ports, create, cluster))
+  const found = await ports.kube.get({ ...KINDS.secret, namespace, name })
+  if (found?.metadata.resourceVersion !== resourceVersion) throw changed(name)
+  const encoded = (text: string): string => encodeBase64(utf8Bytes(text))
+  await ports.kube.apply({
+    ...KINDS.secret,
+    metadata: {
+      name,
+      namespace,
+      ...defined({ resourceVersion }),
+      labels: labelsOf(name, cluster),
+      annotations: { ...found?.metadata.annotations, ...annotations },
+      ownerReferences: [ownerOf('ZkCluster', cluster)],
+    },
+    type: 'Opaque',
+    data: {
+      ...objectAt(found, 'data'),
+      ...(pair && { 'tls.key': encoded(pair.key), 'tls.crt': encoded(pair.certificate) }),
+      ...(trusted && { 'ca.crt': encoded(trusted.map(each => each.pem).join('')) }),
+    },
+  })
+}
+
+/** The CA lacks the label of the cluster, so that `guardPods` refuses to mount it into a pod. */
+function labelsOf(secret: string, { name }: ObjectMeta): Labels {
+  const { [Label.cluster]: _cluster, ...others } = commonLabels(name)
+  return secret === names.managedCa(name) ? others : commonLabels(name)
+}
+
+async function newPair(
+  { kube, pki }: Ports,
+  { member, ...validity }: NonNullable<CertificateChange['create']>,
+  cluster: ObjectMeta,
+): Promise<KeyPair> {
+  const request = { ...validity, name: cluster.name }
+  if (member === undefined) return await pki.createAuthority(request)
+  const name = names.managedCa(cluster.name)
+  const secret = await kube.get({ ...KINDS.secret, namespace: cluster.namespace, name })
+  const key = secretText(secret, 'tls.key')
+  if (!pki.hasKey(member.issuer, key)) throw changed(name)
+  return await pki.issue(request, member.host, { key, certificate: member.issuer.pem })
+}
+
+function changed(secret: string): KubeError {
+  return new KubeError('Conflict', `Secret ${secret} has changed`)
+}

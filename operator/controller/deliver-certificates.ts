@@ -1,0 +1,32 @@
+/** A change of a pod makes its kubelet update the mounted Secrets at once, not a minute later. */
+import { KubeError } from '../../lib/kubernetes/errors.ts'
+import { KINDS } from '../api/kinds.ts'
+import { formatTime } from '../api/time.ts'
+import { Annotation } from '../desired/labels.ts'
+import { awaitedMembers, DELIVERY_MS } from '../plan/certificates.ts'
+import { annotate, type KubeApi } from '../ports/kube-api.ts'
+import type { Observed } from '../ports/observed.ts'
+
+/** Each change of a pod causes another pass, so the annotation keeps its value for this long. */
+const REPEAT_MS = 5000
+
+/** A failure only delays the delivery. */
+export async function deliverCertificates(kube: KubeApi, observed: Observed): Promise<void> {
+  const {
+    cluster: { meta, spec },
+    certificates,
+    backups,
+    nowMs,
+  } = observed
+  const members = awaitedMembers(observed).filter(pod => pod.answer !== undefined)
+  const changedMs = certificates?.members?.changedMs ?? 0
+  if (spec.paused || members.length === 0 || nowMs - changedMs > DELIVERY_MS) return
+  const marks = { [Annotation.touchedAt]: formatTime(nowMs - ((nowMs - changedMs) % REPEAT_MS)) }
+  for (const { name, uid } of [...members, ...(backups.archiver?.pods ?? [])]) {
+    try {
+      await annotate(kube, { ...KINDS.pod, namespace: meta.namespace, name, uid }, marks)
+    } catch (error) {
+      if (!(error instanceof KubeError)) throw error
+    }
+  }
+}

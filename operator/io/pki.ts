@@ -1,0 +1,84 @@
+/** Node.js generates keys and reads certificates. It can't write certificates, so node-forge does. */
+import { createPrivateKey, generateKeyPair, randomBytes, X509Certificate } from 'node:crypto'
+import { promisify } from 'node:util'
+import type { Certificate, CertificateRequest, KeyPair, Pki } from '../ports/pki.ts'
+
+/** A CA's key is in use for years, and a member's key for months. */
+const KEY_BITS = { authority: 3072, member: 2048 } as const
+const DNS_NAME = 2
+const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
+
+export const systemPki: Pki = {
+  read: pem => (pem.match(PEM) ?? []).flatMap(each => readOne(each) ?? []),
+  hasKey: ({ pem }, key) => {
+    try {
+      return new X509Certificate(pem).checkPrivateKey(createPrivateKey(key))
+    } catch {
+      return false
+    }
+  },
+  isIssuedBy: (certificate, authority) => {
+    const [own, issuer] = [new X509Certificate(certificate.pem), new X509Certificate(authority.pem)]
+    return own.checkIssued(issuer) && own.verify(issuer.publicKey)
+  },
+  // OpenSSL finds an issuer by its name, so a CA must not have the name of its predecessor.
+  createAuthority: request =>
+    create({ ...request, name: `${request.name} CA ${randomBytes(4).toString('hex')}` }, [
+      { name: 'basicConstraints', critical: true, cA: true, pathLenConstraint: 0 },
+      { name: 'keyUsage', critical: true, keyCertSign: true },
+    ]),
+  issue: (request, host, authority) => {
+    const extensions = [
+      { name: 'basicConstraints', critical: true, cA: false },
+      { name: 'keyUsage', critical: true, digitalSignature: true, keyEncipherment: true },
+      { name: 'extKeyUsage', serverAuth: true, clientAuth: true },
+      { name: 'subjectAltName', altNames: [{ type: DNS_NAME, value: host }] },
+    ]
+    return create(request, extensions, authority)
+  },
+}
+
+function readOne(pem: string): Certificate | undefined {
+  try {
+    const parsed = new X509Certificate(pem)
+    return {
+      pem: parsed.toString(),
+      fingerprint: parsed.fingerprint256,
+      fromMs: parsed.validFromDate.getTime(),
+      untilMs: parsed.validToDate.getTime(),
+    }
+  } catch {
+    return undefined
+  }
+}
+
+/** Without `authority`, the certificate signs itself. */
+async function create(
+  { name, fromMs, untilMs }: CertificateRequest,
+  extensions: readonly object[],
+  authority?: KeyPair,
+): Promise<KeyPair> {
+  const { pki, md } = (await import('node-forge')).default
+  const { privateKey: key, publicKey } = await promisify(generateKeyPair)('rsa', {
+    modulusLength: authority === undefined ? KEY_BITS.authority : KEY_BITS.member,
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+  })
+  const draft = pki.createCertificate()
+  draft.publicKey = pki.publicKeyFromPem(publicKey)
+  // The first byte keeps the number positive, and its encoding minimal.
+  draft.serialNumber = `01${randomBytes(16).toString('hex')}`
+  draft.validity.notBefore = new Date(fromMs)
+  draft.validity.notAfter = new Date(untilMs)
+  draft.setSubject([{ name: 'commonName', value: name }])
+  const issuer = authority === undefined ? draft : pki.certificateFromPem(authority.certificate)
+  draft.setIssuer(issuer.subject.attributes)
+  const keyIdentifier = issuer.generateSubjectKeyIdentifier().getBytes()
+  draft.setExtensions([
+    ...extensions,
+    { name: 'subjectKeyIdentifier' },
+    { name: 'authorityKeyIdentifier', keyIdentifier },
+  ])
+  draft.sign(pki.privateKeyFromPem(authority?.key ?? key), md.sha256.create())
+  return { key, certificate: pki.certificateToPem(draft).replaceAll('\r', '') }
+}

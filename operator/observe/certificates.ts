@@ -1,0 +1,47 @@
+/** Reads the two Secrets of the member TLS that the operator manages. Private keys stay here. */
+import { KINDS } from '../api/kinds.ts'
+import type { ZkCluster } from '../api/objects.ts'
+import { annotationOf } from '../api/read.ts'
+import { parseTime } from '../api/time.ts'
+import { Annotation } from '../desired/labels.ts'
+import { names } from '../desired/names.ts'
+import { type KubeApi, type LiveObject, secretText } from '../ports/kube-api.ts'
+import type { CertificateSecret, ObservedCertificates, PodSetup } from '../ports/observed.ts'
+import type { Pki } from '../ports/pki.ts'
+import { readObject } from './stateful-sets.ts'
+
+/** Undefined if the operator doesn't manage the certificates of this cluster. */
+export async function observeCertificates(
+  { kube, pki }: { readonly kube: KubeApi; readonly pki: Pki },
+  { meta: { namespace, name }, spec }: ZkCluster,
+  setups: readonly PodSetup[],
+): Promise<ObservedCertificates | undefined> {
+  const [wanted, own] = [spec.tls?.members, names.managedTls(name)]
+  const isWanted = wanted !== undefined && wanted.secretName === undefined
+  // On the way back to plaintext, pods still need the Secret.
+  const isMounted = setups.some(each => each.memberTls?.secretName === own)
+  if (!isWanted && (!isMounted || wanted?.secretName === own)) return undefined
+  const [authority, members] = await Promise.all(
+    [names.managedCa(name), own].map(async each => {
+      const secret = await kube.get({ ...KINDS.secret, namespace, name: each })
+      return secret && readSecret(pki, secret)
+    }),
+  )
+  return { authority, members }
+}
+
+function readSecret(pki: Pki, secret: LiveObject): CertificateSecret {
+  const [first] = pki.read(secretText(secret, 'tls.crt'))
+  const certificate = first && pki.hasKey(first, secretText(secret, 'tls.key')) ? first : undefined
+  const trusted = pki.read(secretText(secret, 'ca.crt'))
+  return {
+    ...readObject(secret),
+    resourceVersion: secret.metadata.resourceVersion,
+    certificate,
+    trusted,
+    issuer: certificate && trusted.find(each => pki.isIssuedBy(certificate, each)),
+    domain: annotationOf(secret, Annotation.domain),
+    rotatedAt: annotationOf(secret, Annotation.rotatedAt),
+    changedMs: parseTime(annotationOf(secret, Annotation.changedAt)) ?? 0,
+  }
+}

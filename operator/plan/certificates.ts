@@ -1,0 +1,169 @@
+/**
+ * The certificates of `tls.members` without a `secretName`. One Secret holds the CA that should be
+ * in use, and no pod mounts it. The members' Secret follows it in three steps: it trusts that CA
+ * too, it gets a certificate from it, and it stops trusting all others. Each step waits until the
+ * members have loaded the previous one. The two Secrets are the only state, so a deleted CA is
+ * replaced like an old one.
+ */
+import { defined } from '../../lib/base/defined.ts'
+import { formatTime } from '../api/time.ts'
+import { CERTIFICATE_SECONDS } from '../api/tls-fields.ts'
+import { Annotation } from '../desired/labels.ts'
+import { memberDomain, names } from '../desired/names.ts'
+import type { CertificateSecret, Observed, ObservedPod } from '../ports/observed.ts'
+import type { Certificate } from '../ports/pki.ts'
+import type { CertificateChange, Step } from './steps.ts'
+import { holderOf, listed, type Rule, refused, type World, wait } from './world.ts'
+
+/** Certificates begin in the past, because a member's clock may be behind the operator's. */
+const BACKDATED_MS = 86_400_000
+/** A CA lasts as long as this many certificates, and is replaced after half of that time. */
+const AUTHORITY_LIFETIMES = 10
+/** Kubelets normally update a mounted Secret within two minutes. */
+export const DELIVERY_MS = 300_000
+
+export const certificates: Rule = world => {
+  const { observed } = world
+  if (observed.certificates === undefined || hasForeignSecret(observed)) return undefined
+  const { authority, members } = observed.certificates
+  if (authority?.certificate === undefined) {
+    return newAuthority(world, 'there is no usable one')
+  }
+  const why = reasonToReplace(world, authority, authority.certificate)
+  if (why !== undefined) return newAuthority(world, why)
+  return adopt(authority) ?? adopt(members) ?? followAuthority(world, authority.certificate)
+}
+
+/** The operator neither overwrites such a Secret nor lets members trust it. */
+export function hasForeignSecret(observed: Observed): boolean {
+  const { authority, members } = observed.certificates ?? {}
+  return [authority, members].some(each => each && holderOf(observed, each) !== 'own')
+}
+
+function lifetimeMs({ cluster }: Observed): number {
+  return (cluster.spec.tls?.members?.lifetimeSeconds ?? CERTIFICATE_SECONDS) * 1000
+}
+
+function isValid({ nowMs }: Observed, { fromMs, untilMs }: Certificate): boolean {
+  return fromMs <= nowMs && nowMs < untilMs
+}
+
+function reasonToReplace(
+  { observed, desired }: World,
+  secret: CertificateSecret,
+  certificate: Certificate,
+): string | undefined {
+  // With the same CA, a restored copy and its original could join each other.
+  if (secret.domain !== memberDomain(desired.input)) return 'the old one is from another ensemble'
+  const { rotatedAt = secret.rotatedAt } = observed.cluster.spec.tls?.members ?? {}
+  if (rotatedAt !== secret.rotatedAt) return 'tls.members.rotatedAt has changed'
+  const neededMs = (lifetimeMs(observed) * AUTHORITY_LIFETIMES) / 2
+  const isFresh = isValid(observed, certificate) && certificate.untilMs - observed.nowMs > neededMs
+  return isFresh ? undefined : 'the old one is due for renewal'
+}
+
+function newAuthority({ observed, desired }: World, why: string): Step {
+  const { cluster, nowMs } = observed
+  const { authority } = observed.certificates ?? {}
+  return {
+    step: 'writeCertificates',
+    secret: authority ?? { name: names.managedCa(cluster.meta.name) },
+    annotations: defined({
+      [Annotation.domain]: memberDomain(desired.input),
+      [Annotation.rotatedAt]: cluster.spec.tls?.members?.rotatedAt,
+    }),
+    create: {
+      fromMs: nowMs - BACKDATED_MS,
+      untilMs: nowMs + lifetimeMs(observed) * AUTHORITY_LIFETIMES,
+    },
+    message: `creating a CA for the members, because ${why}`,
+  }
+}
+
+/** Backup tools restore Secrets without their owner. */
+function adopt(secret: CertificateSecret | undefined): Step | undefined {
+  if (secret === undefined || secret.controllerUid !== undefined) return undefined
+  return { step: 'writeCertificates', secret, message: `adopting Secret ${secret.name}` }
+}
+
+function followAuthority({ observed, desired }: World, ca: Certificate): Step | undefined {
+  const { cluster, nowMs } = observed
+  const { members } = observed.certificates ?? {}
+  const domain = memberDomain(desired.input)
+  const write = (change: Pick<CertificateChange, 'create' | 'trusted'>, message: string): Step => ({
+    step: 'writeCertificates',
+    secret: members ?? { name: names.managedTls(cluster.meta.name) },
+    annotations: { [Annotation.domain]: domain, [Annotation.changedAt]: formatTime(nowMs) },
+    ...change,
+    message,
+  })
+  const create = {
+    fromMs: nowMs - BACKDATED_MS,
+    untilMs: nowMs + lifetimeMs(observed),
+    member: { host: `*.${domain}`, issuer: ca },
+  }
+  const { certificate, issuer, trusted = [] } = members ?? {}
+  // No member could connect with the present files, so there is nothing to stay compatible with.
+  if (!certificate || !issuer || members?.domain !== domain || !isValid(observed, certificate)) {
+    return write({ create, trusted: [ca] }, 'issuing a certificate for the members')
+  }
+  if (!trusted.some(each => each.fingerprint === ca.fingerprint)) {
+    return write({ trusted: [...trusted, ca] }, 'adding the new CA to those that members trust')
+  }
+  const isFromCa = issuer.fingerprint === ca.fingerprint
+  if (isFromCa && isDue(observed, certificate)) {
+    return write({ create }, "renewing the members' certificate")
+  }
+  if (trusted.length === 1 || awaitedMembers(observed).length > 0) return undefined
+  return isFromCa
+    ? write({ trusted: [ca] }, 'removing the old CA from those that members trust')
+    : write({ create }, 'issuing a certificate for the members from the new CA')
+}
+
+/** After a third of the lifetime, so that the rest covers a long absence of the operator. */
+function isDue(observed: Observed, { fromMs, untilMs }: Certificate): boolean {
+  const issuedMs = fromMs + BACKDATED_MS
+  return observed.nowMs - issuedMs >= Math.min(untilMs - issuedMs, lifetimeMs(observed)) / 3
+}
+
+/**
+ * The members that may not have loaded the present Secret. One that is silent, or too old to report
+ * its certificates, only gets time: a lost node must not prevent the replacement of a leaked CA.
+ */
+export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonly ObservedPod[] {
+  const secret = certificates?.members
+  if (secret === undefined) return []
+  const wanted = [secret.certificate, ...secret.trusted].map(each => each?.fingerprint).join()
+  return pods.filter(({ memberTls, isTerminating, address, answer }) => {
+    if (memberTls?.secretName !== secret.name || isTerminating || !address) return false
+    const loaded = answer?.certificates?.join()
+    return loaded === undefined
+      ? Math.abs(nowMs - secret.changedMs) < DELIVERY_MS
+      : loaded !== wanted
+  })
+}
+
+/** After the loss of both Secrets, a restarted voter can't join until the others have reloaded. */
+export const awaitCertificates: Rule = ({ observed }) =>
+  waitFor(
+    observed,
+    awaitedMembers(observed).filter(pod => pod.isVoter && pod.answer?.certificates),
+  )
+
+/** The cluster isn't Ready before the old CA has lost its power. */
+export const reportCertificates: Rule = ({ observed }) => {
+  const isReplacing = (observed.certificates?.members?.trusted.length ?? 0) > 1
+  return waitFor(
+    observed,
+    awaitedMembers(observed).filter(pod => isReplacing || pod.answer?.certificates),
+  )
+}
+
+function waitFor(observed: Observed, pods: readonly ObservedPod[]): Step | undefined {
+  const secret = observed.certificates?.members
+  if (secret === undefined || pods.length === 0) return undefined
+  const text = `waiting for ${listed(pods.map(pod => pod.name))} to load the certificates in Secret ${secret.name}`
+  return observed.nowMs - secret.changedMs < DELIVERY_MS
+    ? wait('CertificatesPending', text)
+    : refused('CertificatesNotLoaded', `${text}. Check their logs, or delete one pod at a time`)
+}

@@ -1,0 +1,31 @@
+/** The operator's port to X.509. Keys and certificates are PEM text. */
+
+export interface Certificate {
+  readonly pem: string
+  /** SHA-256, in the form in which members report it. */
+  readonly fingerprint: string
+  readonly fromMs: number
+  readonly untilMs: number
+}
+
+export interface KeyPair {
+  readonly key: string
+  readonly certificate: string
+}
+
+export interface CertificateRequest {
+  readonly name: string
+  readonly fromMs: number
+  readonly untilMs: number
+}
+
+export interface Pki {
+  /** Leaves out what isn't a certificate, because users can edit Secrets. */
+  read(pem: string): readonly Certificate[]
+  /** False also if `key` isn't a key. */
+  hasKey(certificate: Certificate, key: string): boolean
+  isIssuedBy(certificate: Certificate, authority: Certificate): boolean
+  createAuthority(request: CertificateRequest): Promise<KeyPair>
+  /** A new key with a certificate for both ends of a connection. `host` may be a wildcard. */
+  issue(request: CertificateRequest, host: string, authority: KeyPair): Promise<KeyPair>
+}
