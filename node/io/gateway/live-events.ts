@@ -55,6 +55,20 @@ export function* ensembleEvents(before: Facts, after: Facts, atMs: number): Gene
   yield* changesBetween(before.members, after.members, atMs)
 }
 
+/** A member knows nothing of the time before its start, which may have caused the last election. */
+export function startEvent(
+  { peerId: member, leaderId, epoch }: QuorumView,
+  atMs: number,
+): LiveEvent {
+  const role = leaderId === member ? 'became the leader' : `joined the leader, member ${leaderId},`
+  return {
+    atMs,
+    member,
+    kind: 'role',
+    text: `member ${member} started and ${role} in epoch ${epoch}`,
+  }
+}
+
 function* changesBetween(
   before: readonly MemberView[],
   after: readonly MemberView[],

@@ -101,6 +101,7 @@ test('a change in the ensemble is reported at once, and kept for the next page',
   const messages = (): readonly LiveMessage[] => page.sent.map(text => JSON.parse(text))
   const [state] = messages()
   deepEqual(state?.type === 'state' && state.events.map(({ text }) => text), [
+    `member 1 started and became the leader in epoch ${FAKE_QUORUM.epoch}`,
     'member 4 was elected and leads',
   ])
   change({ phase: 'election', leaderId: undefined })

@@ -14,7 +14,7 @@ import {
 import { topOf } from '../../../lib/wire/top.ts'
 import { runCommand } from '../../admin/commands.ts'
 import type { AdminView, QuorumView } from '../../admin/view.ts'
-import { ensembleEvents, eventsBetween } from './live-events.ts'
+import { ensembleEvents, eventsBetween, startEvent } from './live-events.ts'
 import { answerQuestion, type Question, questionOf } from './live-questions.ts'
 import type { MemberProbe } from './member-probe.ts'
 import { type Clients, type CommandUrls, RemoteClients } from './remote-clients.ts'
@@ -127,9 +127,11 @@ export class LiveState {
   #compareEnsemble(): void {
     const quorum = this.#options.view.quorum()
     if (quorum?.phase !== 'broadcast') return
+    const atMs = this.#options.clock.wallMs()
+    if (this.#ensemble === undefined) this.#sendEvent(startEvent(quorum, atMs))
     const before = this.#ensemble ?? quorum
     this.#ensemble = quorum
-    for (const event of ensembleEvents(before, quorum, this.#options.clock.wallMs())) {
+    for (const event of ensembleEvents(before, quorum, atMs)) {
       this.#sendEvent(event)
     }
   }
