@@ -34,7 +34,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "{{ $value }} members of {{ $labels.zk_cluster }} claim to be the leader"
+            summary: '{{ $value | printf "%.0f" }} members of {{ $labels.zk_cluster }} claim to be the leader'
             description: A former leader is cut off, or two ensembles have the same name.
             runbook_url: "docs/troubleshooting/alerts.md#zktwoleaders"
         - alert: ZkSplit
@@ -111,7 +111,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $labels.zk_cluster }}: only {{ $value }} followers are synced"
+            summary: '{{ $labels.zk_cluster }}: only {{ $value | printf "%.0f" }} followers are synced'
             description: A voter is down or too slow.
             runbook_url: "docs/troubleshooting/alerts.md#zkvoternotsynced"
         - alert: ZkReadsSlow
@@ -120,7 +120,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }}: reads take {{ $value }} ms"
+            summary: '{{ or $labels.pod $labels.instance }}: reads take {{ $value | printf "%.0f" }} ms'
             description: Check the disk (fsynctime), pauses of the process and the load.
             runbook_url: "docs/troubleshooting/alerts.md#zkreadsslow"
         - alert: ZkWritesSlow
@@ -129,7 +129,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }}: writes take {{ $value }} ms"
+            summary: '{{ or $labels.pod $labels.instance }}: writes take {{ $value | printf "%.0f" }} ms'
             description: Check the disk (fsynctime), pauses of the process and the load.
             runbook_url: "docs/troubleshooting/alerts.md#zkwritesslow"
         - alert: ZkDiskSlow
@@ -138,7 +138,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }}: syncing its log takes {{ $value }} ms"
+            summary: '{{ or $labels.pod $labels.instance }}: syncing its log takes {{ $value | printf "%.0f" }}
+              ms'
             description: Put the transaction log on a faster disk of its own.
             runbook_url: "docs/troubleshooting/alerts.md#zkdiskslow"
         - alert: ZkOutstandingRequests
@@ -147,7 +148,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }}: {{ $value }} requests are waiting"
+            summary: '{{ or $labels.pod $labels.instance }}: {{ $value | printf "%.0f" }} requests are waiting'
             description: The member gets more requests than it can answer.
             runbook_url: "docs/troubleshooting/alerts.md#zkoutstandingrequests"
         - alert: ZkFileDescriptors
@@ -165,7 +166,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }}: {{ $value }} syncs are pending"
+            summary: '{{ or $labels.pod $labels.instance }}: {{ $value | printf "%.0f" }} syncs are pending'
             description: Followers do not answer the leader in time.
             runbook_url: "docs/troubleshooting/alerts.md#zkpendingsyncs"
         - alert: ZkElections
@@ -174,8 +175,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }} took part in {{ $value }} elections within half an
-              hour"
+            summary: '{{ or $labels.pod $labels.instance }} took part in {{ $value | printf "%.0f" }} elections
+              within half an hour'
             description: "The leader changes repeatedly: check the network and pauses of the process."
             runbook_url: "docs/troubleshooting/alerts.md#zkelections"
         - alert: ZkRestarts
@@ -184,7 +185,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }} started {{ $value }} times within an hour"
+            summary: '{{ or $labels.pod $labels.instance }} started {{ $value | printf "%.0f" }} times within an
+              hour'
             description: The log of the previous run shows why the member stopped.
             runbook_url: "docs/troubleshooting/alerts.md#zkrestarts"
         - alert: ZkConnectionsRejected
@@ -280,7 +282,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} znodes"
+            summary: '{{ or $labels.pod $labels.instance }} has {{ $value | printf "%.0f" }} znodes'
             description: With more znodes, members take longer to start and to synchronise.
             runbook_url: "docs/troubleshooting/alerts.md#zkmanyznodes"
         - alert: ZkManyWatches
@@ -289,7 +291,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} watches"
+            summary: '{{ or $labels.pod $labels.instance }} has {{ $value | printf "%.0f" }} watches'
             description: A change of a path with many watches causes a burst of events.
             runbook_url: "docs/troubleshooting/alerts.md#zkmanywatches"
         - alert: ZkMuchData
@@ -302,7 +304,7 @@ spec:
             description: ZooKeeper keeps all of it in memory.
             runbook_url: "docs/troubleshooting/alerts.md#zkmuchdata"
         - alert: ZkHeapFull
-          expr: jvm_memory_bytes_used{zk_cluster!=""} / jvm_memory_bytes_max{zk_cluster!=""} > 0.8
+          expr: jvm_memory_bytes_used{zk_cluster!="",area="nonheap"} / jvm_memory_bytes_max{zk_cluster!=""} > 0.8
           for: 5m
           labels:
             severity: warning
@@ -317,7 +319,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} connections"
+            summary: '{{ or $labels.pod $labels.instance }} has {{ $value | printf "%.0f" }} connections'
             description: Look for clients that leak connections, or add observers.
             runbook_url: "docs/troubleshooting/alerts.md#zkmanyconnections"
         - alert: ZkMemberBehind
@@ -367,7 +369,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.pod $labels.instance }}: a snapshot takes {{ $value }} ms"
+            summary: '{{ or $labels.pod $labels.instance }}: a snapshot takes {{ $value | printf "%.0f" }} ms'
             description: The member continues to serve, but learners that need a snapshot wait as long.
             runbook_url: "docs/troubleshooting/alerts.md#zksnapshotsslow"
         - alert: ZkVolumeFull
@@ -487,7 +489,8 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $labels.pool }} of {{ $labels.cluster }} has only {{ $value }} observers"
+            summary: '{{ $labels.pool }} of {{ $labels.cluster }} has only {{ $value | printf "%.0f" }}
+              observers'
             description: kubectl get zkobservers and the pool's pods show the reason.
             runbook_url: "docs/troubleshooting/alerts.md#zkobserversmissing"
         - alert: ZkReconcileErrors

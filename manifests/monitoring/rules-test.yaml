@@ -365,9 +365,9 @@ tests:
   - interval: 1m
     name: ZkHeapFull fires
     input_series:
-      - series: jvm_memory_bytes_used{zk_cluster="zk",namespace="apps",pod="zk-0",area="heap"}
+      - series: jvm_memory_bytes_used{zk_cluster="zk",namespace="apps",pod="zk-0",area="nonheap"}
         values: 90x20
-      - series: jvm_memory_bytes_max{zk_cluster="zk",namespace="apps",pod="zk-0",area="heap"}
+      - series: jvm_memory_bytes_max{zk_cluster="zk",namespace="apps",pod="zk-0",area="nonheap"}
         values: 100x20
     promql_expr_test:
       - expr: count(ALERTS{alertname="ZkHeapFull",alertstate="firing"}) > bool 0

@@ -27,7 +27,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} members of {{ $labels.zk_cluster }} claim to be the leader"
+          summary: '{{ $value | printf "%.0f" }} members of {{ $labels.zk_cluster }} claim to be the leader'
           description: A former leader is cut off, or two ensembles have the same name.
           runbook_url: "docs/troubleshooting/alerts.md#zktwoleaders"
       - alert: ZkSplit
@@ -104,7 +104,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.zk_cluster }}: only {{ $value }} followers are synced"
+          summary: '{{ $labels.zk_cluster }}: only {{ $value | printf "%.0f" }} followers are synced'
           description: A voter is down or too slow.
           runbook_url: "docs/troubleshooting/alerts.md#zkvoternotsynced"
       - alert: ZkReadsSlow
@@ -113,7 +113,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }}: reads take {{ $value }} ms"
+          summary: '{{ or $labels.pod $labels.instance }}: reads take {{ $value | printf "%.0f" }} ms'
           description: Check the disk (fsynctime), pauses of the process and the load.
           runbook_url: "docs/troubleshooting/alerts.md#zkreadsslow"
       - alert: ZkWritesSlow
@@ -122,7 +122,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }}: writes take {{ $value }} ms"
+          summary: '{{ or $labels.pod $labels.instance }}: writes take {{ $value | printf "%.0f" }} ms'
           description: Check the disk (fsynctime), pauses of the process and the load.
           runbook_url: "docs/troubleshooting/alerts.md#zkwritesslow"
       - alert: ZkDiskSlow
@@ -131,7 +131,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }}: syncing its log takes {{ $value }} ms"
+          summary: '{{ or $labels.pod $labels.instance }}: syncing its log takes {{ $value | printf "%.0f" }}
+            ms'
           description: Put the transaction log on a faster disk of its own.
           runbook_url: "docs/troubleshooting/alerts.md#zkdiskslow"
       - alert: ZkOutstandingRequests
@@ -140,7 +141,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }}: {{ $value }} requests are waiting"
+          summary: '{{ or $labels.pod $labels.instance }}: {{ $value | printf "%.0f" }} requests are waiting'
           description: The member gets more requests than it can answer.
           runbook_url: "docs/troubleshooting/alerts.md#zkoutstandingrequests"
       - alert: ZkFileDescriptors
@@ -158,7 +159,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }}: {{ $value }} syncs are pending"
+          summary: '{{ or $labels.pod $labels.instance }}: {{ $value | printf "%.0f" }} syncs are pending'
           description: Followers do not answer the leader in time.
           runbook_url: "docs/troubleshooting/alerts.md#zkpendingsyncs"
       - alert: ZkElections
@@ -167,8 +168,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }} took part in {{ $value }} elections within half an
-            hour"
+          summary: '{{ or $labels.pod $labels.instance }} took part in {{ $value | printf "%.0f" }} elections
+            within half an hour'
           description: "The leader changes repeatedly: check the network and pauses of the process."
           runbook_url: "docs/troubleshooting/alerts.md#zkelections"
       - alert: ZkRestarts
@@ -177,7 +178,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }} started {{ $value }} times within an hour"
+          summary: '{{ or $labels.pod $labels.instance }} started {{ $value | printf "%.0f" }} times within an
+            hour'
           description: The log of the previous run shows why the member stopped.
           runbook_url: "docs/troubleshooting/alerts.md#zkrestarts"
       - alert: ZkConnectionsRejected
@@ -273,7 +275,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} znodes"
+          summary: '{{ or $labels.pod $labels.instance }} has {{ $value | printf "%.0f" }} znodes'
           description: With more znodes, members take longer to start and to synchronise.
           runbook_url: "docs/troubleshooting/alerts.md#zkmanyznodes"
       - alert: ZkManyWatches
@@ -282,7 +284,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} watches"
+          summary: '{{ or $labels.pod $labels.instance }} has {{ $value | printf "%.0f" }} watches'
           description: A change of a path with many watches causes a burst of events.
           runbook_url: "docs/troubleshooting/alerts.md#zkmanywatches"
       - alert: ZkMuchData
@@ -295,7 +297,7 @@ groups:
           description: ZooKeeper keeps all of it in memory.
           runbook_url: "docs/troubleshooting/alerts.md#zkmuchdata"
       - alert: ZkHeapFull
-        expr: jvm_memory_bytes_used{zk_cluster!=""} / jvm_memory_bytes_max{zk_cluster!=""} > 0.8
+        expr: jvm_memory_bytes_used{zk_cluster!="",area="nonheap"} / jvm_memory_bytes_max{zk_cluster!=""} > 0.8
         for: 5m
         labels:
           severity: warning
@@ -309,7 +311,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} connections"
+          summary: '{{ or $labels.pod $labels.instance }} has {{ $value | printf "%.0f" }} connections'
           description: Look for clients that leak connections, or add observers.
           runbook_url: "docs/troubleshooting/alerts.md#zkmanyconnections"
       - alert: ZkMemberBehind
@@ -359,7 +361,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ or $labels.pod $labels.instance }}: a snapshot takes {{ $value }} ms"
+          summary: '{{ or $labels.pod $labels.instance }}: a snapshot takes {{ $value | printf "%.0f" }} ms'
           description: The member continues to serve, but learners that need a snapshot wait as long.
           runbook_url: "docs/troubleshooting/alerts.md#zksnapshotsslow"
       - alert: ZkVolumeFull
@@ -479,7 +481,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.pool }} of {{ $labels.cluster }} has only {{ $value }} observers"
+          summary: '{{ $labels.pool }} of {{ $labels.cluster }} has only {{ $value | printf "%.0f" }}
+            observers'
           description: kubectl get zkobservers and the pool's pods show the reason.
           runbook_url: "docs/troubleshooting/alerts.md#zkobserversmissing"
       - alert: ZkReconcileErrors

@@ -48,8 +48,8 @@ let prometheus: Prometheus
 const ends: (() => Promise<void>)[] = []
 
 /**
- * The expressions of all panels, for any cluster and pod, except those about certificates, which
- * the members here do not have.
+ * The expressions of all panels, for any cluster and pod, except those about certificates and
+ * backups, which this ensemble does not have.
  */
 async function panels(): Promise<readonly string[]> {
   const text = await readFile('manifests/monitoring/grafana-dashboard.json', 'utf8')
@@ -58,7 +58,7 @@ async function panels(): Promise<readonly string[]> {
   }
   return panels
     .flatMap(({ targets = [] }) => targets)
-    .filter(({ expr }) => !expr.includes('certificate'))
+    .filter(({ expr }) => !/certificate|backup/.test(expr))
     .map(({ expr }) =>
       expr
         .replaceAll('$__rate_interval', '1m')

@@ -100,7 +100,7 @@ function latency(name: string, metric: string, threshold: string, what: string):
     severity: 'warning',
     expr: `${metric}{%own%,quantile="0.99"} > %${threshold}%`,
     for: '15m',
-    summary: `${MEMBER}: ${what} take {{ $value }} ms`,
+    summary: `${MEMBER}: ${what} take {{ $value | printf "%.0f" }} ms`,
     description: 'Check the disk (fsynctime), pauses of the process and the load.',
     fires: {
       [`${metric}{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}`]: '5000x40',
@@ -137,7 +137,7 @@ const SNAPSHOT_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `increase(snapshottime_sum${ZK}[1h]) / increase(snapshottime_count${ZK}[1h]) > %snapshotMs%`,
     for: '5m',
-    summary: `${MEMBER}: a snapshot takes {{ $value }} ms`,
+    summary: `${MEMBER}: a snapshot takes {{ $value | printf "%.0f" }} ms`,
     description: 'The member continues to serve, but learners that need a snapshot wait as long.',
     fires: { [`snapshottime_sum${M}`]: '0+90000x90', [`snapshottime_count${M}`]: '0+1x90' },
   },
@@ -209,7 +209,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'critical',
     expr: `count by (${CLUSTER}) (leader_uptime${ZK}) > 1`,
     for: '1m',
-    summary: '{{ $value }} members of {{ $labels.zk_cluster }} claim to be the leader',
+    summary:
+      '{{ $value | printf "%.0f" }} members of {{ $labels.zk_cluster }} claim to be the leader',
     description: 'A former leader is cut off, or two ensembles have the same name.',
     fires: {
       [`leader_uptime${M}`]: '1000x20',
@@ -287,7 +288,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `synced_followers${ZK} < quorum_size${ZK} - 1`,
     for: '5m',
-    summary: '{{ $labels.zk_cluster }}: only {{ $value }} followers are synced',
+    summary: '{{ $labels.zk_cluster }}: only {{ $value | printf "%.0f" }} followers are synced',
     description: 'A voter is down or too slow.',
     fires: { [`synced_followers${M}`]: '3x30', [`quorum_size${M}`]: '5x30' },
   },
@@ -298,7 +299,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `rate(fsynctime_sum${ZK}[5m]) / rate(fsynctime_count${ZK}[5m]) > %fsyncMs%`,
     for: '5m',
-    summary: `${MEMBER}: syncing its log takes {{ $value }} ms`,
+    summary: `${MEMBER}: syncing its log takes {{ $value | printf "%.0f" }} ms`,
     description: 'Put the transaction log on a faster disk of its own.',
     fires: { [`fsynctime_sum${M}`]: '0+60000x30', [`fsynctime_count${M}`]: '0+60x30' },
   },
@@ -307,7 +308,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'outstanding_requests',
     'outstandingRequests',
     '10m',
-    `${MEMBER}: {{ $value }} requests are waiting`,
+    `${MEMBER}: {{ $value | printf "%.0f" }} requests are waiting`,
     'The member gets more requests than it can answer.',
   ),
   {
@@ -327,7 +328,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'pending_syncs',
     'pendingSyncs',
     '5m',
-    `${MEMBER}: {{ $value }} syncs are pending`,
+    `${MEMBER}: {{ $value | printf "%.0f" }} syncs are pending`,
     'Followers do not answer the leader in time.',
   ),
   {
@@ -335,7 +336,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `increase(election_time_count${ZK}[30m]) > %elections%`,
     for: '0m',
-    summary: `${MEMBER} took part in {{ $value }} elections within half an hour`,
+    summary: `${MEMBER} took part in {{ $value | printf "%.0f" }} elections within half an hour`,
     description: 'The leader changes repeatedly: check the network and pauses of the process.',
     fires: { [`election_time_count${M}`]: '0+1x60' },
   },
@@ -344,7 +345,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: `changes(process_start_time_seconds${ZK}[1h]) > %restarts%`,
     for: '0m',
-    summary: `${MEMBER} started {{ $value }} times within an hour`,
+    summary: `${MEMBER} started {{ $value | printf "%.0f" }} times within an hour`,
     description: 'The log of the previous run shows why the member stopped.',
     fires: { [`process_start_time_seconds${M}`]: '0+10x60' },
   },
@@ -431,7 +432,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'znode_count',
     'znodes',
     '5m',
-    `${MEMBER} has {{ $value }} znodes`,
+    `${MEMBER} has {{ $value | printf "%.0f" }} znodes`,
     'With more znodes, members take longer to start and to synchronise.',
   ),
   above(
@@ -439,7 +440,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'watch_count',
     'watches',
     '5m',
-    `${MEMBER} has {{ $value }} watches`,
+    `${MEMBER} has {{ $value | printf "%.0f" }} watches`,
     'A change of a path with many watches causes a burst of events.',
   ),
   above(
@@ -453,14 +454,15 @@ export const MEMBER_ALERTS: readonly Alert[] = [
   {
     name: 'ZkHeapFull',
     severity: 'warning',
-    expr: `jvm_memory_bytes_used${ZK} / jvm_memory_bytes_max${ZK} > %heapRatio%`,
+    // The area `heap` holds the znodes, as in Apache. The JavaScript heap is the other one.
+    expr: `jvm_memory_bytes_used{%own%,area="nonheap"} / jvm_memory_bytes_max${ZK} > %heapRatio%`,
     for: '5m',
     summary: `${MEMBER} uses {{ $value | humanizePercentage }} of its heap`,
     description:
       'The heap holds connections, sessions and ACL lists, but no znodes: check their numbers.',
     fires: {
-      [`jvm_memory_bytes_used${M.replace('}', ',area="heap"}')}`]: '90x20',
-      [`jvm_memory_bytes_max${M.replace('}', ',area="heap"}')}`]: '100x20',
+      [`jvm_memory_bytes_used${M.replace('}', ',area="nonheap"}')}`]: '90x20',
+      [`jvm_memory_bytes_max${M.replace('}', ',area="nonheap"}')}`]: '100x20',
     },
   },
   above(
@@ -468,7 +470,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     'num_alive_connections',
     'connections',
     '5m',
-    `${MEMBER} has {{ $value }} connections`,
+    `${MEMBER} has {{ $value | printf "%.0f" }} connections`,
     'Look for clients that leak connections, or add observers.',
   ),
   {

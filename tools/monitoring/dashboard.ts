@@ -5,6 +5,17 @@ interface Panel {
   readonly expr: string
   readonly legend: string
   readonly unit: string
+  /** Set for a tile, which shows only the current value. */
+  readonly tile?: Tile
+}
+
+interface Tile {
+  readonly description: string
+  /** The colour of the lowest values, and each further colour with the value at which it begins. */
+  readonly colours: readonly [string, ...(readonly [string, number])[]]
+  /** The text and its colour if the query has no result. */
+  readonly missing?: readonly [string, string]
+  readonly showsName?: boolean
 }
 
 interface Row {
@@ -40,16 +51,74 @@ function panel(title: string, expr: string, legend: string, unit: string = 'shor
   return { title, expr, legend, unit }
 }
 
+/** The worst value among the members of each cluster. */
+function highest(title: string, expr: string, unit: string, tile: Tile): Panel {
+  return { ...panel(title, `max by (namespace, zk_cluster) (${expr})`, CLUSTER_NAME, unit), tile }
+}
+
+const QUORUM_MARGIN = `synced_followers{${CLUSTER}} - floor(quorum_size{${CLUSTER}} / 2)`
+
+const HEALTH: readonly Panel[] = [
+  highest('Quorum margin', QUORUM_MARGIN, 'short', {
+    description: 'How many more voters can fail before the ensemble stops.',
+    colours: ['red', ['orange', 0], ['green', 1]],
+    missing: ['No quorum', 'red'],
+  }),
+  {
+    ...panel('Leader', `leader_uptime{${CLUSTER}}`, POD, 'ms'),
+    tile: {
+      description: 'The leader, and how long it has been leading.',
+      colours: ['orange', ['green', 300_000]],
+      missing: ['No leader', 'red'],
+      showsName: true,
+    },
+  },
+  highest('Write latency', `updatelatency{${CLUSTER},quantile="0.99"}`, 'ms', {
+    description: 'The 99th percentile on the slowest member.',
+    colours: ['green', ['orange', 100], ['red', 1000]],
+    missing: ['No writes', 'text'],
+  }),
+  highest('Utilization', `zkcluster_utilization{${CLUSTER}}`, 'percentunit', {
+    description: 'How much of its available CPU the busiest member uses.',
+    colours: ['green', ['orange', 0.7], ['red', 0.9]],
+  }),
+  highest(
+    'Memory for znodes',
+    `zkcluster_tree_bytes{${CLUSTER}} / zkcluster_tree_max_bytes`,
+    'percentunit',
+    {
+      description: 'At 100%, the ensemble rejects writes that add data.',
+      colours: ['green', ['orange', 0.8], ['red', 0.95]],
+    },
+  ),
+  {
+    ...panel(
+      'Age of the backup',
+      `time() - (${backupTime('cluster')} or ${backupTime('zk_cluster')})`,
+      '{{cluster}}{{zk_cluster}} {{namespace}}',
+      's',
+    ),
+    tile: {
+      description: 'The age of the newest state that can be restored.',
+      colours: ['green', ['orange', 600], ['red', 3600]],
+      missing: ['No backup', 'text'],
+    },
+  },
+]
+
+/** The operator labels this metric with `cluster`, and an archiver on a server has `zk_cluster`. */
+function backupTime(label: string): string {
+  const selector = `${label}=~"$cluster",namespace=~"$namespace"`
+  return `max by (namespace, ${label}) (zkcluster_backup_restorable_until_timestamp_seconds{${selector}})`
+}
+
 export const ROWS: readonly Row[] = [
+  { title: 'Health', panels: HEALTH },
   {
     title: 'Overall',
     panels: [
       panel('Members up', `sum by (namespace, zk_cluster) (up{${CLUSTER}})`, CLUSTER_NAME),
-      panel(
-        'Quorum margin',
-        `synced_followers{${CLUSTER}} - floor(quorum_size{${CLUSTER}} / 2)`,
-        CLUSTER_NAME,
-      ),
+      panel('Quorum margin', QUORUM_MARGIN, CLUSTER_NAME),
       gauge('Utilization', 'zkcluster_utilization', 'percentunit'),
       gauge('Znodes', 'znode_count'),
       gauge('Ephemerals', 'ephemerals_count'),
@@ -191,7 +260,7 @@ export const ROWS: readonly Row[] = [
   },
 ]
 
-const PANEL = { width: 6, height: 7 } as const
+const SIZES = { graph: { w: 6, h: 7 }, tile: { w: 4, h: 4 } } as const
 const COLUMNS = 24
 
 /** The dashboard in Grafana's JSON format. */
@@ -208,12 +277,13 @@ export function renderDashboard(): object {
       gridPos: { x: 0, y: y++, w: COLUMNS, h: 1 },
       panels: [],
     })
+    const size = row.panels.every(each => each.tile) ? SIZES.tile : SIZES.graph
     for (const [i, each] of row.panels.entries()) {
-      const x = (i * PANEL.width) % COLUMNS
-      if (i > 0 && x === 0) y += PANEL.height
-      panels.push(renderPanel(each, id++, x, y))
+      const x = (i * size.w) % COLUMNS
+      if (i > 0 && x === 0) y += size.h
+      panels.push(renderPanel(each, id++, { x, y, ...size }))
     }
-    y += PANEL.height
+    y += size.h
   }
   return {
     uid: 'zkcluster',
@@ -237,17 +307,50 @@ function withMember(expr: string): string {
   )
 }
 
-function renderPanel(panel: Panel, id: number, x: number, y: number): object {
+function renderPanel(panel: Panel, id: number, gridPos: object): object {
   const expr = panel.legend === POD ? withMember(panel.expr) : panel.expr
   return {
     id,
     type: 'timeseries',
     title: panel.title,
     datasource: { type: 'prometheus', uid: '${datasource}' },
-    gridPos: { x, y, w: PANEL.width, h: PANEL.height },
+    gridPos,
     fieldConfig: { defaults: { unit: panel.unit }, overrides: [] },
     options: { legend: { displayMode: 'list', placement: 'bottom' } },
-    targets: [{ refId: 'A', expr, legendFormat: panel.legend }],
+    targets: [{ refId: 'A', expr, legendFormat: panel.legend, ...(panel.tile && INSTANT) }],
+    ...(panel.tile && renderTile(panel.tile, panel.unit)),
+  }
+}
+
+/** With a range, a tile would go on showing the last value of a leader that is gone. */
+const INSTANT = { instant: true, range: false } as const
+
+function renderTile({ description, colours, missing, showsName }: Tile, unit: string): object {
+  const [lowest, ...others] = colours
+  const steps = [[lowest, null], ...others].map(([color, value]) => ({ color, value }))
+  const [text, color] = missing ?? ['No data', 'text']
+  const mappings = [{ type: 'special', options: { match: 'null+nan', result: { text, color } } }]
+  const thresholds = { mode: 'absolute', steps }
+  return {
+    type: 'stat',
+    description,
+    fieldConfig: {
+      defaults: {
+        unit,
+        decimals: 0,
+        noValue: text,
+        color: { mode: 'thresholds' },
+        thresholds,
+        mappings,
+      },
+      overrides: [],
+    },
+    options: {
+      reduceOptions: { calcs: ['last'] },
+      colorMode: 'value',
+      graphMode: 'none',
+      textMode: showsName === true ? 'value_and_name' : 'auto',
+    },
   }
 }
 

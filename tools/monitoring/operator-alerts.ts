@@ -102,7 +102,8 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     severity: 'warning',
     expr: 'zkcluster_observers_ready < zkcluster_observers_minimum',
     for: '10m',
-    summary: '{{ $labels.pool }} of {{ $labels.cluster }} has only {{ $value }} observers',
+    summary:
+      '{{ $labels.pool }} of {{ $labels.cluster }} has only {{ $value | printf "%.0f" }} observers',
     description: "kubectl get zkobservers and the pool's pods show the reason.",
     fires: {
       [`zkcluster_observers_ready${OP},pool="readers"}`]: '1x30',

@@ -26,7 +26,7 @@ rules:
     labels:
       severity: critical
     annotations:
-      summary: "{{ $value }} members of {{ $labels.zk_cluster }} claim to be the leader"
+      summary: '{{ $value | printf "%.0f" }} members of {{ $labels.zk_cluster }} claim to be the leader'
       description: A former leader is cut off, or two ensembles have the same name.
       runbook_url: "%runbookUrl%#zktwoleaders"
   - alert: ZkSplit
@@ -103,7 +103,7 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.zk_cluster }}: only {{ $value }} followers are synced"
+      summary: '{{ $labels.zk_cluster }}: only {{ $value | printf "%.0f" }} followers are synced'
       description: A voter is down or too slow.
       runbook_url: "%runbookUrl%#zkvoternotsynced"
   - alert: ZkReadsSlow
@@ -112,7 +112,7 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }}: reads take {{ $value }} ms"
+      summary: '{{ or $labels.pod $labels.instance }}: reads take {{ $value | printf "%.0f" }} ms'
       description: Check the disk (fsynctime), pauses of the process and the load.
       runbook_url: "%runbookUrl%#zkreadsslow"
   - alert: ZkWritesSlow
@@ -121,7 +121,7 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }}: writes take {{ $value }} ms"
+      summary: '{{ or $labels.pod $labels.instance }}: writes take {{ $value | printf "%.0f" }} ms'
       description: Check the disk (fsynctime), pauses of the process and the load.
       runbook_url: "%runbookUrl%#zkwritesslow"
   - alert: ZkDiskSlow
@@ -130,7 +130,8 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }}: syncing its log takes {{ $value }} ms"
+      summary: '{{ or $labels.pod $labels.instance }}: syncing its log takes {{ $value | printf "%.0f" }}
+        ms'
       description: Put the transaction log on a faster disk of its own.
       runbook_url: "%runbookUrl%#zkdiskslow"
   - alert: ZkOutstandingRequests
@@ -139,7 +140,7 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }}: {{ $value }} requests are waiting"
+      summary: '{{ or $labels.pod $labels.instance }}: {{ $value | printf "%.0f" }} requests are waiting'
       description: The member gets more requests than it can answer.
       runbook_url: "%runbookUrl%#zkoutstandingrequests"
   - alert: ZkFileDescriptors
@@ -157,7 +158,7 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }}: {{ $value }} syncs are pending"
+      summary: '{{ or $labels.pod $labels.instance }}: {{ $value | printf "%.0f" }} syncs are pending'
       description: Followers do not answer the leader in time.
       runbook_url: "%runbookUrl%#zkpendingsyncs"
   - alert: ZkElections
@@ -166,8 +167,8 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }} took part in {{ $value }} elections within half an
-        hour"
+      summary: '{{ or $labels.pod $labels.instance }} took part in {{ $value | printf "%.0f" }} elections
+        within half an hour'
       description: "The leader changes repeatedly: check the network and pauses of the process."
       runbook_url: "%runbookUrl%#zkelections"
   - alert: ZkRestarts
@@ -176,7 +177,8 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }} started {{ $value }} times within an hour"
+      summary: '{{ or $labels.pod $labels.instance }} started {{ $value | printf "%.0f" }} times within an
+        hour'
       description: The log of the previous run shows why the member stopped.
       runbook_url: "%runbookUrl%#zkrestarts"
   - alert: ZkConnectionsRejected
@@ -272,7 +274,7 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} znodes"
+      summary: '{{ or $labels.pod $labels.instance }} has {{ $value | printf "%.0f" }} znodes'
       description: With more znodes, members take longer to start and to synchronise.
       runbook_url: "%runbookUrl%#zkmanyznodes"
   - alert: ZkManyWatches
@@ -281,7 +283,7 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} watches"
+      summary: '{{ or $labels.pod $labels.instance }} has {{ $value | printf "%.0f" }} watches'
       description: A change of a path with many watches causes a burst of events.
       runbook_url: "%runbookUrl%#zkmanywatches"
   - alert: ZkMuchData
@@ -294,7 +296,7 @@ rules:
       description: ZooKeeper keeps all of it in memory.
       runbook_url: "%runbookUrl%#zkmuchdata"
   - alert: ZkHeapFull
-    expr: jvm_memory_bytes_used{%own%} / jvm_memory_bytes_max{%own%} > %heapRatio%
+    expr: jvm_memory_bytes_used{%own%,area="nonheap"} / jvm_memory_bytes_max{%own%} > %heapRatio%
     for: 5m
     labels:
       severity: warning
@@ -308,7 +310,7 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }} has {{ $value }} connections"
+      summary: '{{ or $labels.pod $labels.instance }} has {{ $value | printf "%.0f" }} connections'
       description: Look for clients that leak connections, or add observers.
       runbook_url: "%runbookUrl%#zkmanyconnections"
   - alert: ZkMemberBehind
@@ -358,7 +360,7 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ or $labels.pod $labels.instance }}: a snapshot takes {{ $value }} ms"
+      summary: '{{ or $labels.pod $labels.instance }}: a snapshot takes {{ $value | printf "%.0f" }} ms'
       description: The member continues to serve, but learners that need a snapshot wait as long.
       runbook_url: "%runbookUrl%#zksnapshotsslow"
   - alert: ZkVolumeFull

@@ -90,7 +90,7 @@ rules:
     labels:
       severity: warning
     annotations:
-      summary: "{{ $labels.pool }} of {{ $labels.cluster }} has only {{ $value }} observers"
+      summary: '{{ $labels.pool }} of {{ $labels.cluster }} has only {{ $value | printf "%.0f" }} observers'
       description: kubectl get zkobservers and the pool's pods show the reason.
       runbook_url: "%runbookUrl%#zkobserversmissing"
   - alert: ZkReconcileErrors

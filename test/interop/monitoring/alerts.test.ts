@@ -97,7 +97,7 @@ test('outside Kubernetes, no alert fires, and the panels have data with a legend
     templating.list.find(each => each.name === name)?.allValue ?? 'zk'
   const queries = panels
     .flatMap(({ targets = [] }) => targets)
-    .filter(({ expr }) => !/kubelet_|zkcluster_(operator|condition|certificate)/.test(expr))
+    .filter(({ expr }) => !/kubelet_|zkcluster_(operator|condition|certificate|backup)/.test(expr))
     .map(({ expr, legendFormat }) => {
       const filled = expr.replaceAll('$__rate_interval', '5m').replaceAll(/\$([a-z]+)/g, all)
       const [label] = /\w+/.exec(legendFormat) ?? []
