@@ -3,22 +3,25 @@
  *
  * Add-ons: nodes.
  */
+
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, before, describe, test } from 'node:test'
 import { parse } from 'yaml'
 import { parseQuantity } from '../../operator/api/quantity.ts'
 import { listAt, objectAt, textAt } from '../../operator/api/read.ts'
+import { commandBlocks } from '../../tools/manual.ts'
 import { BUCKET, KEYS, type S3Server } from '../interop/backups/s3-server.ts'
 import { clustersIn, has, isArchiving, startStore } from './backups.ts'
-import { apply, IMAGES, kubectl, read } from './kube.ts'
-import { eventMessages, removeEnsemble } from './members.ts'
+import { apply, awaitSettled, command, IMAGES, kubectl, read } from './kube.ts'
+import { eventMessages, removeEnsemble, zkIn } from './members.ts'
 import {
   assertUnnoticed,
   createEnsemble,
   installOperator,
   NAME,
   patch,
+  READY_MS,
   ready,
   startLoad,
   stopAllLoad,
@@ -28,6 +31,7 @@ import {
 /** What a managed Kubernetes leaves to pods on a node with 2 vCPUs. */
 const FREE_MILLICORES = 1900
 const [LOAD_NODE, DRAINED_NODE] = ['node-1', 'node-2']
+const BACKUPS = 'kubernetes/backup-restore.md'
 const { awaitStatus } = clustersIn('default')
 
 /** Each node reports all CPUs of the machine, so an idle pod requests the surplus. */
@@ -36,12 +40,15 @@ async function shrinkNodes(): Promise<void> {
     const nodeName = textAt(node, 'metadata', 'name')
     const cpus = parseQuantity(textAt(node, 'status', 'allocatable', 'cpu')) ?? 0
     const resources = { requests: { cpu: `${cpus * 1000 - FREE_MILLICORES}m` } }
-    const command = ['node', '-e', 'setInterval(() => {}, 1e6)']
+    const idle = ['node', '-e', 'setInterval(() => {}, 1e6)']
     await apply({
       apiVersion: 'v1',
       kind: 'Pod',
       metadata: { name: `filler-${nodeName}`, namespace: 'default', labels: { app: 'load' } },
-      spec: { nodeName, containers: [{ name: 'idle', image: IMAGES.load, command, resources }] },
+      spec: {
+        nodeName,
+        containers: [{ name: 'idle', image: IMAGES.load, command: idle, resources }],
+      },
     })
   }
 }
@@ -57,6 +64,14 @@ function awaitCrowded(): Promise<unknown> {
 
 void describe('three small nodes', () => {
   let s3: S3Server
+
+  /** With this test's bucket, and without the pauses of a rollout. */
+  function specOf(manifest: string): object {
+    const text = manifest
+      .replace(/url: .*/, `url: s3://${BUCKET}/small-nodes`)
+      .replace(/region: .*/, `endpoint: ${s3.endpoint}`)
+    return { ...objectAt(parse(text), 'spec'), update: { minReadySeconds: 1 } }
+  }
 
   before(async () => {
     s3 = await startStore()
@@ -75,10 +90,7 @@ void describe('three small nodes', () => {
   })
 
   void test('run production.yaml with its archiver', async () => {
-    const text = readFileSync('manifests/examples/production.yaml', 'utf8')
-      .replace(/url: .*/, `url: s3://${BUCKET}/small-nodes`)
-      .replace(/region: .*/, `endpoint: ${s3.endpoint}`)
-    await createEnsemble({ ...objectAt(parse(text), 'spec'), update: { minReadySeconds: 1 } })
+    await createEnsemble(specOf(readFileSync('manifests/examples/production.yaml', 'utf8')))
     await ready(3)
     await awaitStatus(NAME, isArchiving)
   })
@@ -119,5 +131,18 @@ void describe('three small nodes', () => {
     assert.equal(status.observers, 0)
     assert.match((await eventMessages('MakingRoom')).join(), /Stopping demo-observers-\d/)
     assertUnnoticed(await stopLoad('crowd'))
+  })
+
+  void test('have room for a restore drill, with TLS between the members of the copy', async () => {
+    const [manifest = ''] = commandBlocks(BACKUPS, 'Restore into a new ensemble', 'yaml')
+    const [cleanUp = ''] = commandBlocks(BACKUPS, 'Run a restore drill')
+    const spec = { ...specOf(manifest.replace(/ at: .*/, '')), tls: { members: {} } }
+    await createEnsemble(spec, 'zk-restored')
+    try {
+      await awaitSettled('zk-restored', 3, 2 * READY_MS)
+      assert.ok(Number(await zkIn('default', 'zk-restored-2', 'get', '/crowd-0')) > 0)
+    } finally {
+      await command('sh', '-ec', cleanUp)
+    }
   })
 })
