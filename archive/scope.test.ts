@@ -25,7 +25,9 @@ function znodeAt({ tree }: Database, path: string): unknown {
   return id < 0 ? undefined : [tree.stat(id), tree.data(id), tree.acl(id)]
 }
 
-test('after each transaction, a scope has its top as the whole tree has it', () => {
+test('after each transaction, a scope has its top as the whole tree has it', {
+  tags: ['slow'],
+}, () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = new TestRandom(seed)
     const top = random.pick(['/a', '/a/x', '/b'])

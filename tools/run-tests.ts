@@ -28,6 +28,14 @@ mkdirSync(logs, { recursive: true })
 console.log(`Running the ${name} tests with ZKCLUSTER_SEED=${SEED}. The logs are in ${logs}.`)
 await plan.setUp?.()
 
+const interrupt = new AbortController()
+for (const signal of ['SIGINT', 'SIGTERM']) {
+  process.on(signal, () => {
+    waiting.clear()
+    interrupt.abort()
+  })
+}
+
 const all: Result[] = []
 let finished = 0
 await Promise.all(
@@ -49,7 +57,7 @@ process.exitCode = failures.length > 0 || all.length === 0 ? 1 : 0
 
 async function runAndReport(job: Job): Promise<void> {
   const beganMs = performance.now()
-  const { results, output } = await runJob(job, logs, jobCount === 1)
+  const { results, output } = await runJob(job, logs, jobCount === 1, interrupt.signal)
   all.push(...results)
   const hasFailed = results.some(({ outcome }) => outcome === 'failed')
   const progress = `[${++finished}/${jobCount}]`.padStart(9)

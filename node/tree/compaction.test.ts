@@ -68,7 +68,9 @@ test('small znodes between values that grow pin no memory', () => {
   }
 })
 
-test('a few survivors of many znodes pin no pages, and no record moves during a scan', () => {
+test('a few survivors of many znodes pin no pages, and no record moves during a scan', {
+  tags: ['slow'],
+}, () => {
   const database = new Database(TREE_OPTIONS)
   const { tree } = database
   for (let i = 0; i < 100_000; i++) create(database, `/n${i}`)

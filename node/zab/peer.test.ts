@@ -202,7 +202,9 @@ class Shell {
   }
 }
 
-test('no input from other members makes a peer throw or violate its own rules', () => {
+test('no input from other members makes a peer throw or violate its own rules', {
+  tags: ['slow'],
+}, () => {
   const reached = new Set<string>()
   fc.assert(
     fc.property(

@@ -37,7 +37,7 @@ function outcome(peerLog: Zxid[], history: History, max: Zxid): Zxid[] | undefin
   return [...kept, ...sent]
 }
 
-test("a learner that follows the plan has exactly the leader's history", () => {
+test("a learner that follows the plan has exactly the leader's history", { tags: ['slow'] }, () => {
   const seen = { diff: 0, trunc: 0, snap: 0 }
   fc.assert(
     fc.property(

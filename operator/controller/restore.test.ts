@@ -29,7 +29,9 @@ function sources(world: TestWorld): (string | undefined)[] {
   return claims.map(claim => textAt(claim, 'spec', 'dataSource', 'name'))
 }
 
-test('a restored ensemble has all writes acknowledged before the snapshot, whenever the operator crashes', async () => {
+test('a restored ensemble has all writes acknowledged before the snapshot, whenever the operator crashes', {
+  tags: ['slow'],
+}, async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const [world, told] = await withSnapshot(seed)
     // The model complains about a leader with fewer transactions than this.

@@ -64,7 +64,9 @@ test('all pods stop without a warning, and start again with their disks and addr
   deepEqual(world.kube.events.slice(events), [])
 })
 
-test('a stop at any step of a creation, a growth or a shrinking loses nothing', async () => {
+test('a stop at any step of a creation, a growth or a shrinking loses nothing', {
+  tags: ['slow'],
+}, async () => {
   for (let passes = 0; passes < 30; passes += 6) {
     const world = new TestWorld(SEED + passes, { voters: 1, update: { minReadySeconds: 0 } })
     for (const wanted of [1, 3, 1]) {

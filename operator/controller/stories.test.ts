@@ -42,7 +42,9 @@ test('a changed configuration restarts all members one by one, the leader last',
 
 for (const clockErrorMs of [0, -3_600_000]) {
   const clock = clockErrorMs === 0 ? '' : ', even if the clock of the operator is an hour behind'
-  test(`the first voter with a new template runs alone for update.canarySeconds${clock}`, async () => {
+  test(`the first voter with a new template runs alone for update.canarySeconds${clock}`, {
+    tags: ['slow'],
+  }, async () => {
     const world = await settled({ update: { canarySeconds: 300 } })
     world.clockErrorMs = clockErrorMs
     const beginMs = world.kube.nowMs
@@ -416,7 +418,9 @@ test('an ephemeral cluster starts empty beside kept claims, and does not touch t
   equal(claims(), before)
 })
 
-test('a cluster with whenDeleted: Delete can be recreated at once', async () => {
+test('a cluster with whenDeleted: Delete can be recreated at once', {
+  tags: ['slow'],
+}, async () => {
   const spec = { storage: { whenDeleted: 'Delete' } }
   for (let seed = 1; seed <= 20; seed++) {
     const world = await settled(spec, seed)

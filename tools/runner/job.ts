@@ -25,7 +25,12 @@ export interface Finished {
 const KILL_AFTER_MS = 5000
 
 /** The output goes to a file in `logs`, or to the terminal if `isLive`. */
-export async function runJob(job: Job, logs: string, isLive: boolean): Promise<Finished> {
+export async function runJob(
+  job: Job,
+  logs: string,
+  isLive: boolean,
+  interrupt?: AbortSignal,
+): Promise<Finished> {
   const stem = join(logs, job.name.replaceAll(/[^\w.]+/g, '-'))
   const [logPath, resultsPath] = [`${stem}.log`, `${stem}.jsonl`]
   rmSync(resultsPath, { force: true })
@@ -35,19 +40,23 @@ export async function runJob(job: Job, logs: string, isLive: boolean): Promise<F
     stdio: isLive ? 'inherit' : ['ignore', log, log],
   })
   closeSync(log)
-  const deadline = setTimeout(() => {
+  const end = (): void => {
     child.kill()
-    // A test in an endless loop never handles SIGTERM.
+    // A test that only computes doesn't handle SIGTERM.
     setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS).unref()
-  }, job.limitMs)
+  }
+  const deadline = setTimeout(end, job.limitMs)
+  interrupt?.addEventListener('abort', end)
   await once(child, 'exit')
   clearTimeout(deadline)
+  interrupt?.removeEventListener('abort', end)
 
   const results = readResults(resultsPath)
   const fail = (name: string): void => {
     results.push({ outcome: 'failed', file: job.name, name, durationMs: 0 })
   }
-  if (child.killed) fail(`the process had not ended after ${job.limitMs / 1000} s`)
+  if (interrupt?.aborted === true) fail('the run was interrupted')
+  else if (child.killed) fail(`the process had not ended after ${job.limitMs / 1000} s`)
   else if (child.exitCode !== 0 && !results.some(({ outcome }) => outcome === 'failed')) {
     fail(`the process ended with ${child.signalCode ?? `exit code ${child.exitCode}`}`)
   }

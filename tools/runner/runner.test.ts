@@ -91,3 +91,10 @@ test('a process that hangs is ended and counts as a failure', async t => {
     ['failed'],
   )
 })
+
+test('an interrupted run ends its tests and fails', { tags: ['slow'] }, t => {
+  const source = `test('long', () => { process.kill(process.ppid); setTimeout(() => {}, 60_000) })`
+  const { stdout, status } = run(t, 'quick', source)
+  match(stdout, /the run was interrupted/)
+  equal(status, 1)
+})

@@ -55,6 +55,7 @@ export const SLOW_FILES: readonly string[] = [
   'operator/controller/on-demand',
   'operator/controller/rebalance',
   'operator/controller/refusals',
+  'operator/controller/volumes',
   'operator/migration/migration',
   'test/sim/crash-points',
   'test/sim/recipes/recipes',

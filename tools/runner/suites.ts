@@ -53,7 +53,13 @@ function quick(filters: readonly string[]): Plan {
   const notSlow = withTags('not slow')
   const behaviours = {
     ...jobOf('behaviour tests and a real client', quickOf(BEHAVIOURS), [notSlow, ...ONE_PROCESS]),
-    env: { ...ENV, ZKCLUSTER_SERVERS: 'ours', ZKCLUSTER_ENTRY: BUNDLED_MEMBER },
+    env: {
+      ...ENV,
+      ZKCLUSTER_SERVERS: 'ours',
+      ZKCLUSTER_ENTRY: BUNDLED_MEMBER,
+      // The harness takes a long wait for a hang, but these servers compete with other tests.
+      ZKCLUSTER_SLOWNESS: '3',
+    },
   }
   const hasBehaviours = behaviours.files.length > 0
   return {

@@ -30,5 +30,5 @@ export function secondsOf(ms: number): string {
 /** Removes the passed tests and the counts from the output of node:test. */
 export function withoutPasses(output: string): string {
   const counts = /^ℹ (tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+\n/gm
-  return output.replaceAll(/^ *✔ .*\n/gm, '').replaceAll(counts, '')
+  return output.replaceAll(/^ *[✔▶] .*\n/gm, '').replaceAll(counts, '')
 }

@@ -376,10 +376,9 @@ test('invalid messages close their own connection only', async () => {
 })
 
 test('/zk survives the same invalid input as the client port', async t => {
-  const seed = SEED
-  t.diagnostic(`seed ${seed}`)
+  t.diagnostic(`seed ${SEED}`)
   const { port } = bridge.address() as AddressInfo
-  await fuzzSocket(seed, 1000, '127.0.0.1', port)
+  await fuzzSocket(SEED, 1000, '127.0.0.1', port)
   assert.equal((await ask(server.adminPort, 'GET', '/api/znodes')).status, 200)
 })
 
