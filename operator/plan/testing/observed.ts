@@ -5,9 +5,9 @@ import type { Observed } from '../../ports/observed.ts'
 
 /** What the operator sees of a healthy cluster. Tests of a single rule change one detail of it. */
 export async function observedWhenSettled(spec: JsonObject = {}): Promise<Observed> {
-  const { kube, ensemble, old } = await settled(spec)
+  const { kube, ensemble, old, pki } = await settled(spec)
   const clock = { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs }
-  const observed = await observe({ kube, ensemble, old, clock }, 'apps', 'zk')
+  const observed = await observe({ kube, ensemble, old, pki, clock }, 'apps', 'zk')
   if (observed === undefined) throw new Error('the cluster does not exist')
   return observed
 }
