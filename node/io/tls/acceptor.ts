@@ -134,10 +134,11 @@ class Acceptor {
       stopWaiting()
       socket.unshift(chunk)
       const begin = (): void => {
-        if (socket.destroyed || this.#handlers.mayBegin?.(socket) === false) socket.destroy()
+        if (socket.destroyed) this.#handlers.onEnd?.(false)
         else this.#handshake(socket, chunk)
       }
       if (chunk[0] !== HANDSHAKE) this.#takePlain(socket)
+      else if (this.#handlers.mayBegin?.(socket) === false) socket.destroy()
       else if (this.#handlers.schedule === undefined) begin()
       else this.#handlers.schedule(begin)
     }
