@@ -2,7 +2,7 @@
 import { administer } from './administrator/administer.ts'
 import { PROCEDURES, type Procedure } from './administrator/procedures.ts'
 import { TIMEOUT_MS } from './clients/client.ts'
-import { Crowd, SMALL_MEMORY } from './clients/crowd.ts'
+import { Crowd, smallMemory } from './clients/crowd.ts'
 import { Ensemble, type EnsembleOptions, type Soon } from './ensemble.ts'
 import type { Fault } from './faults/fault.ts'
 import { FAULTS } from './faults/table.ts'
@@ -92,7 +92,8 @@ export async function runSeed(
     ensemble.foreign = await foreignDisk(soon)
   }
   const { struck, workload, world } = ensemble
-  if (plan.hasCrowd) for (const machine of ensemble.machines) machine.memory = SMALL_MEMORY
+  if (plan.hasCrowd)
+    for (const machine of ensemble.machines) machine.memory = smallMemory(plan.seed)
   workload.everyMs = plan.askEveryMs
   world.trace(`faults: ${plan.faults.map(({ name }) => name).join(', ')}`)
   ensemble.start()

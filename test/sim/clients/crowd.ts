@@ -17,8 +17,13 @@ import { TIMEOUT_MS } from './client.ts'
 import { checkRegistry, REGISTRY, Registrar } from './registry.ts'
 import { type ClientEnd, Socket } from './socket.ts'
 
-/** With such a process, clients have 4 MiB, and their replies 1 MiB. */
-export const SMALL_MEMORY: Machine['memory'] = { limitBytes: 64 << 20, usedBytes: 60 << 20 }
+/**
+ * With such a process, clients have 4 MiB. With an odd seed it is almost at its limit, so that
+ * replies have only 1 MiB, and are streamed from the tree instead of being shared.
+ */
+export function smallMemory(seed: number): Machine['memory'] {
+  return { limitBytes: 64 << 20, usedBytes: (seed % 2 === 0 ? 52 : 60) << 20 }
+}
 
 const PATH = '/large'
 const READERS = 24
