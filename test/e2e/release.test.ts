@@ -22,6 +22,8 @@ const HOST = `${process.env['E2E_NET'] ?? '198.18'}.0.1:5000`
 const REGISTRY = `${HOST}/team`
 const BASE = `${HOST}/base:24`
 const OPTIONS = ['--registry', REGISTRY, '--plain-http', '--builder=buildah', '--base', BASE]
+/** The packages for servers need downloads. test/docker/systemd.test.ts covers them. */
+const RELEASE = ['run', 'release', '--', ...OPTIONS, '--no-packages']
 const VERSION = packageVersion()
 const ARCHES = ['amd64', 'arm64']
 
@@ -90,7 +92,7 @@ void describe('a registry', () => {
   })
 
   void test('gets the images of a release for both processors', async () => {
-    await command('npm', 'run', 'release', '--', ...OPTIONS)
+    await command('npm', ...RELEASE)
     for (const arch of ARCHES) {
       const base = await configOf('base', '24', arch)
       for (const target of ['node', 'operator']) {
@@ -105,7 +107,7 @@ void describe('a registry', () => {
   })
 
   void test('refuses a different build under the same version', async () => {
-    const again = command('npm', 'run', 'release', '--', ...OPTIONS, '--arch=amd64')
+    const again = command('npm', ...RELEASE, '--arch=amd64')
     await assert.rejects(again, /already exists, and was built from different/)
   })
 

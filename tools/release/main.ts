@@ -10,6 +10,7 @@ import { checkGitTag, inputsTag, isReleased } from './immutable.ts'
 import { CHARTS, installYaml, packageChart, runbookOf, writeMonitoring } from './manifests.ts'
 import { Failure, isInstalled, ROOT, run, runMain, say } from './programs.ts'
 import { type Artifact, sbomOf } from './sbom.ts'
+import { buildServerPackages, checkPackageTools, serverArtifact } from './server-packages.ts'
 import { filesOfOtherVersions, packageVersion } from './version.ts'
 
 const OUT = join(ROOT, 'build', 'release')
@@ -17,8 +18,9 @@ const VERSION = packageVersion()
 
 const USAGE = `npm run release -- [options]: writes version ${VERSION} to build/release/
 ${IMAGE_USAGE}
-  --arch LIST           processors of the images (default: amd64,arm64)
+  --arch LIST           processors of the images and packages (default: amd64,arm64)
   --docs-url URL        where docs/ is published, for the runbook links of the alerts
+  --no-packages         without the tarball and the .deb, which need dpkg-deb and the network
   --kerberos            also the image with Kerberos; needs the network, and QEMU for other CPUs
   --stand-ins           also the images for other people's charts; needs the same`
 
@@ -30,6 +32,7 @@ runMain(USAGE, () => {
       ...IMAGE_OPTIONS,
       arch,
       'docs-url': { type: 'string' },
+      'no-packages': flag,
       kerberos: flag,
       'stand-ins': flag,
       help: flag,
@@ -42,6 +45,8 @@ runMain(USAGE, () => {
   if (values['stand-ins']) targets.push(...STAND_INS)
   const arches = values.arch.split(',')
   if (!isInstalled('helm')) throw new Failure('the charts need helm 3 or 4 on the PATH')
+  const packaged = values['no-packages'] ? [] : arches
+  if (packaged.length > 0) checkPackageTools(packaged)
   const outdated = filesOfOtherVersions().join(', ')
   if (outdated !== '') {
     throw new Failure(`${outdated}: expected version ${VERSION}; \`npm run version\` writes it`)
@@ -51,7 +56,7 @@ runMain(USAGE, () => {
   const inputs = inputsTag(images.base, arches)
   const missing =
     images.registry === undefined ? [] : targets.filter(each => !isReleased(images, each, inputs))
-  writeRelease(images, targets, arches, runbook)
+  writeRelease(images, targets, arches, packaged, runbook)
   say(`Version ${VERSION} is in ${relative(ROOT, OUT)}/:\n  ${readdirSync(OUT).join('\n  ')}`)
   if (images.registry === undefined) return
   // Only now, so that a failed build leaves no part of a version in the registry.
@@ -67,6 +72,7 @@ function writeRelease(
   images: Images,
   targets: readonly ReleaseTarget[],
   arches: readonly string[],
+  packaged: readonly string[],
   runbook: string,
 ): void {
   rmSync(OUT, { recursive: true, force: true })
@@ -74,6 +80,7 @@ function writeRelease(
   say('Building the npm package')
   run(['npm', 'pack', '--pack-destination', OUT])
   run(['npm', 'run', 'stage:images'])
+  for (const arch of packaged) buildServerPackages(arch, OUT)
   for (const target of targets) {
     images.build(target, arches, arch => {
       images.save(target, join(OUT, `zkcluster-${target}-${VERSION}-linux-${arch}.tar`))
@@ -83,7 +90,8 @@ function writeRelease(
   writeMonitoring(runbook, OUT)
   const install = installYaml(target => images.nameOf(target))
   writeFileSync(join(OUT, 'install.yaml'), install)
-  const sbom = JSON.stringify(sbomOf(VERSION, artifactsOf(images, targets)), null, 2)
+  const artifacts = [...artifactsOf(images, targets), ...packaged.map(serverArtifact)]
+  const sbom = JSON.stringify(sbomOf(VERSION, artifacts), null, 2)
   writeFileSync(join(OUT, `zkcluster-${VERSION}.cdx.json`), `${sbom}\n`)
   const sums = readdirSync(OUT).map(name => `${sha256Of(join(OUT, name))}  ${name}\n`)
   writeFileSync(join(OUT, 'SHA256SUMS'), sums.join(''))

@@ -7,12 +7,14 @@ import { join } from 'node:path'
 import { packagesIn, type ShippedPackage } from '../notices.ts'
 
 export interface Artifact {
-  readonly type: 'container' | 'library'
+  readonly type: 'application' | 'container' | 'library'
   readonly name: string
   /** The folders whose files the artifact contains. */
   readonly folders: readonly string[]
   /** The base of an image. Its own packages are not listed. */
   readonly base?: string
+  /** The version of Node.js, if the artifact brings its own. */
+  readonly node?: string
 }
 
 interface Component {
@@ -46,9 +48,13 @@ export function sbomOf(version: string, artifacts: readonly Artifact[]): Sbom {
   }
   const components = new Map<string, Component>()
   const dependencies = [{ ref: 'release', dependsOn: artifacts.map(({ name }) => name) }]
-  for (const { type, name, folders, base } of artifacts) {
+  for (const { type, name, folders, base, node } of artifacts) {
     const parts = folders.flatMap(shippedIn).map(componentOf)
     if (base !== undefined) parts.push({ 'bom-ref': base, type: 'container', name: base })
+    if (node !== undefined) {
+      const purl = `pkg:generic/node@${node}`
+      parts.push({ 'bom-ref': purl, type: 'application', name: 'node', version: node, purl })
+    }
     components.set(name, { 'bom-ref': name, type, name, version, licenses })
     for (const part of parts) components.set(part['bom-ref'], part)
     dependencies.push({ ref: name, dependsOn: [...new Set(parts.map(part => part['bom-ref']))] })

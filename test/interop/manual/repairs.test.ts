@@ -30,9 +30,9 @@ function machineOf(ensemble: Ensemble, { dataDir, ports, server }: Member): Repl
   return {
     '/data/set-aside/2026-12-22T01-18-36Z': setAside,
     '/data': dataDir,
-    '/var/lib/zookeeper': dataDir,
-    '/etc/zookeeper/zoo.cfg': server.configFile,
-    'chown -R zookeeper': 'chown -R $(id -u)',
+    '/var/lib/zkcluster': dataDir,
+    '/etc/zkcluster/zoo.cfg': server.configFile,
+    'chown -R zkcluster': 'chown -R $(id -u)',
     'zoo.cfg': `${server.configFile} --admin-port ${adminPorts}`,
     8080: ports.admin,
   }
@@ -138,9 +138,10 @@ void test('the commands of the manual repair an ensemble', async t => {
       assert.doesNotMatch(JSON.stringify(said), /nothing to decide/)
     })
     await t.test('a deleted subtree returns from an archive', async () => {
-      const [unit = ''] = commandBlocks(BACKUPS, 'Start the archiver', 'ini')
+      const [settings = ''] = commandBlocks(BACKUPS, 'Start the archiver', 'properties')
+      const options = /^ARCHIVER_OPTIONS="(.*)"/m.exec(settings)?.[1]
       const [list] = commandBlocks(BACKUPS, 'Check the backups')
-      await type(one, `${/zk archive .*/.exec(unit)?.[0]} &`)
+      await type(one, `zk archive s3://backups/zk /etc/zkcluster/zoo.cfg ${options} &`)
       const hasCopy = async (): Promise<boolean> => (await shell.capture(list)).code === 0
       await until('the archive has a copy', hasCopy, START_MS, POLL_MS)
       await undoDeletion(shell, one)

@@ -30,11 +30,10 @@ function addresses(id: number, machine: number = id): Replacements {
   return { ...Object.fromEntries(lines), [`zk${id}:2181`]: at(2181), [`zk${id}:8080`]: at(8080) }
 }
 
-/** Takes the place of systemd: runs the unit's command with the unit's environment file. */
+/** Takes the place of systemd. test/docker/systemd.test.ts runs the real unit. */
 function startCommand(id: number): string {
-  const [unit = ''] = commandBlocks(SYSTEMD, '3. Start the service', 'ini')
-  const file = /^EnvironmentFile=-(.*)/m.exec(unit)?.[1]
-  const command = /^ExecStart=\/usr\/bin\/(.*)/m.exec(unit)?.[1]
+  const file = '/etc/default/zkcluster'
+  const command = 'zkcluster /etc/zkcluster/zoo.cfg'
   return `(set -a; [ ! -f ${file} ] || . ${file}; exec ${command}) > log-${id} 2>&1 & pids[${id}]=$!`
 }
 
@@ -45,16 +44,18 @@ void test('the commands of the manual set an ensemble up', async t => {
   )
   /** Types commands on the machine of a member. */
   const on = (id: number, commands: string | undefined, more: Replacements = {}): Promise<string> =>
-    shell.run(commands?.replace('sudo systemctl enable --now zookeeper', startCommand(id)), {
+    shell.run(commands?.replace('sudo systemctl enable --now zkcluster', startCommand(id)), {
       ...Object.fromEntries(PORTS.map(port => [`=${port}`, `=${portOf(id, port)}`])),
       'id=1': `id=${id}`,
-      '/etc/zookeeper': `${shell.folder}/zk${id}/conf`,
+      '/etc/default/zkcluster': `${shell.folder}/zk${id}/conf/default`,
       '/var/lib/zookeeper': `${shell.folder}/zk${id}/data`,
-      ' -o zookeeper': '',
+      '/etc/zkcluster': `${shell.folder}/zk${id}/conf`,
+      '/var/lib/zkcluster': `${shell.folder}/zk${id}/data`,
+      ' -o zkcluster': '',
       ...more,
     })
   const configure = async (id: number): Promise<void> => {
-    await on(id, 'mkdir -p /etc/zookeeper /var/lib/zookeeper')
+    await on(id, 'mkdir -p /etc/zkcluster /var/lib/zkcluster')
     await on(id, commandBlocks(SYSTEMD, '2. Configure each member')[0])
   }
   const answers = (id: number, text: string): Promise<void> => {
@@ -81,7 +82,7 @@ void test('the commands of the manual set an ensemble up', async t => {
     const said = await shell.run(status, { status: `status --admin-port ${adminPorts}` })
     assert.match(said, /3 of 3 voters serve/)
     const [events] = commandBlocks('reference/ensemble.md', 'Watching an election')
-    const logged = await shell.run(events, { 'journalctl -u zookeeper': 'cat log-*' })
+    const logged = await shell.run(events, { 'journalctl -u zkcluster': 'cat log-*' })
     assert.match(logged, /"event":"vote".*"event":"serving"/s)
   })
 
@@ -90,7 +91,7 @@ void test('the commands of the manual set an ensemble up', async t => {
   const [enableSasl, logIn] = commandBlocks(SASL, 'Clients')
   const [requireLogin] = commandBlocks(SASL, 'Clients', 'properties')
   const [enableReconfig, becomeSuperUser] = commandBlocks(RECONFIG, 'Enable reconfig')
-  await on(1, `echo '${requireLogin}' >> /etc/zookeeper/zoo.cfg`)
+  await on(1, `echo '${requireLogin}' >> /etc/zkcluster/zoo.cfg`)
   await on(3, `${certificates}${enableTls}`, { zk1: 'localhost' })
   for (const id of [1, 2, 3]) {
     await on(id, `${enableSasl}${enableReconfig}`)
@@ -107,7 +108,7 @@ void test('the commands of the manual set an ensemble up', async t => {
     assert.match(said, /x509: CN=alice/)
   })
   await t.test('a member shows its version, and when its certificate expires', async () => {
-    assert.match(await shell.run(commandBlocks(SYSTEMD, 'Upgrade')[1]), /-zkcluster-\d/)
+    assert.match(await shell.run('zk -server zk2:2181 status'), / zkcluster \d/)
     const [expiry] = commandBlocks(TLS, 'Renew a certificate')
     const said = await shell.run(expiry, { 'zk1:2281': `127.0.0.1:${portOf(3, 2281)}` })
     assert.ok(said.includes(await shell.run('openssl x509 -in localhost.crt -noout -enddate')))
@@ -145,7 +146,7 @@ void test('the commands of the manual set an ensemble up', async t => {
   await t.test('the backup before a migration has the data', async () => {
     await shell.run('zk -server zk2:2181 create /kept value')
     await logs(2, '/kept')
-    await on(2, commandBlocks('migrate/server-by-server.md', '1. Prepare')[1])
+    await on(2, commandBlocks('migrate/server-by-server.md', '3. Back up the data')[0])
     assert.match(
       await shell.run('zk snapshot --export --path /kept rehearsal/version-2'),
       /"value"/,
@@ -171,7 +172,7 @@ void test('the commands of the manual set an ensemble up', async t => {
     const asSuper = (commands: string): Promise<string> => on(1, `(set -e; ${connect}${commands})`)
     await asSuper('zk create /app saved sasl:bob:cdrwa; zk delete /app')
     await logs(1, 'delete /app')
-    await asSuper('zk -waitforconnection undo /app --from /var/lib/zookeeper')
+    await asSuper('zk -waitforconnection undo /app --from /var/lib/zkcluster')
     assert.equal(await asSuper('zk get /app'), 'saved')
     assert.match(await asSuper('zk getAcl /app'), /^'sasl,'bob$/m)
   })

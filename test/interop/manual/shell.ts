@@ -12,12 +12,10 @@ import type { CommandResult } from '../peers/command.ts'
 export type Replacements = Readonly<Record<string, string | number>>
 
 const REPOSITORY = join(import.meta.dirname, '..', '..', '..')
-const MAIN = join(REPOSITORY, 'node', 'main.ts')
-const PROGRAMS = { zk: 'zk.ts', 'zkCli.sh': 'zk-cli.ts' }
+const PROGRAMS = { zk: 'cli/io/zk.ts', 'zkCli.sh': 'cli/io/zk-cli.ts', zkcluster: 'node/main.ts' }
 /** The sources take the place of an installation. */
 const FROM_SOURCES: Replacements = {
   'sudo ': '',
-  '/opt/zkcluster/dist/node/main.js': MAIN,
 }
 const COMMANDS_MS = 90_000
 
@@ -34,7 +32,7 @@ export class Shell implements AsyncDisposable {
     const bin = join(this.folder, 'bin')
     mkdirSync(bin)
     for (const [name, file] of Object.entries(PROGRAMS)) {
-      const script = `#!/bin/sh\nexec node "${join(REPOSITORY, 'cli', 'io', file)}" "$@"\n`
+      const script = `#!/bin/sh\nexec node "${join(REPOSITORY, file)}" "$@"\n`
       writeFileSync(join(bin, name), script, { mode: 0o755 })
     }
     const path = [bin, dirname(process.execPath), process.env['PATH']].join(':')

@@ -1,0 +1,188 @@
+/** An administrator follows the guides for servers, with our packages and a real systemd. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { commandBlocks } from '../../tools/manual.ts'
+import { packageVersion } from '../../tools/release/version.ts'
+import { earlierRelease } from '../interop/procedures/earlier-release.ts'
+import { HOSTS, Machines } from './machines.ts'
+import { eventually } from './project.ts'
+
+const SYSTEMD = 'servers/systemd.md'
+const SWAP = 'migrate/server-by-server.md'
+const BACKUPS = 'servers/backup-restore.md'
+/** Version 0.3.0, the last one without packages. */
+const BEFORE_PACKAGES = '7d438955'
+const OURS = `zkcluster ${packageVersion()}`
+const APACHE = 'Apache 3.8.0'
+const [INSTALL = ''] = commandBlocks(SYSTEMD, '1. Install the package')
+const OWN_ID = '$(hostname | tr -d zk)'
+const MAIN_PID = 'systemctl show --value --property=MainPID zkcluster'
+
+function versionsIn(status: string): readonly string[] {
+  return status.match(/(?<= {2})(zkcluster|Apache) \d\S+$/gm) ?? []
+}
+
+void test('a fresh installation is set up, upgraded and removed', async t => {
+  const machines = await Machines.boot(t, 'bare')
+  const zk1 = (commands: string | undefined): Promise<string> => machines.on('zk1', commands)
+  await machines.onAll(INSTALL)
+  const state = 'systemctl is-enabled zkcluster || systemctl is-active zkcluster || true'
+  assert.equal(await zk1(state), 'disabled\ninactive')
+
+  await t.test('the start fails without a configuration, and the journal says why', async () => {
+    await assert.rejects(zk1('systemctl start zkcluster'), /Job for zkcluster.service failed/)
+    assert.match(await zk1('journalctl -u zkcluster -p err'), /zoo.cfg: no such file/)
+  })
+
+  const [configure = ''] = commandBlocks(SYSTEMD, '2. Configure each member')
+  const [start] = commandBlocks(SYSTEMD, '3. Start the service')
+  await machines.onAll(configure.replace('id=1', `id=${OWN_ID}`))
+  await t.test('the first member starts without a quorum, and logs with priorities', async () => {
+    await zk1(`echo tickTim=1 >> /etc/zkcluster/zoo.cfg\n${start}`)
+    await assert.rejects(zk1('zk status --wait 1'), /Gave up waiting/)
+    const log = await zk1(`journalctl -o cat _PID=$(${MAIN_PID})`)
+    assert.match(log, new RegExp(`^\\{.*"version":"${packageVersion()}"`))
+    const warnings = await zk1('journalctl -u zkcluster -p warning')
+    assert.match(warnings, /tickTim in zoo.cfg has no effect/)
+    assert.doesNotMatch(warnings, /"level":"info"/)
+  })
+  await machines.onAll(start)
+  const status = await zk1(commandBlocks(SYSTEMD, '4. Check the ensemble')[0])
+  assert.deepEqual(versionsIn(status), [OURS, OURS, OURS])
+  assert.match(await zk1('curl -s zk1:8080/commands/mntr'), /"memory_limit_bytes" ?: ?2147483648/)
+
+  await t.test('the archiver makes a backup', async () => {
+    const [settings = ''] = commandBlocks(BACKUPS, 'Start the archiver', 'properties')
+    await zk1(`install -d -o zkcluster /srv/backups
+      echo '${settings.replace('s3://backups/zk', '/srv/backups')}' > /etc/default/zk-archiver`)
+    await zk1(commandBlocks(BACKUPS, 'Start the archiver')[0])
+    await eventually('the backup is healthy', async () =>
+      /^zkcluster_backup_healthy 1/m.test(await zk1('curl -s zk1:9180/metrics')),
+    )
+  })
+  await t.test('an upgrade restarts each member', async () => {
+    const [upgrade = ''] = commandBlocks(SYSTEMD, 'Upgrade')
+    const before = await machines.onAll(MAIN_PID)
+    // dpkg takes the same steps for a reinstallation as for a new version.
+    const commands = upgrade.replace('apt install', 'apt install --reinstall')
+    await machines.underWrites(async () => void (await machines.inTurn(commands)))
+    for (const [i, pid] of (await machines.onAll(MAIN_PID)).entries())
+      assert.notEqual(pid, before[i])
+  })
+  await t.test('a purge stops the services, and keeps the data', async () => {
+    await zk1(commandBlocks(SYSTEMD, 'Uninstall')[0])
+    await zk1('test ! -e /usr/lib/zkcluster; test -s /etc/zkcluster/zoo.cfg; ! pgrep -u zkcluster')
+    assert.match(await zk1(`${INSTALL}zk log /var/lib/zkcluster/version-2`), /\/writes\/session/)
+    assert.equal(await zk1(state), 'disabled\ninactive')
+  })
+})
+
+void test("Debian's zookeeperd is replaced, brought back, replaced again and purged", async t => {
+  const machines = await Machines.boot(t, 'apache')
+  const lines = HOSTS.map((host, i) => `server.${i + 1}=${host}:2888:3888`)
+  await machines.onAll(`cd /etc/zookeeper/conf
+    echo ${OWN_ID} > myid
+    sed -i 's|^dataDir=.*|dataDir=/var/lib/zookeeper|' zoo.cfg
+    printf '%s\\n' ${lines.join(' ')} >> zoo.cfg
+    echo 'JAVA_OPTS="-Djute.maxbuffer=4194304 -XX:TieredStopAtLevel=1"' >> /etc/default/zookeeper
+    systemctl enable zookeeper; systemctl start zookeeper`)
+  await machines.onAll(`${INSTALL}${commandBlocks(SWAP, '1. Prepare')[0]}`)
+  const status = await machines.on('zk1', 'zk status --wait 120')
+  assert.deepEqual(versionsIn(status), [APACHE, APACHE, APACHE])
+
+  await machines.underWrites(async () => {
+    const [check, addFlags] = commandBlocks(SWAP, '2. Check what would change')
+    const report = await machines.on('zk1', check)
+    assert.match(report, /Apache server has -Djute.maxbuffer=4194304/)
+    assert.match(report, /The AdminServer would open port 8080/)
+    await machines.onAll(addFlags)
+    assert.doesNotMatch(await machines.on('zk1', check), /Apache server has/)
+    await machines.on('zk1', commandBlocks(SWAP, '3. Back up the data')[0])
+
+    const [swap] = commandBlocks(SWAP, '4. Replace one follower')
+    const [rollBack] = commandBlocks(SWAP, 'Roll back')
+    assert.deepEqual(versionsIn(await machines.inTurn(swap, ['zk1'])), [OURS, APACHE, APACHE])
+    assert.deepEqual(versionsIn(await machines.inTurn(swap, ['zk2', 'zk3'])), [OURS, OURS, OURS])
+    assert.deepEqual(versionsIn(await machines.inTurn(rollBack)), [APACHE, APACHE, APACHE])
+    await machines.inTurn(swap)
+
+    const [move, purge] = commandBlocks(SWAP, 'Remove Apache')
+    await machines.inTurn(move)
+    await machines.onAll(`${purge}! id zookeeper`)
+    // An empty member would get the znodes from the others, but not Apache's first log.
+    await machines.onAll('test -s /var/lib/zkcluster/version-2/log.100000001')
+    const restarted = await machines.inTurn('systemctl restart zkcluster; zk status --wait 60')
+    assert.deepEqual(versionsIn(restarted), [OURS, OURS, OURS])
+    const properties = await machines.on('zk1', 'curl -s zk1:8080/commands/system_properties')
+    assert.match(properties, /"jute.maxbuffer" ?: ?"4194304"/)
+  })
+})
+
+void test('an installation made by the guide of 0.3 is upgraded to the package', async t => {
+  const old = await earlierRelease(BEFORE_PACKAGES)
+  const guide = readFileSync(join(old, 'docs', SYSTEMD), 'utf8')
+  const [, install, configure = '', unit, start] =
+    guide.match(/(?<=^```(?:sh|ini)\n).*?(?=^```)/gms) ?? []
+  const machines = await Machines.boot(t, 'bare', HOSTS, [old])
+  // The old version runs from its sources, which saves building it.
+  await machines.onAll(`apt-get install libatomic1
+    tar -xzf zkcluster-*.tar.gz -C /usr/bin --strip-components=2 --wildcards '*/lib/node'
+    mkdir -p dist/node; echo "import '../../node/main.ts'" > dist/node/main.js
+    tar -czf zkcluster.tar.gz dist -C ${old} node lib node_modules package.json
+    ${install}${configure.replace('id=1', `id=${OWN_ID}`)}
+    echo 'SERVER_JVMFLAGS="-Djute.maxbuffer=4194304"' > /etc/zookeeper/environment
+    echo '${unit}' > /etc/systemd/system/zookeeper.service
+    ${start}${INSTALL}`)
+  const before = await machines.on('zk1', '/usr/bin/zk status --wait 120')
+  assert.deepEqual(
+    versionsIn(before),
+    HOSTS.map(() => 'zkcluster 0.3.0'),
+  )
+  await machines.underWrites(async () => {
+    const [upgrade] = commandBlocks(SYSTEMD, 'From an installation in /opt/zkcluster')
+    assert.deepEqual(versionsIn(await machines.inTurn(upgrade)), [OURS, OURS, OURS])
+  })
+  assert.match(await machines.on('zk1', 'curl -s zk1:8080/commands/system_properties'), /4194304/)
+})
+
+void test("the tarball works in place of Apache's", async t => {
+  const machines = await Machines.boot(t, 'bare', ['zk1'])
+  const [example] = commandBlocks('reference/packages.md', 'The tarball')
+  await assert.rejects(machines.on('zk1', example), /sudo apt install libatomic1/)
+  assert.match(
+    await machines.on('zk1', `apt-get install libatomic1\n${example}`),
+    /Mode: standalone/,
+  )
+  const home = `/srv/admin/zkcluster-${packageVersion()}`
+  const run = (commands: string): Promise<string> => machines.on('zk1', `cd ${home}\n${commands}`)
+  await assert.rejects(run('bin/zkServer.sh start'), /already running as process/)
+  await run(`lib/node -e "require('koffi')"; bin/zkCli.sh create /kept value; bin/zkServer.sh stop`)
+
+  await t.test('a forking unit runs it with the flags of java.env', async () => {
+    await run(`echo 'SERVER_JVMFLAGS="-Djute.maxbuffer=4194304"' > conf/java.env
+      printf '%s\\n' [Service] Type=forking "ExecStart=$PWD/bin/zkServer.sh start $PWD/conf/zoo.cfg" \\
+        "ExecStop=$PWD/bin/zkServer.sh stop" "PIDFile=$PWD/data/zookeeper_server.pid" > /etc/systemd/system/zookeeper.service
+      systemctl start zookeeper`)
+    assert.equal(await run('bin/zk get /kept'), 'value')
+    assert.match(await run('curl -s 127.0.0.1:8080/commands/system_properties'), /4194304/)
+    assert.doesNotMatch(await run('systemctl stop zookeeper; cat logs/*.out'), /is not run/)
+    await assert.rejects(run('bin/zkServer.sh status'), /probably not running/)
+  })
+  await t.test('a stale pid file stops no other process', async () => {
+    const said = await run('echo $$ > data/zookeeper_server.pid; bin/zkServer.sh stop; echo alive')
+    assert.match(said, /no zookeeper to stop.*\nalive/)
+  })
+  await t.test('mistakes in the settings stop the start, and are explained', async () => {
+    for (const [text, reason] of [
+      ['JVMFLAGS=-Da\\r\\n', /Unix line endings/],
+      ['\\xEF\\xBB\\xBFJVMFLAGS=-Da', /byte order mark/],
+      ['JVMFLAGS="-Da', /has a syntax error/],
+      ['JVMFLAGS=-Da -Db\\ntrue', /Put quotes around/],
+      ['ZOOPIDFILE=pid ZOOCFG=none', /no such file.*FAILED TO START/s],
+    ] as const) {
+      await assert.rejects(run(`printf '${text}' > conf/java.env; bin/zkServer.sh start`), reason)
+    }
+  })
+})

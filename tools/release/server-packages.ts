@@ -1,0 +1,194 @@
+/**
+ * `npm run packages`: builds the tarball and the .deb for servers. They hold the files of the
+ * member's image, Node.js, and the scripts and units in server/.
+ */
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { dirname, join, relative } from 'node:path'
+import { parseArgs } from 'node:util'
+import { stageScript } from '../stage-script.ts'
+import { Failure, isInstalled, ROOT, run, runMain, say } from './programs.ts'
+import type { Artifact } from './sbom.ts'
+import { packageVersion } from './version.ts'
+
+const FILES = join(import.meta.dirname, 'server')
+const STAGED = join(ROOT, 'build', 'images')
+const WORK = join(ROOT, 'build', 'server')
+const VERSION = packageVersion()
+/** npm's names for Debian's architectures. */
+const CPUS: ReadonlyMap<string, string> = new Map([
+  ['amd64', 'x64'],
+  ['arm64', 'arm64'],
+])
+
+const USAGE = `npm run packages -- [options]: writes the tarball and the .deb to build/packages/
+  --arch LIST   processors (default: amd64,arm64)
+  --fast        compresses less, for tests`
+
+/** Throws Failure if the packages cannot be built here. */
+export function checkPackageTools(arches: readonly string[]): void {
+  const unknown = arches.find(arch => !CPUS.has(arch))
+  if (unknown !== undefined) throw new Failure(`--arch ${unknown}: expected amd64 or arm64`)
+  if (!isInstalled('dpkg-deb')) throw new Failure('Building the .deb needs dpkg-deb: install dpkg.')
+}
+
+/** The folder with all that the packages for a processor contain, once they are built. */
+function packagedFolder(arch: string): string {
+  return join(WORK, arch, 'deb', 'usr', 'lib', 'zkcluster')
+}
+
+/** The packages contain the Node.js that the tests run on. */
+function nodeVersion(): string {
+  const text = readFileSync(join(ROOT, 'package.json'), 'utf8')
+  return (JSON.parse(text) as { devDependencies: { node: string } }).devDependencies.node
+}
+
+/** Describes the built packages for the SBOM. */
+export function serverArtifact(arch: string): Artifact {
+  const name = `zkcluster-linux-${arch}`
+  return { type: 'application', name, folders: [packagedFolder(arch)], node: nodeVersion() }
+}
+
+/** Needs the files of `npm run stage:images`. */
+export function buildServerPackages(arch: string, out: string, isFast: boolean = false): void {
+  say(`Building the tarball and the .deb for ${arch}`)
+  const work = join(WORK, arch)
+  const name = `zkcluster-${VERSION}`
+  const home = join(work, name)
+  rmSync(work, { recursive: true, force: true })
+  cpSync(join(STAGED, 'node'), home, { recursive: true, verbatimSymlinks: true })
+  addCommands(home)
+  addNativeFiles(home, work, CPUS.get(arch) ?? arch)
+  copyText('conf/zoo_sample.cfg', join(home, 'conf', 'zoo_sample.cfg'))
+  resetModes(home)
+  const file = join(out, `${name}-linux-${arch}`)
+  run(['tar', '--owner=0', '--group=0', '-cf', `${file}.tar`, '-C', work, name])
+  run(['gzip', '--force', '--no-name', isFast ? '-1' : '-6', `${file}.tar`])
+  const root = join(work, 'deb')
+  mkdirSync(dirname(packagedFolder(arch)), { recursive: true })
+  renameSync(home, packagedFolder(arch))
+  addDebianFiles(root, arch)
+  resetModes(root)
+  run([
+    'dpkg-deb',
+    '--root-owner-group',
+    isFast ? '-Znone' : '-Zxz',
+    '--build',
+    root,
+    `${file}.deb`,
+  ])
+}
+
+/** The image's commands are links to JavaScript files, which would look for Node.js on the PATH. */
+function addCommands(home: string): void {
+  const bin = join(home, 'bin')
+  for (const path of readdirSync(bin).map(name => join(bin, name))) {
+    const script = `#!/usr/bin/env bash
+ZK_HOME=$(dirname "$(dirname "$(readlink -f "$0")")")
+. "$ZK_HOME/bin/zkEnv.sh"
+exec "$ZK_NODE" "$ZK_HOME/${join('bin', readlinkSync(path))}" "$@"
+`
+    rmSync(path)
+    writeFileSync(path, script, { mode: 0o755 })
+  }
+  copyText('bin/zkEnv.sh', join(bin, 'zkEnv.sh'))
+  stageScript(join(FILES, 'bin', 'zkServer.sh'), join(bin, 'zkServer.sh'))
+}
+
+/** Adds Node.js, and koffi for Kerberos, because servers have no npm to install it with. */
+function addNativeFiles(home: string, work: string, cpu: string): void {
+  const node = nodeFor(cpu)
+  cpSync(join(node, 'bin', 'node'), join(home, 'lib', 'node'))
+  cpSync(join(node, 'LICENSE'), join(home, 'lib', 'node.LICENSE'))
+  const koffi = join(work, 'koffi')
+  cpSync(join(STAGED, 'kerberos'), koffi, { recursive: true })
+  const platform = ['--os=linux', `--cpu=${cpu}`, '--libc=glibc']
+  run(['npm', 'ci', '--prefix', koffi, '--ignore-scripts', '--no-audit', ...platform])
+  for (const name of ['koffi', `@koromix/koffi-linux-${cpu}`]) {
+    cpSync(join(koffi, 'node_modules', name), join(home, 'node_modules', name), { recursive: true })
+  }
+}
+
+/** Returns the folder of the npm package with this Node.js, and downloads it if necessary. */
+function nodeFor(cpu: string): string {
+  const name = `node-linux-${cpu}`
+  const folder = join(WORK, `${name}-${nodeVersion()}`)
+  if (existsSync(folder)) return folder
+  run(['npm', 'pack', `${name}@${nodeVersion()}`, '--pack-destination', WORK])
+  run(['tar', '-xzf', `${folder}.tgz`, '-C', WORK, 'package/bin/node', 'package/LICENSE'])
+  renameSync(join(WORK, 'package'), folder)
+  return folder
+}
+
+function addDebianFiles(root: string, arch: string): void {
+  const conffiles = {
+    '/etc/default/zkcluster': 'debian/default',
+    '/etc/zkcluster/zoo_sample.cfg': 'conf/zoo_sample.cfg',
+  }
+  for (const [to, from] of Object.entries(conffiles)) copyText(from, join(root, to))
+  for (const unit of ['zkcluster.service', 'zk-archiver.service']) {
+    copyText(`debian/${unit}`, join(root, 'usr/lib/systemd/system', unit))
+  }
+  for (const script of ['postinst', 'prerm', 'postrm']) {
+    stageScript(join(FILES, 'debian', script), join(root, 'DEBIAN', script))
+  }
+  stageScript(join(FILES, 'debian', 'zkcluster.sh'), join(root, 'usr/bin/zkcluster'))
+  symlinkSync('../lib/zkcluster/bin/zk', join(root, 'usr/bin/zk'))
+  // The help text names the command after the file that was started.
+  symlinkSync('main.js', join(packagedFolder(arch), 'dist/node/zkcluster.js'))
+  cpSync(join(ROOT, 'LICENSE'), join(root, 'usr/share/doc/zkcluster/copyright'))
+  writeFileSync(join(root, 'DEBIAN', 'conffiles'), `${Object.keys(conffiles).join('\n')}\n`)
+  // With a tilde, dpkg sorts a release candidate before its release.
+  const control = `Package: zkcluster
+Version: ${VERSION.replace('-', '~')}
+Architecture: ${arch}
+Maintainer: The zkcluster authors
+Installed-Size: ${Number.parseInt(run(['du', '-sk', root]), 10)}
+Depends: libc6 (>= 2.28), libstdc++6, libatomic1, passwd
+Suggests: libgssapi-krb5-2
+Section: net
+Priority: optional
+Description: coordination server compatible with Apache ZooKeeper
+ zkcluster uses the protocols and the data files of ZooKeeper 3.9. This package
+ contains the server, the zk command and their systemd units.
+`
+  writeFileSync(join(root, 'DEBIAN', 'control'), control)
+}
+
+function copyText(from: string, to: string): void {
+  mkdirSync(dirname(to), { recursive: true })
+  writeFileSync(to, readFileSync(join(FILES, from), 'utf8').replaceAll('\r\n', '\n'))
+}
+
+/** The permissions in a package must not depend on the builder's umask. */
+function resetModes(folder: string): void {
+  run(['chmod', '-R', 'u=rwX,go=rX,a-s', folder])
+}
+
+if (import.meta.main) {
+  runMain(USAGE, () => {
+    const flag = { type: 'boolean' } as const
+    const { values } = parseArgs({
+      options: { arch: { type: 'string', default: 'amd64,arm64' }, fast: flag, help: flag },
+    })
+    if (values.help) return say(USAGE)
+    const arches = values.arch.split(',')
+    checkPackageTools(arches)
+    for (const script of ['build', 'stage:images']) run(['npm', 'run', script])
+    const out = join(ROOT, 'build', 'packages')
+    rmSync(out, { recursive: true, force: true })
+    mkdirSync(out, { recursive: true })
+    for (const arch of arches) buildServerPackages(arch, out, values.fast)
+    say(`The packages are in ${relative(ROOT, out)}/:\n  ${readdirSync(out).join('\n  ')}`)
+  })
+}

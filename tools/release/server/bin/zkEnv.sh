@@ -1,0 +1,35 @@
+# Shared by the commands in this folder, which set ZK_HOME first.
+
+ZK_NODE="$ZK_HOME/lib/node"
+# With these settings, the C library returns the memory of deleted znodes to the system.
+export GLIBC_TUNABLES="${GLIBC_TUNABLES:-glibc.malloc.mmap_threshold=393216:glibc.malloc.trim_threshold=8388608}"
+
+fail() {
+  echo "$1" >&2
+  exit "${2:-1}"
+}
+
+# Runs a file of shell variables, if it exists, and exports them. Exit code 2 means an invalid configuration.
+load_settings() {
+  [ -e "$1" ] || return 0
+  [ -r "$1" ] || fail "$1 is not readable for the user $(id -un)." 2
+  if LC_ALL=C grep -qaP '\r|\x00|^\xEF\xBB\xBF' "$1"; then
+    fail "$1 must be saved as UTF-8 with Unix line endings, and without a byte order mark." 2
+  fi
+  # The shell's own message would quote the line, which may hold a password.
+  bash -n "$1" 2> /dev/null || fail "$1 has a syntax error. Run \`bash -n $1\` to see it." 2
+  # In FLAGS=-Da -Db, the shell takes -Db for a command, and would continue without both flags.
+  local file=$1
+  trap '[ $? != 127 ] || fail "$file runs an unknown command. Put quotes around values with spaces." 2' ERR
+  set -a
+  . "$file"
+  set +a
+  trap - ERR
+}
+
+if ! zk_problem=$("$ZK_NODE" --version 2>&1); then
+  case "$zk_problem" in
+    *libatomic*) fail 'zkcluster needs the library libatomic. Run `sudo apt install libatomic1` or `sudo dnf install libatomic`.' ;;
+    *) fail "zkcluster needs Linux with glibc 2.28 or newer, and the package for this processor ($(uname -m)): $zk_problem" ;;
+  esac
+fi

@@ -1,0 +1,86 @@
+#!/usr/bin/env bash
+# Takes the commands and variables of Apache's script, so that existing units and roles keep working.
+ZK_HOME=$(dirname "$(dirname "$(readlink -f "$0")")")
+. "$ZK_HOME/bin/zkEnv.sh"
+ZK_MAIN="$ZK_HOME/dist/node/main.js"
+STOP_SECONDS=60
+
+if [ "$1" = --config ]; then
+  ZOOCFGDIR=$2
+  shift 2
+fi
+ZOOBINDIR="$ZK_HOME/bin"
+ZOOKEEPER_PREFIX=$ZK_HOME
+: "${ZOOCFGDIR:=$ZK_HOME/conf}"
+load_settings "$ZOOCFGDIR/zookeeper-env.sh"
+load_settings "$ZOOCFGDIR/java.env"
+export ZK_SHELL_FILES_RUN=1
+ZOOCFG=${2:-${ZOOCFG:-zoo.cfg}}
+[[ $ZOOCFG == */* ]] || ZOOCFG="$ZOOCFGDIR/$ZOOCFG"
+: "${ZOO_LOG_DIR:=$ZK_HOME/logs}"
+
+find_pid_file() {
+  echo "Using config: $ZOOCFG" >&2
+  [ -z "$ZOOPIDFILE" ] || return 0
+  [ -r "$ZOOCFG" ] || fail "$ZOOCFG is missing or not readable. There is an example in $ZK_HOME/conf." 2
+  local data
+  data=$(tr -d '\0\r' < "$ZOOCFG" |
+    LC_ALL=C sed -nE '1s/^[\x80-\xFF]+//; s/\s+$//; s/^\s*dataDir(\s*[=:]|\s)\s*//p' | tail -n 1)
+  [ -n "$data" ] || fail "$ZOOCFG has no dataDir." 2
+  ZOOPIDFILE="$data/zookeeper_server.pid"
+}
+
+# After a reboot, the id in the file may belong to another program. During a swap, it may be Apache's.
+is_running() {
+  pid=$(cat "$ZOOPIDFILE" 2> /dev/null) &&
+    grep -qsaE 'dist/node/main\.js|org\.apache\.zookeeper\.server\.' "/proc/$pid/cmdline"
+}
+
+start() {
+  printf 'Starting zookeeper ... '
+  if is_running; then
+    echo "already running as process $pid."
+    exit 1
+  fi
+  local output="$ZOO_LOG_DIR/zookeeper-$(id -un)-server-$HOSTNAME.out" answer
+  mkdir -p "$ZOO_LOG_DIR" "$(dirname "$ZOOPIDFILE")" && : > "$ZOOPIDFILE" || fail 'FAILED TO START'
+  # The pipe closes when the member has opened its ports, or has ended.
+  answer=$(
+    ZK_STARTED_FD=3 nohup "$ZK_NODE" "$ZK_MAIN" "$ZOOCFG" 3>&1 >> "$output" 2>&1 < /dev/null &
+    printf %s $! > "$ZOOPIDFILE"
+  )
+  if [ "$answer" != started ]; then
+    rm -f "$ZOOPIDFILE"
+    echo 'FAILED TO START'
+    fail "$(tail -v -n 5 "$output")"
+  fi
+  echo STARTED
+}
+
+stop() {
+  printf 'Stopping zookeeper ... '
+  if ! is_running; then
+    echo "no zookeeper to stop ($ZOOPIDFILE names no running server)"
+    return
+  fi
+  kill "$pid" || exit 1
+  local end=$((SECONDS + STOP_SECONDS))
+  while is_running; do
+    ((SECONDS < end)) || fail "process $pid is still running after $STOP_SECONDS seconds."
+    sleep 0.1
+  done
+  rm -f "$ZOOPIDFILE"
+  echo STOPPED
+}
+
+case "$1" in
+  start) find_pid_file; start ;;
+  stop) find_pid_file; stop ;;
+  restart) find_pid_file; stop; start ;;
+  start-foreground) exec "$ZK_NODE" "$ZK_MAIN" "$ZOOCFG" ;;
+  check) exec "$ZK_NODE" "$ZK_MAIN" --check "$ZOOCFG" ;;
+  status) exec "$ZK_NODE" "$ZK_HOME/dist/cli/zk-server.js" status "$ZOOCFG" ;;
+  version) echo "zkcluster, version $("$ZK_NODE" "$ZK_MAIN" --version)" ;;
+  print-cmd) printf '%q %q %q\n' "$ZK_NODE" "$ZK_MAIN" "$ZOOCFG" ;;
+  *) fail "Usage: $0 [--config folder] start|start-foreground|stop|restart|status|check|version|print-cmd [zoo.cfg]" 2 ;;
+esac
