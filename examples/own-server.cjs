@@ -1,4 +1,4 @@
-// A test in CommonJS with its own server. It needs Node.js 24.9 or newer, and no running ensemble.
+// A test in CommonJS with its own server. It needs no running ensemble.
 const assert = require('node:assert/strict')
 const { test } = require('node:test')
 const { connect } = require('zkcluster')

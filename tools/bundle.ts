@@ -16,7 +16,7 @@ const ROOT: string = resolve(dirname(fileURLToPath(import.meta.url)), '..')
 const OUT: string = join(ROOT, 'dist')
 const BUILD: string = JSON.stringify(buildId())
 
-/** Before 24.9 the HTTP server cannot decline the upgrade that Java's client offers. */
+/** Production needs Node.js 24.9. */
 const IS_OLD: string = String.raw`/^(1?\d|2[0-3]|24\.[0-8])\./.test(process.versions.node)`
 
 /** Runs first in every file, because an old Node.js would otherwise fail with an unclear error. */
@@ -25,9 +25,12 @@ const NEEDS_NODE = `if (${IS_OLD}) {
   process.exit(2)
 }`
 
-/** A library must not end the process of its user. */
-const NEEDS_NODE_HERE = `if (${IS_OLD}) {
-  throw new Error('zkcluster/testing needs Node.js 24.9 or newer, this is ' + process.version)
+/** The servers of the npm package also run on older versions, for development and tests. */
+const FOR_NODE_20: BuildOptions = { target: 'node20', inject: ['tools/node-20-shims.js'] }
+
+/** This throws, because a library must not end the process of its user. */
+const NEEDS_NODE_20 = `if (process.getBuiltinModule === undefined) {
+  throw new Error('A zkcluster server needs Node.js 20.16, 22.3 or newer, this is ' + process.version)
 }`
 
 /** CommonJS packages load Node.js's modules this way. */
@@ -80,7 +83,8 @@ const BUNDLES: readonly Bundle[] = [
   {
     entries: ['node/io/dev/testing.ts'],
     folder: 'testing',
-    banner: { js: `'use strict'\n${NEEDS_NODE_HERE}` },
+    banner: { js: `'use strict'\n${NEEDS_NODE_20}` },
+    ...FOR_NODE_20,
     ...COMMON_JS,
   },
   {
@@ -91,12 +95,12 @@ const BUNDLES: readonly Bundle[] = [
     external: ['@kubernetes/client-node'],
     banner: { js: REQUIRE },
   },
-  { entries: ['node/main.ts'], folder: 'bin', banner: { js: `${NEEDS_NODE}\n${REQUIRE}` } },
+  { entries: ['node/main.ts'], folder: 'bin', banner: { js: REQUIRE }, ...FOR_NODE_20 },
 ]
 
 /** The command of the npm package. Without arguments it does the same as `npm start`. */
 const COMMAND = `#!/usr/bin/env node
-${NEEDS_NODE}
+${NEEDS_NODE_20}
 if (process.argv.length === 2) process.argv.push('--laptop')
 await import('./main.js')
 `

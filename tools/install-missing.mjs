@@ -17,3 +17,14 @@ if (!isComplete) {
   const install = 'npm ci --include=dev --no-audit --no-fund --loglevel=error'
   process.exitCode = spawnSync(install, { shell: true, stdio: ['ignore', 2, 2] }).status ?? 1
 }
+
+// Node.js 26 needs a library that minimal Linux systems lack. Install scripts fail for it too.
+const hasFailed = process.exitCode || spawnSync('node_modules/node/bin/node', ['-v']).status === 127
+const libraries = hasFailed ? spawnSync('/sbin/ldconfig', ['-p']) : undefined
+if (libraries?.status === 0 && !libraries.stdout.includes('libatomic.so.1')) {
+  process.stderr.write(
+    'Node.js 26 needs the library libatomic. Run `sudo apt install libatomic1` or ' +
+      '`sudo dnf install libatomic`, and try again.\n',
+  )
+  process.exitCode = 1
+}

@@ -19,6 +19,7 @@ import { fourLetter } from '../../test/interop/harness/four-letter.ts'
 import { poll } from '../../test/interop/harness/wait.ts'
 import { runEveryCommand } from '../../tools/every-command.ts'
 import { freePorts } from '../../tools/free-ports.ts'
+import { runInstalledServers } from '../../tools/installed-servers.ts'
 
 const run = promisify(execFile)
 const ROOT = resolve(import.meta.dirname, '..', '..')
@@ -137,21 +138,17 @@ void describe('the npm package', () => {
 
   // The bundler's target covers only syntax. These are the functions that the compiler allows
   // (`lib` in tsconfig.io.json) and Node.js 20 lacks.
-  void test('zk and the client call no function that Node.js 20 lacks', () => {
+  void test('it calls no function that Node.js 20 lacks', () => {
     const newer = /(\w\.(groupBy|withResolvers|transfer(ToFixedLength)?)|DisposableStack)\(.*/g
-    const files = globSync(join(folder, 'node_modules/zkcluster/dist/{zk,client,kerberos}/*.*js'))
+    const files = globSync(
+      join(folder, 'node_modules/zkcluster/dist/{zk,client,kerberos,bin,testing}/*.*js'),
+    )
     assert.ok(files.length > 10)
     const calls = files.flatMap(file => readFileSync(file, 'utf8').match(newer) ?? [])
     assert.deepEqual(calls, [], 'lib/base/node-20.ts has replacements')
   })
 
-  void test('a member says which Node.js it needs', async () => {
-    const { stdout: version } = await run(USERS_NODE, ['--version'])
-    const command = join(folder, 'node_modules', '.bin', 'zkcluster')
-    const asked = run(USERS_NODE, [command, '--version'])
-    if (Number.parseInt(version.slice(1), 10) >= 24) assert.match((await asked).stdout, /^\d/)
-    else await assert.rejects(asked, /Node\.js 24\.9 or newer is needed, this is v2/)
-  })
+  void test(`its servers run on ${USERS_NODE}`, () => runInstalledServers(USERS_NODE, folder))
 
   void test('tests of its users can start servers', async () => {
     const code = `import assert from 'node:assert'

@@ -9,6 +9,7 @@ import { standsInFor } from '../config/image/layout.ts'
 import { inPackage } from './package-root.ts'
 import { EXIT_INVALID } from './process/exit-codes.ts'
 import { environmentOf, loadMemberConfig, type MemberSettings } from './process/member-config.ts'
+import { IS_OLDER_NODE } from './process/older-node.ts'
 import { prepareFiles, runIfProgram } from './process/run-program.ts'
 import { v8Flags } from './process/v8-flags.ts'
 import { runMember } from './run-member.ts'
@@ -33,7 +34,8 @@ Whether a member serves, by its configuration or as that of this container (exit
   ${NAME} --health [path/to/zoo.cfg]
 `
 
-for (const flag of v8Flags(new CpuLimit().cores())) setFlagsFromString(flag)
+// Older versions of V8 don't know all of these flags.
+if (!IS_OLDER_NODE) for (const flag of v8Flags(new CpuLimit().cores())) setFlagsFromString(flag)
 
 if (!IS_COMMAND && !isStartScript(process.argv.slice(2))) runIfProgram(process.argv.slice(2))
 const { values, positionals } = parseOrExplain()

@@ -22,6 +22,7 @@ import { systemCrc32, systemHash } from '../hash.ts'
 import { PLAINTEXT } from '../links/link-security.ts'
 import { MemberNetwork } from '../links/member-network.ts'
 import { ClientListener } from '../net/client-listener.ts'
+import { fitToNode } from '../process/older-node.ts'
 import { maxMemoryBytes } from '../process/process-memory.ts'
 import { systemInfo } from '../process/system-info.ts'
 
@@ -94,7 +95,7 @@ export class InProcessMember {
   async start(): Promise<void> {
     if (this.#running !== undefined) return
     const { log } = this.#plan
-    const config = this.#config()
+    const config = fitToNode(this.#config())
     const server = await Server.open(config, {
       disk: this.#disk,
       compression: zlibCompression,

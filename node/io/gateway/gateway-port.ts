@@ -1,5 +1,6 @@
 /** Ports for browsers: that of the AdminServer, or a separate one for the dashboard. */
-import type { RequestListener, Server } from 'node:http'
+import type { IncomingMessage, RequestListener, Server } from 'node:http'
+import type { Duplex } from 'node:stream'
 import { createHttpServer, listen, listenTls, type RunningServer } from '../http/http-listen.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
 import type { Gateway } from './gateway.ts'
@@ -40,7 +41,10 @@ export async function startWithGateway(
       ? listen(server, host, port)
       : listenTls(server, host, port, tls, isPlaintextAllowed ? onPlain : undefined)
   if (gateway === undefined) return bind()
-  server.on('upgrade', (request, socket, head) => gateway.upgrade(request, socket, head))
+  server.on('upgrade', (request, socket, head) => {
+    if (gateway.isWebSocket(request)) gateway.upgrade(request, socket, head)
+    else declineUpgrade(server, request, socket, head)
+  })
   const running = await bind()
   const close = async (): Promise<void> => {
     // The HTTP server waits for WebSockets, but cannot close them itself.
@@ -48,6 +52,25 @@ export async function startWithGateway(
     await running.close()
   }
   return { port: running.port, close }
+}
+
+/**
+ * Before Node.js 24.9, the HTTP server lets go of every connection that offers an upgrade. This
+ * hands the connection back, with the same request but without the offer.
+ */
+function declineUpgrade(
+  server: Server,
+  request: IncomingMessage,
+  socket: Duplex,
+  head: Buffer,
+): void {
+  const headers = Object.entries({ ...request.headersDistinct, upgrade: [], connection: ['close'] })
+  const lines = [
+    `${request.method} ${request.url} HTTP/${request.httpVersion}`,
+    ...headers.flatMap(([name, values]) => values.map(value => `${name}: ${value}`)),
+  ]
+  socket.unshift(Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), head]))
+  server.emit('connection', socket)
 }
 
 /**

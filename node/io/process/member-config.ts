@@ -22,6 +22,7 @@ import { writeWhole } from '../disk/whole-file.ts'
 import { listFolder } from '../image/list-folder.ts'
 import { shellFilesIn, withShellFiles } from '../image/shell-files.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './exit-codes.ts'
+import { fitToNode } from './older-node.ts'
 import type { PreparedPod } from './pod.ts'
 import { userHome, userName } from './system-info.ts'
 
@@ -65,7 +66,7 @@ export function loadMemberConfig(
       config = { ...config, warnings: [...config.warnings, ...unread] }
     } else if (args.length > 0) config = checked(config, environment)
     return {
-      config,
+      config: fitToNode(config),
       readAgain,
       isLaptop: args[0] === '--laptop',
       logLevel: bitnamiLogLevel(environment),

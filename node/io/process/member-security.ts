@@ -5,6 +5,7 @@ import { systemTimers } from '../clock.ts'
 import type { MemberKerberos } from '../kerberos/load.ts'
 import { PLAINTEXT } from '../links/link-security.ts'
 import type { MemberSecurity } from '../tls/member-tls.ts'
+import { IS_OLDER_NODE } from './older-node.ts'
 
 const NO_TLS: MemberSecurity = {
   links: PLAINTEXT,
@@ -25,6 +26,7 @@ export async function memberSecurity(config: Config, log: Log): Promise<MemberSe
     quorum?.tls.enabled === true || quorum?.tls.portUnification === true,
   ]
   if (!usesTls.includes(true)) return NO_TLS
+  if (IS_OLDER_NODE) throw new Error(`TLS needs Node.js 24.9 or newer, this is ${process.version}`)
   // Imported only if needed, because it takes long to load.
   const { loadMemberTls } = await import('../tls/member-tls.ts')
   return loadMemberTls(config, systemTimers, log)
