@@ -78,14 +78,11 @@ test('every cited page and section exists', () => {
   deepEqual(wrongCitations(files), [])
 })
 
-/** Messages and alerts of earlier releases name these pages, which only point to another one. */
-const POINTERS = ['operations/*', 'user/*']
-
 test('the index links every page of the manual', () => {
   const index = readFileSync('docs/README.md', 'utf8')
   const pages = globSync('**/*.md', {
     cwd: 'docs',
-    exclude: ['README.md', 'internals/decisions/*', ...POINTERS],
+    exclude: ['README.md', 'internals/decisions/*'],
   })
   deepEqual(
     pages.filter(page => !index.includes(`](${page}`)),

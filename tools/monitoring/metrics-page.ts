@@ -1,4 +1,7 @@
 /** The reference page of the metrics that Apache doesn't have, from their help texts. */
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { METRIC_KINDS } from '../../lib/base/metric-names.ts'
 import { BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
 import { STATE_GAUGES } from '../../node/admin/state-gauges.ts'
 import { OPERATOR_METRICS } from '../../operator/io/metrics.ts'
@@ -6,6 +9,21 @@ import { OPERATOR_METRICS } from '../../operator/io/metrics.ts'
 function table(metrics: readonly (readonly [name: string, help: string])[]): string {
   const rows = metrics.map(([name, help]) => `| \`${name}\` | ${help} |`)
   return ['| metric | meaning |', '|---|---|', ...rows].join('\n')
+}
+
+/** The metrics that no code of a member names, and so none updates. */
+function alwaysZero(): string {
+  const cwd = join(import.meta.dirname, '..', '..', 'node')
+  const files = globSync('**/*.ts', { cwd, exclude: ['**/*.test.ts', '**/testing/**'] })
+  const words = new Set(files.flatMap(file => readFileSync(join(cwd, file), 'utf8').split(/\W+/)))
+  // The AdminServer puts the names of its rate limit counters together from two parts.
+  const isUpdated = (name: string): boolean =>
+    words.has(name) || name.endsWith('_rate_limited_count')
+  const names = Object.keys(METRIC_KINDS).filter(name => !isUpdated(name))
+  return names
+    .sort()
+    .map(name => `* \`${name}\``)
+    .join('\n')
 }
 
 export function renderMetricsPage(): string {
@@ -18,7 +36,7 @@ export function renderMetricsPage(): string {
 ## Members
 
 Members serve \`/metrics\` on port 7000. In a ZkCluster, \`spec.metrics: false\` turns that off.
-They export Apache ZooKeeper's metrics, a few of which [are always 0](differences.md), and the
+They export Apache ZooKeeper's metrics, some of which [are always zero](#metrics-that-are-always-zero), and the
 following ones.
 
 ${table(Object.entries(STATE_GAUGES))}
@@ -40,5 +58,12 @@ ${table(BACKUP_GAUGES.map(({ name, help }) => [name, help]))}
 The operator serves \`/metrics\` on port 8080.
 
 ${table(Object.entries(OPERATOR_METRICS))}
+
+## Metrics that are always zero
+
+Most of these metrics describe Apache's threads, their queues and its response cache. Members never
+record a value for them, so their panels in a dashboard for Apache stay flat or empty.
+
+${alwaysZero()}
 `
 }
