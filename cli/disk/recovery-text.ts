@@ -49,9 +49,9 @@ export function noticesOf(disks: readonly MemberDisk[]): readonly string[] {
 
 export function standingText(member: PeerId): string {
   return (
-    `Member ${member} has recorded the decision for its data, and waits for a quorum of its voters. ` +
-    'The decision stands after Ctrl-C and after a restart. A decision for another member ' +
-    'replaces it. If other members accept writes meanwhile, you may have to decide again.'
+    `Member ${member} has been chosen for the recovery, and is waiting for a quorum of its voters. ` +
+    'Neither Ctrl-C nor a restart cancels this choice, but you can choose another member. ' +
+    'If other members accept writes meanwhile, you may have to run `zk recover` again.'
   )
 }
 
@@ -65,12 +65,12 @@ export function noQuorumText(member: PeerId, disks: readonly MemberDisk[]): stri
       ensembleId !== own.ensembleId,
   )
   if (rival === undefined)
-    return `Member ${member} has no quorum yet. Start its voters, or decide again.`
-  return `Another decision chose member ${rival.member} at the same moment. The members wait until you decide again.`
+    return `Member ${member} has no quorum yet. Start its voters, or run \`zk recover\` again.`
+  return `Another recovery chose member ${rival.member} at the same moment. The members wait until you run \`zk recover\` again.`
 }
 
-/** Equal for two surveys of the disks if a decision for `member` means the same after both. */
-export function meaningOf(member: PeerId, disks: readonly MemberDisk[]): string {
+/** A key that changes when choosing `member` would have other consequences than those shown. */
+export function consequencesKey(member: PeerId, disks: readonly MemberDisk[]): string {
   const chosen = disks.find(disk => disk.member === member)
   const marks = disks.map(disk => {
     // Members that serve one history are ahead of each other in turn.
@@ -92,14 +92,15 @@ export function clientsText(
   former: readonly PeerId[],
   voters: readonly PeerId[],
 ): readonly string[] {
-  if (keepsSessions(chosen.state === 'leads', former, voters)) return ['Its sessions go on.']
+  if (keepsSessions(chosen.state === 'leads', former, voters))
+    return ['Its clients keep their sessions.']
   const lines = ['All sessions end, with their ephemeral znodes and locks.']
   const serving = disks.filter(isServing).map(({ member }) => member)
   if (chosen.state === 'serves')
-    lines.push('A decision for its leader, with all voters, keeps them.')
+    lines.push('To keep the sessions, choose its leader instead, and leave out --voters.')
   if (chosen.state === 'no leader' && serving.length > 0) {
     lines.push(
-      `An ensemble still serves on ${named(serving)}. It goes on for as long as member ${chosen.member} cannot reach it.`,
+      `Another ensemble is still serving clients on ${named(serving)}, and will continue until member ${chosen.member} can reach it.`,
     )
   }
   return lines
@@ -145,7 +146,7 @@ export function lossesOf(
 }
 
 function riskText(chosen: MemberDisk): string {
-  return `What member ${chosen.member} lacks of it may be lost.`
+  return `If it has writes that member ${chosen.member} doesn't have, they may be lost.`
 }
 
 function areDifferent(a: MemberDisk, b: MemberDisk): boolean {
@@ -184,8 +185,10 @@ function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
   const time = lastWriteTime(report)
   const range = `its changes${after} up to ${hex(report.lastWrite)}${time ? ` (${time})` : ''}`
   const verb = isKept === undefined ? 'may lose' : 'loses'
-  const later = isServing(disk) ? ', and all that it accepts until it hears of the decision' : ''
-  return `Member ${member} ${verb} ${range}${later}. It keeps a copy in its folder set-aside.`
+  const later = isServing(disk)
+    ? ', and any writes that it accepts before it learns of the recovery'
+    : ''
+  return `Member ${member} ${verb} ${range}${later}. It keeps a copy in its set-aside folder.`
 }
 
 /** A detached volume or an archive may be newer than every disk that is left. */
@@ -209,7 +212,7 @@ export function votersText(
   const lines = [`The voters are ${voters.join(', ')}.`]
   const dropped = former.filter(id => !voters.includes(id))
   if (dropped.length > 0) {
-    lines.push(`Members without a vote from now on: ${dropped.join(', ')}.`)
+    lines.push(`These members will no longer vote: ${dropped.join(', ')}.`)
   }
   // Only zkcluster's members report a disk.
   const unknown = dropped.filter(id => !disks.some(({ member }) => member === id))
@@ -223,14 +226,14 @@ export function votersText(
   }
   if (former.filter(id => !reached.includes(id)).length * 2 > former.length) {
     lines.push(
-      'The members that are away are a quorum of the former voters. Start them only where they reach this ensemble.',
+      'The unreachable members are a majority of the former voters, so they could form a second ensemble. Before you start them, make sure that they can reach this one.',
     )
   }
   const there = voters.filter(id => reached.includes(id))
   if (there.length * 2 <= voters.length) {
     lines.push(
-      'Members may run although their AdminServers do not answer here. Then they need no --voters.',
-      `Too few of them answer for a quorum. To serve without the others: --voters ${there.join(',')}`,
+      'Too few voters have answered to form a quorum. Check whether the others are down, or only their AdminServers are unreachable.',
+      `If they are down, you can continue without them by adding --voters ${there.join(',')}`,
     )
     if (disks.some(isServing)) {
       lines.push('The chosen member stops serving all clients until a quorum of these voters runs.')

@@ -73,7 +73,7 @@ export function remainderOf(chosen: MemberDisk, before: Sides, now: Sides): Rema
   if (rivals.length > 0) {
     const names = rivals.join(', ')
     const text =
-      `There are still two ensembles: clients get other data from ${names}. Stop ${names} now. ` +
+      `There are still two ensembles: clients get different data from ${names}. Stop ${names} now. ` +
       `${remedy} Then start what you stopped, and run \`zk recover\` again ${PAGE}.`
     return { isSplit: true, text }
   }
@@ -84,7 +84,10 @@ export function remainderOf(chosen: MemberDisk, before: Sides, now: Sides): Rema
     .map(({ member }) => member)
     .filter(id => !now.disks.some(disk => disk.member === id && isServing(disk)))
   if (missing.length === 0) return undefined
-  return { isSplit: false, text: `The ensemble still lacks ${named(missing)}. ${remedy}` }
+  return {
+    isSplit: false,
+    text: `The ensemble is still waiting for ${named(missing)} to join. ${remedy}`,
+  }
 }
 
 /** The voters to suggest if `chosen` has no vote. A recovery took those of its whole side. */
@@ -107,13 +110,13 @@ export function noDiskAdvice(member: PeerId, servers: readonly Server[]): string
   const server = servers.find(({ id }) => id === member)
   if (server?.isApache === true) {
     return (
-      `member ${member} runs Apache ZooKeeper, which takes no decision. To keep its data, give ` +
-      'up that of the members that differ (docs/troubleshooting/quorum-lost.md#give-up-one-member)'
+      `member ${member} runs Apache ZooKeeper, so it can't be chosen. To keep its data, ` +
+      'discard the data of the members that disagree with it (docs/troubleshooting/quorum-lost.md#give-up-one-member)'
     )
   }
   if (server?.mode === 'standalone') {
     return `member ${member} runs standalone: restart it with the server lines of all members`
   }
-  const start = server === undefined ? 'start that member if it is down' : 'that member runs'
-  return `${start}. If it is zkcluster's, name its AdminServer: zk recover host:port --member N`
+  const start = server === undefined ? 'start that member if it is down' : 'that member is running'
+  return `${start}. If it runs zkcluster, pass the address of its AdminServer: zk recover host:port --member N`
 }

@@ -12,12 +12,12 @@ import {
   apacheRefusal,
   backupText,
   clientsText,
+  consequencesKey,
   diskJson,
   disksText,
   isServing,
   lossesOf,
   type MemberDisk,
-  meaningOf,
   noQuorumText,
   noticesOf,
   standingText,
@@ -116,7 +116,7 @@ export async function recover(
   if (!flags.has('yes')) {
     await world.confirm(`Keep the data of member ${member}?`)
     const now = await readView()
-    if (meaningOf(member, now.disks) !== meaningOf(member, disks)) {
+    if (consequencesKey(member, now.disks) !== consequencesKey(member, disks)) {
       throw new CommandError(
         'Nothing was changed: the members are no longer as they were shown',
         RERUN_ADVICE,

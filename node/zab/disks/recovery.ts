@@ -69,7 +69,7 @@ export function stateToken(disks: Disks, isServing: boolean): string {
 /** `ids`: Apache members that can serve without `me`. */
 export function apacheRefusal(me: PeerId, ids: readonly PeerId[]): string {
   return (
-    `Apache ZooKeeper takes no decision, and would go on with its own data on ${named(ids)}. ` +
+    `Apache ZooKeeper ignores a recovery, and would keep serving its own data on ${named(ids)}. ` +
     `To keep the data of member ${me}, stop ${named(ids)} first, and wait ten ticks. ` +
     giveUpText(`member ${me}`)
   )

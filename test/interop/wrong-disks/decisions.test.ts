@@ -155,7 +155,7 @@ void test('a member is recovered while the others serve', async t => {
         token: string
       }
       const type = await zkUntil(ensemble, 'recover --member 1', /Keep the data of member 1\?/)
-      assert.match(await shell.run(decide), /Its sessions go on/)
+      assert.match(await shell.run(decide), /Its clients keep their sessions/)
       await allServe(ensemble, ['before', 'lock', 'of-two'])
       assert.match(await type('y\n'), /Nothing was changed: the members are no longer as they/)
       assert.equal(await order(one, `?token=${token}`), 409)
