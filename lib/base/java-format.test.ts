@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import {
+  expandedAddress,
   fourDecimals,
-  javaAddress,
   javaDate,
   javaDouble,
   javaSocketAddress,
@@ -63,7 +63,7 @@ test('a printed date is parsed as the same second', () => {
 test('IPv6 addresses have eight groups', () => {
   assert.equal(javaSocketAddress('127.0.0.1', 43048), '/127.0.0.1:43048')
   assert.equal(javaSocketAddress('::1', 43048), '/[0:0:0:0:0:0:0:1]:43048')
-  assert.equal(javaAddress('fe80::0a:1%eth0'), 'fe80:0:0:0:0:0:a:1')
-  assert.equal(javaAddress('2001:db8::'), '2001:db8:0:0:0:0:0:0')
-  assert.equal(javaAddress('::ffff:10.0.0.7'), '10.0.0.7')
+  assert.equal(expandedAddress('fe80::0a:1%eth0'), 'fe80:0:0:0:0:0:a:1')
+  assert.equal(expandedAddress('2001:db8::'), '2001:db8:0:0:0:0:0:0')
+  assert.equal(expandedAddress('::ffff:10.0.0.7'), '10.0.0.7')
 })

@@ -45,7 +45,7 @@ export function javaDate(wallMs: number): string {
  * `Inet6Address` prints eight groups without leading zeros and without `::`; IPv4 is unchanged.
  * Anything else is returned unchanged.
  */
-export function javaAddress(address: string): string {
+export function expandedAddress(address: string): string {
   if (!address.includes(':')) return address
   const plain = address.split('%')[0]!
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(plain)
@@ -68,6 +68,6 @@ export function javaSocketAddress(address: string, port: number): string {
 
 /** The form in JSON: without the slash. */
 export function hostAndPort(address: string, port: number): string {
-  const plain = javaAddress(address)
+  const plain = expandedAddress(address)
   return plain.includes(':') ? `[${plain}]:${port}` : `${plain}:${port}`
 }

@@ -36,12 +36,12 @@ interface Group {
 
 export class ControlGroup {
   readonly #read: ReadFile
-  /** The text of /proc/self/cgroup from which `#group` was found. */
-  #membership = ''
+  readonly #currentGroup: () => Group | undefined
   #group: Group | undefined = undefined
 
   constructor(read: ReadFile = readSystemFile) {
     this.#read = read
+    this.#currentGroup = followGroup('memory', read)
   }
 
   /** The smallest limit that applies now; infinite: there is none. */
@@ -54,12 +54,7 @@ export class ControlGroup {
 
   /** The limits of the group and of its ancestors. */
   limits(): readonly MemoryLimit[] {
-    // An administrator may move a running process.
-    const membership = this.#read('/proc/self/cgroup')
-    if (membership !== this.#membership && membership !== '') {
-      this.#group = findGroup('memory', membership, this.#read('/proc/self/mountinfo'))
-      this.#membership = membership
-    }
+    this.#group = this.#currentGroup()
     const { version = 2, folders = [] } = this.#group ?? {}
     const { files, used } = VERSIONS[version]
     return folders.flatMap(folder => {
@@ -90,27 +85,36 @@ export class ControlGroup {
 
 export class CpuLimit {
   readonly #read: ReadFile
-  #membership = ''
-  #group: Group | undefined = undefined
+  readonly #currentGroup: () => Group | undefined
 
   constructor(read: ReadFile = readSystemFile) {
     this.#read = read
+    this.#currentGroup = followGroup('cpu', read)
   }
 
   /** The smallest quota of the group and its ancestors. Infinite if there is none. */
   cores(): number {
-    const membership = this.#read('/proc/self/cgroup')
-    if (membership !== this.#membership && membership !== '') {
-      this.#group = findGroup('cpu', membership, this.#read('/proc/self/mountinfo'))
-      this.#membership = membership
-    }
-    const { version, folders = [] } = this.#group ?? {}
+    const { version, folders = [] } = this.#currentGroup() ?? {}
     const files = version === 1 ? ['cpu.cfs_quota_us', 'cpu.cfs_period_us'] : ['cpu.max']
     const quotas = folders.map(folder => {
       const [quota, period] = files.flatMap(file => this.#read(join(folder, file)).split(' '))
       return Number(quota) / Number(period)
     })
     return Math.min(...quotas.filter(cores => cores > 0))
+  }
+}
+
+/** Looks the group up again whenever an administrator has moved the running process. */
+function followGroup(controller: 'memory' | 'cpu', read: ReadFile): () => Group | undefined {
+  let known = ''
+  let group: Group | undefined
+  return () => {
+    const membership = read('/proc/self/cgroup')
+    if (membership !== known && membership !== '') {
+      group = findGroup(controller, membership, read('/proc/self/mountinfo'))
+      known = membership
+    }
+    return group
   }
 }
 
