@@ -7,12 +7,13 @@ import {
   existsSync,
   globSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, join, resolve } from 'node:path'
+import { delimiter, join, relative, resolve } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { promisify } from 'node:util'
 import { fourLetter } from '../../test/interop/harness/four-letter.ts'
@@ -36,11 +37,6 @@ const EXAMPLES: Readonly<Record<string, RegExp>> = {
   'fencing.mjs': /^ann: written\nbob: written\nann: refused\n$/,
 }
 
-interface Packed {
-  readonly filename: string
-  readonly files: readonly { readonly path: string }[]
-}
-
 /** The first example of the client's page, for a server on this port. */
 function example(port: number): string {
   const page = readFileSync(join(ROOT, 'docs', 'develop', 'client.md'), 'utf8')
@@ -51,22 +47,21 @@ function example(port: number): string {
 
 void describe('the npm package', () => {
   const folder = mkdtempSync(join(tmpdir(), 'zkcluster-package-'))
-  let packed: Packed | undefined
   before(async () => {
-    const { stdout } = await run('npm', ['pack', '--json', '--pack-destination', folder], {
-      cwd: ROOT,
-    })
-    // The package's scripts print to the same output.
-    const [found] = JSON.parse(stdout.slice(stdout.search(/^\[$/m))) as Packed[]
-    packed = found
+    await run('npm', ['pack', '--pack-destination', folder], { cwd: ROOT })
+    // The output of `npm pack --json` differs between versions of npm.
+    const [tarball] = globSync('*.tgz', { cwd: folder })
     writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }')
     // Offline, because the package has no dependencies.
-    await run('npm', ['install', '--offline', `./${packed?.filename}`], { cwd: folder })
+    await run('npm', ['install', '--offline', `./${tarball}`], { cwd: folder })
   })
   after(() => rmSync(folder, { recursive: true, force: true }))
 
   void test('it holds built JavaScript, its types, and no test', () => {
-    const paths = packed?.files.map(({ path }) => path) ?? []
+    const installed = join(folder, 'node_modules', 'zkcluster')
+    const paths = readdirSync(installed, { recursive: true, withFileTypes: true })
+      .filter(entry => entry.isFile())
+      .map(({ parentPath, name }) => relative(installed, join(parentPath, name)))
     const strange =
       /^(package\.json|README\.md|LICENSE|NOTICE|bin\/.*\.js|dist\/.*(\.c?js|types\/package\.json|\.d\.ts|NOTICES\.txt)|dist\/dashboard\/.*)$/
     assert.ok(paths.length > 20)
