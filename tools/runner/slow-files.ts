@@ -47,6 +47,7 @@ export const SLOW_FILES: readonly string[] = [
 
   // They simulate long histories.
   'archive/io/simulation',
+  'operator/controller/certificates',
   'operator/controller/chaos',
   'operator/controller/edits',
   'operator/controller/kerberos',
@@ -55,6 +56,7 @@ export const SLOW_FILES: readonly string[] = [
   'operator/controller/on-demand',
   'operator/controller/rebalance',
   'operator/controller/refusals',
+  'operator/controller/room',
   'operator/controller/volumes',
   'operator/migration/migration',
   'test/sim/crash-points',
