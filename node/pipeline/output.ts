@@ -355,7 +355,7 @@ export class Output<Client extends Holder> {
     return this.#sink.sendParts !== undefined && this.#client.socketBytes() === 0
   }
 
-  /** Takes the stream's next bytes, and keeps them unchanged until the socket has sent them. */
+  /** Takes the stream's next bytes, which stay unchanged until the socket has sent them. */
   #lend(stream: SharedStream, count: number): Uint8Array {
     this.#lentShared?.release()
     this.#lentShared = stream.shared.retain()
