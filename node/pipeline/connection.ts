@@ -299,8 +299,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     else this.transport.resume()
   }
 
-  /** Only a full socket makes the member wait for the client. Other pauses end by themselves. */
+  /** It begins only with a full socket, because other pauses end without the client's help. */
   get #mayReadAhead(): boolean {
+    if (this.isPausedFor(Pause.noRole) || this.isPausedFor(Pause.drain)) return false
+    if (this.#readAhead?.hasCredit === true) return true
     if (this.#pauses !== Pause.backPressure || this.session === undefined) return false
     if (this.socketBytes() < SMALL_OUTPUT_BYTES || !this.#owner.memory.mayReadAhead) return false
     return this.#readAhead?.isFull(this.#takenBytes) !== true

@@ -81,3 +81,17 @@ test('a client that never reads has a limit even on a large member', () => {
   member.pipeline.turn(() => client.drain())
   equal(client.isPaused, false)
 })
+
+test('a client can keep sending while slow writes work off its backlog, which still shrinks', () => {
+  const { member, client } = behind(1024 * MIB)
+  for (let i = 0; i < 100; i++) client.setData('/big', VALUE)
+  client.isReading = true
+  while (client.queuedBytes() > 0) client.drain()
+  for (let round = 0; round < 3; round++) {
+    const before = client.connection.unreadBytes
+    member.durable()
+    ok(client.connection.isPaused)
+    ok(flood(client) > 0)
+    ok(round === 0 || client.connection.unreadBytes < before)
+  }
+})

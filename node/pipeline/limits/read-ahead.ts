@@ -16,9 +16,18 @@ export class ReadAhead {
   /** The output that the client had taken at the last `add`, and its input since that changed. */
   #takenBytes = 0
   #addedBytes = 0
+  #creditBytes = 0
 
   get bytes(): number {
     return this.#stream.leftBytes
+  }
+
+  /**
+   * A backlog may take longer than the session timeout, and a client that can't finish its request
+   * meanwhile gives up. So the member keeps receiving, at half the rate at which it catches up.
+   */
+  get hasCredit(): boolean {
+    return this.#creditBytes > 0
   }
 
   /** `takenBytes`: all output that has ever left the client's socket. */
@@ -30,6 +39,7 @@ export class ReadAhead {
     if (takenBytes !== this.#takenBytes) this.#addedBytes = 0
     this.#takenBytes = takenBytes
     this.#addedBytes += chunk.length
+    this.#creditBytes = Math.max(0, this.#creditBytes - chunk.length)
     this.#stream.append(chunk, 0, chunk.length)
   }
 
@@ -38,6 +48,7 @@ export class ReadAhead {
     const length = Math.min(CHUNK_BYTES, this.bytes)
     const chunk = new Writer(length)
     this.#stream.writeTo(chunk, length)
+    this.#creditBytes += length / 2
     return chunk.written()
   }
 
