@@ -18,9 +18,10 @@ import { NO_LOG, type TestMember, testConfig } from './pipeline/testing/member.t
 import { Server } from './server.ts'
 import { MemoryDisk } from './storage/memory-disk.ts'
 import { newDatabase } from './storage/testing/world.ts'
+import { Field } from './tree/columns.ts'
 import type { Database } from './tree/database.ts'
 
-function open(config: Config, disk: MemoryDisk, network?: Network): Promise<Server> {
+function open(config: Config, disk: MemoryDisk, network?: Network, log = NO_LOG): Promise<Server> {
   return Server.open(config, {
     disk,
     compression: zlibCompression,
@@ -28,7 +29,7 @@ function open(config: Config, disk: MemoryDisk, network?: Network): Promise<Serv
     timers: systemTimers,
     random: systemRandom,
     hash: systemHash,
-    log: NO_LOG,
+    log,
     audit: NO_AUDIT,
     system: systemInfo('', () => undefined),
     network: () => network ?? assert.fail('a standalone member has no network'),
@@ -101,3 +102,21 @@ server.1=127.0.0.1:1:2;3`
     await server.stop()
   }
 })
+
+for (const isLost of [true, false]) {
+  test(`a start ${isLost ? 'names and stores lost' : 'says nothing of intact'} ACLs`, async t => {
+    const disk = new MemoryDisk()
+    const earlier = await open(testConfig(), disk)
+    const { tree } = earlier.pipeline.database
+    if (isLost) tree.columns.set(tree.find('/zookeeper/quota'), Field.aclId, 99)
+    await earlier.snapshots.take()
+    await earlier.stop()
+    const warnings: unknown[] = []
+    const warn = (_event: string, facts?: object) => void warnings.push(...Object.values(facts!))
+    const server = await open(testConfig(), disk, undefined, { ...NO_LOG, warn })
+    t.after(() => server.stop())
+    await server.serve()
+    assert.equal(warnings.includes('1 znode (/zookeeper/quota)'), isLost)
+    assert.equal(server.snapshots.isWriting, isLost)
+  })
+}

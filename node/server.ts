@@ -25,6 +25,7 @@ import { Ensemble } from './member/ensemble.ts'
 import { FinalHandOver } from './member/final-hand-over.ts'
 import { fullVoters } from './member/full-voters.ts'
 import { Housekeeping } from './member/housekeeping.ts'
+import { recordLostAcls } from './member/lost-acls.ts'
 import { type MemberDisk, openMemberDisk, stateOf } from './member/member-disk.ts'
 import { freshId, newDatabase, recoveryOptions, schemesOf, zabOptions } from './member/options.ts'
 import type { ConfigFiles, Network, NetworkMemory } from './member/ports.ts'
@@ -212,6 +213,7 @@ export class Server {
       await startOrRecover(ensemble, this.#ports, this.config.dataDir)
       return
     }
+    recordLostAcls(this.pipeline, this.snapshots)
     this.snapshots.startIfNeeded()
     this.pipeline.isServing = true
     adoptSessions(this.pipeline)
@@ -309,6 +311,7 @@ export class Server {
         throw error
       }
       this.#roleTasks.begin('standalone')
+      recordLostAcls(pipeline, snapshots)
     } else {
       await ensemble.admin.restore(database)
       await this.#until(() => pipeline.isServing)
@@ -414,6 +417,7 @@ export class Server {
         }
         this.#roleTasks.begin(role)
         this.snapshots.resume()
+        recordLostAcls(this.pipeline, this.snapshots)
         // Not before: a disk that does not belong to the ensemble stays untouched.
         this.snapshots.startIfNeeded()
         timers.soon(() => this.#housekeeping.decideOnWrites())

@@ -141,7 +141,7 @@ export function snapshotReportText(report: SnapshotReport): string {
   return [
     summaryText(report),
     `Warning: this file lacks the ACL of ${lostZnodesText(report.lostAcls)}.`,
-    'ACLs that were set while the snapshot was written are in the transaction log, so restore the log with it.',
+    'If the ACLs were set while this snapshot was written, restoring it together with its transaction log brings them back.',
     'Where an ACL is still missing after a restore, only the super user has access.',
     LOST_ACL_REMEDY,
   ].join('\n  ')

@@ -2,7 +2,6 @@ import { invariant } from '../../lib/base/invariant.ts'
 import type { Log, Timers } from '../../lib/base/ports.ts'
 import { hex, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { adoptSessions } from '../pipeline/expiry.ts'
-import { warnOfLostAcls } from '../pipeline/observe/lost-acls.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { ByteSource, Compression } from '../storage/disk.ts'
 import { readSnapshot, unnamedSource } from '../storage/snapshot.ts'
@@ -81,7 +80,6 @@ export async function restore(
   await snapshots.take()
   pipeline.isServing = true
   adoptSessions(pipeline)
-  warnOfLostAcls(pipeline)
 }
 
 function sourceOf(body: AsyncIterable<Uint8Array>): ByteSource {

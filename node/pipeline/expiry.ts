@@ -6,7 +6,6 @@ import type { SessionId } from '../../lib/wire/ids.ts'
 import { expiryMarginMs } from '../sessions/lease-times.ts'
 import { ENDING_TIMEOUT_MS, type Session } from '../sessions/tracker.ts'
 import { isTtlMarker } from '../tree/owner.ts'
-import { warnOfLostAcls } from './observe/lost-acls.ts'
 import type { Pipeline, RoleName } from './pipeline.ts'
 import { proposeCloseSession } from './prepare.ts'
 import { Reaper } from './reaper.ts'
@@ -36,7 +35,6 @@ export class RoleTasks {
    */
   begin(role: RoleName): void {
     this.end()
-    warnOfLostAcls(this.#pipeline)
     const generation = this.#generation
     const { clock } = this.#pipeline.ports
     const { tickTimeMs } = this.#pipeline.config

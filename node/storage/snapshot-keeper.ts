@@ -182,6 +182,11 @@ export class SnapshotKeeper {
     this.startIfNeeded()
   }
 
+  /** The next `startIfNeeded` takes a snapshot, however short the log is. */
+  require(): void {
+    this.#isRequired = true
+  }
+
   /** After a start or a truncation, the entry that follows `lastZxid` begins a new log file. */
   logReopened(lastZxid: Zxid): void {
     this.#reopenedAt = lastZxid

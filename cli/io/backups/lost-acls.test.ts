@@ -11,9 +11,7 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { readTxn } from '../../../lib/wire/records/txn.ts'
-import { RoleTasks } from '../../../node/pipeline/expiry.ts'
-import { NO_LOG, TestMember } from '../../../node/pipeline/testing/member.ts'
-import type { Database } from '../../../node/tree/database.ts'
+import { TestMember } from '../../../node/pipeline/testing/member.ts'
 import { readSnapshot } from '../disk/snapshot-command.ts'
 import { typed } from '../testing/run.ts'
 
@@ -44,21 +42,12 @@ function fuzzySnapshot(stage: Stage) {
   return { file, log }
 }
 
-function serve(database: Database) {
-  const warnings: string[] = []
-  const warn = (...words: unknown[]) => void warnings.push(JSON.stringify(words))
-  const member = new TestMember({ database, ports: { log: { ...NO_LOG, warn } } })
-  const never = () => ({ cancel: () => {} })
-  new RoleTasks(member.pipeline, { after: never, every: never, soon: never }).begin('standalone')
-  return { member, logged: warnings.join() }
-}
-
 test('a restore names the znodes without an ACL, and only the super user has access', async () => {
   await using stage = new Stage()
   const { file } = fuzzySnapshot(stage)
   const restored = await offline(`restore ${file} ${stage.folder}/data`)
   const [snapshot = ''] = globSync(`${stage.folder}/data/version-2/snapshot.*`)
-  const { member, logged } = serve((await readSnapshot(snapshot)).database)
+  const member = new TestMember({ database: (await readSnapshot(snapshot)).database })
   const [anonymous, root] = [member.connect(), member.connect()]
   root.connection.addId({ scheme: 'super', id: '' })
   for (const client of [anonymous, root]) {
@@ -70,7 +59,7 @@ test('a restore names the znodes without an ACL, and only the super user has acc
   const errors = [...anonymous.replies, ...root.replies].map(({ err }) => err)
   deepEqual(errors, [noAuth, noAuth, ok, ok])
   const checked = await offline(`snapshot --check ${file}`)
-  for (const text of [restored.err, checked.out, logged]) {
+  for (const text of [restored.err, checked.out]) {
     match(text, NAMED)
     match(text, /zk setAcl/)
   }
@@ -82,7 +71,6 @@ test('with the log, the ACLs return and nothing is reported', async () => {
   const { database } = await readSnapshot(file)
   for (const txn of log) database.apply(txn)
   equal(database.tree.acl(database.tree.find(ANN))[0]?.id.id, `${ANN}:hash`)
-  equal(serve(database).logged, '')
   writeFileSync(file, Buffer.concat([...snapshotBytes(database)]))
   doesNotMatch((await offline(`snapshot --check ${file}`)).out, /ACL/)
   equal((await offline(`restore ${file} ${stage.folder}/data`)).err, '')

@@ -80,7 +80,7 @@ async function checkZnodes(
   isQuick: boolean,
 ): Promise<readonly Report[]> {
   const reports: Report[] = []
-  const sizes = 'child lists, values and counters'
+  const sizes = 'ACLs, child lists, values and counters'
   try {
     const job = await world.job(addresses)
     reports.push(await unlessDenied('the ACL of /', checkRoot(job.zk)))

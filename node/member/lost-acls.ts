@@ -1,0 +1,16 @@
+import { LOST_ACL_REMEDY, lostZnodesText } from '../../lib/wire/lost-acl.ts'
+import type { Pipeline } from '../pipeline/pipeline.ts'
+import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
+import { findLostAcls } from '../tree/lost-acls.ts'
+
+/** Call this when the member begins to serve a tree. Before that, replay may still repair ACLs. */
+export function recordLostAcls({ database, ports }: Pipeline, snapshots: SnapshotKeeper): void {
+  const lost = findLostAcls(database.tree)
+  if (lost.count === 0) return
+  ports.log.warn('znodes have lost their ACL, and admit only the super user', {
+    affected: lostZnodesText(lost),
+    remedy: LOST_ACL_REMEDY,
+  })
+  // After a rollback, releases before 0.4.0 would load the old snapshot and make them public.
+  snapshots.require()
+}
