@@ -4,13 +4,14 @@ import { chartOf } from './chart.ts'
 
 test('bars are proportional to their values, also where Apache is better', () => {
   const chart = chartOf([
-    { title: 'Reads & writes', better: 'higher', ours: 2000, apache: 1000, print: String },
-    { title: 'Writes', better: 'higher', ours: 1, apache: 10, print: String },
+    { title: 'Reads & writes', ratio: 0.5 },
+    { title: 'Writes', ratio: 1.5 },
   ])
-  const bars = [...chart.matchAll(/class="(zkcluster|Apache)".* width="(\d+)"/g)]
+  const bars = [...chart.matchAll(/class="zkcluster" x="360".* width="(\d+)"/g)]
   assert.deepEqual(
-    bars.map(([, name, width]) => `${name} ${width}`),
-    ['zkcluster 190', 'Apache 95', 'zkcluster 19', 'Apache 190'],
+    bars.map(([, width]) => width),
+    ['130', '390'],
   )
+  assert.match(chart, /class="Apache" d="M620 /)
   assert.match(chart, />Reads &amp; writes</)
 })

@@ -1,29 +1,28 @@
-/** Draws the README's chart: for each figure, one bar for zkcluster and one for Apache. */
+/** Draws the README's chart: zkcluster's CPU time for each workload, as a share of Apache's. */
 
-export interface ChartFigure {
+export interface ChartBar {
   readonly title: string
-  readonly better: 'higher' | 'lower'
-  readonly ours: number
-  readonly apache: number
-  /** Returns a value with its unit. */
-  readonly print: (value: number) => string
+  /** zkcluster's CPU time divided by Apache's. */
+  readonly ratio: number
 }
 
+const WIDTH = 820
 const MARGIN = 20
-const COLUMN_WIDTH = 420
-const HEADING_HEIGHT = 44
-const FIGURE_HEIGHT = 80
-const NAME_WIDTH = 72
-const LONGEST_BAR = 190
+const HEADING_HEIGHT = 68
+const ROW_HEIGHT = 26
+const BARS_X = 360
+const LONGEST_BAR = 390
+const HEADING = 'CPU time of zkcluster compared with Apache ZooKeeper (lower is better)'
 
 // An image cannot know the colour of the page around it, so each scheme has its own background.
 const STYLE = `
 text { font: 13px system-ui, sans-serif; fill: #1f2328 }
 .heading { font-size: 15px; font-weight: 600 }
-.title { font-weight: 600 }
+.end { text-anchor: end }
+.middle { text-anchor: middle }
 .background { fill: #ffffff }
 .zkcluster { fill: #0969da }
-.Apache { fill: #818b98 }
+.Apache { stroke: #818b98; stroke-width: 2; stroke-dasharray: 4 }
 @media (prefers-color-scheme: dark) {
   text { fill: #e6edf3 }
   .background { fill: #0d1117 }
@@ -31,42 +30,35 @@ text { font: 13px system-ui, sans-serif; fill: #1f2328 }
 }
 `
 
-export function chartOf(figures: readonly ChartFigure[]): string {
-  const columns = [...Map.groupBy(figures, ({ better }) => better)]
-  const width = MARGIN + columns.length * COLUMN_WIDTH
-  const height = HEADING_HEIGHT + Math.max(...columns.map(([, own]) => own.length)) * FIGURE_HEIGHT
-  const shapes = columns.flatMap(([better, own], column) => {
-    const x = MARGIN + column * COLUMN_WIDTH
+export function percent(ratio: number): string {
+  return `${Math.round(ratio * 100)}%`
+}
+
+export function chartOf(bars: readonly ChartBar[]): string {
+  const scale = LONGEST_BAR / Math.max(1, ...bars.map(({ ratio }) => ratio))
+  const apacheX = BARS_X + Math.round(scale)
+  const bottom = HEADING_HEIGHT + bars.length * ROW_HEIGHT
+  const height = bottom + MARGIN
+  const shapes = bars.flatMap(({ title, ratio }, row) => {
+    const y = HEADING_HEIGHT + row * ROW_HEIGHT
+    const length = Math.round(ratio * scale)
     return [
-      text(x, 28, better === 'higher' ? 'Higher is better' : 'Lower is better', 'heading'),
-      ...own.flatMap((figure, row) => pairOfBars(figure, x, HEADING_HEIGHT + row * FIGURE_HEIGHT)),
+      text(BARS_X - 10, y + 13, title, 'end'),
+      `<rect class="zkcluster" x="${BARS_X}" y="${y}" width="${length}" height="16"/>`,
+      text(BARS_X + length + 8, y + 13, percent(ratio)),
     ]
   })
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img">`,
-    '<title>zkcluster and Apache ZooKeeper, each with three servers</title>',
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" role="img">`,
+    `<title>${HEADING}</title>`,
     `<style>${STYLE}</style>`,
-    `<rect class="background" width="${width}" height="${height}" rx="6"/>`,
+    `<rect class="background" width="${WIDTH}" height="${height}" rx="6"/>`,
+    text(MARGIN, 28, HEADING, 'heading'),
+    text(apacheX, HEADING_HEIGHT - 14, 'Apache: 100%', 'middle'),
     ...shapes,
+    `<path class="Apache" d="M${apacheX} ${HEADING_HEIGHT - 8}V${bottom}"/>`,
     '</svg>\n',
   ].join('\n')
-}
-
-/** The units differ, so each pair has its own scale, which starts at zero. */
-function pairOfBars({ title, ours, apache, print }: ChartFigure, x: number, y: number): string[] {
-  const bar = (name: string, value: number, top: number): string[] => {
-    const length = Math.round((LONGEST_BAR * value) / Math.max(ours, apache))
-    return [
-      text(x, top + 12, name),
-      `<rect class="${name}" x="${x + NAME_WIDTH}" y="${top}" width="${length}" height="16"/>`,
-      text(x + NAME_WIDTH + length + 8, top + 12, print(value)),
-    ]
-  }
-  return [
-    text(x, y + 14, title, 'title'),
-    ...bar('zkcluster', ours, y + 24),
-    ...bar('Apache', apache, y + 44),
-  ]
 }
 
 function text(x: number, y: number, words: string, style: string = 'label'): string {

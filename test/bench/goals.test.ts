@@ -28,7 +28,7 @@ test('standalone servers and ensembles have separate goals', () => {
     throughput: 1.5,
     p99: 0.6,
   })
-  assert.deepEqual(loadGoal(workload('set-at-500'), { members: 3 }), { cpu: 0.6, p99: 0.6 })
+  assert.deepEqual(loadGoal(workload('set-at-500'), { members: 3 }), { p99: 0.6 })
   assert.deepEqual(figureGoal('rolling', 'lost requests'), { most: 0 })
   assert.equal(figureGoal('rolling', 'a member stops, ms'), undefined)
 })

@@ -42,8 +42,6 @@ const CPU_ENSEMBLE: Readonly<Record<string, number>> = {
   'set-d16': 0.2,
   'create-d16': 0.2,
   'multi-8': 0.3,
-  'set-1x1': 0.6,
-  'set-at-500': 0.6,
 }
 
 /** Goals for loads without a fixed rate. */

@@ -4,13 +4,15 @@
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { type ChartFigure, chartOf } from './chart.ts'
+import { type AppResult, readApps } from './apps/results.ts'
+import { appsChart, appsSizing, missedAppGoals, worstApps } from './apps/summary.ts'
 import { figureGoal, loadGoal } from './goals.ts'
 import { type Workload, workloadNamed } from './load/workloads.ts'
 import { estimate, type PairedLoad, printEstimate, readPaired } from './paired-results.ts'
 import { configurationOf, digits, loadRatio, type NumberField, type Results } from './report.ts'
 import { median } from './statistics.ts'
 import { readResults } from './stored-results.ts'
+import { rounded, tableOf } from './table.ts'
 
 const RESULTS = join(import.meta.dirname, 'results')
 
@@ -82,14 +84,8 @@ function figuresOf(runs: readonly Run[]): readonly Figure[] {
   )
 }
 
-const rowOf = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`
-
-function tableOf(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [rowOf(head), `|${'---|'.repeat(head.length)}`, ...rows.map(rowOf)].join('\n')
-}
-
-export function missedGoals(runs: readonly Run[]): string {
-  const rows: string[][] = []
+export function missedGoals(runs: readonly Run[], apps: readonly AppResult[] = []): string {
+  const rows = missedAppGoals(apps)
   const add = (run: Run, what: string, result: string, goal: string): void =>
     void rows.push([`[${configurationOf(run)}](results/${run.page})`, what, result, goal])
   for (const { run, workload } of loadsOf(runs)) {
@@ -129,8 +125,6 @@ function measured(runs: readonly Run[], name: string, field: Field, kind: Kind):
   return median(paired?.rounds[kind === 'ours' ? 'ours' : 'Apache']?.[field] ?? rounds)
 }
 
-/** Two significant digits, because equal runs differ by more than the third. */
-const rounded = (value: number): string => Number(value.toPrecision(2)).toLocaleString('en-US')
 const perSecond = (value: number): string => `${rounded(value)} per second`
 const milliseconds = (us: number): string => `${rounded(us / 1000)} ms`
 const perMember = (bytes: number): string => `${rounded(bytes / 3 / 2 ** 20)} MiB`
@@ -146,6 +140,8 @@ const RESULT_ROWS: readonly (readonly [string, string, Field, (n: number) => str
 
 /** Plain words for the loads that come close to being the worst. */
 const LOAD_WORDS: Readonly<Record<string, string>> = {
+  'set-1x1': 'for a single writer',
+  'get-500s': 'for reads from 500 clients',
   storm: 'when clients connect and disconnect as fast as they can',
   'set-at-500': 'at 500 writes per second',
 }
@@ -157,50 +153,31 @@ function worstLatency(runs: readonly Run[]): string {
   if (worst === undefined) throw new Error('results/ has no loads for the README')
   const words = LOAD_WORDS[worst.name] ?? `under the load \`${worst.name}\``
   return (
-    `In this benchmark, our 99th-percentile latency was at worst ${digits(worst.ratio)} times Apache's,\n` +
+    `With small requests, our 99th-percentile latency was at worst ${digits(worst.ratio)} times Apache's,\n` +
     `${words} (${configurationOf(worst.run)}).`
   )
 }
 
-/** The figures of the README's table and chart. */
-function headlineFigures(runs: readonly Run[]): readonly ChartFigure[] {
-  const loads = RESULT_ROWS.map(
-    ([title, name, field, print]): ChartFigure => ({
-      title,
-      better: field === 'operationsPerSecond' ? 'higher' : 'lower',
-      ours: measured(runs, name, field, 'ours'),
-      apache: measured(runs, name, field, 'apache'),
-      print,
-    }),
-  )
+/** The README's results for small requests. */
+export function headline(runs: readonly Run[]): string {
+  const loads = RESULT_ROWS.map(([title, name, field, print]) => [
+    title,
+    print(measured(runs, name, field, 'ours')),
+    print(measured(runs, name, field, 'apache')),
+  ])
   const failover = figuresOf(runs.filter(run => configurationOf(run) === '3 voters'))
     .filter(({ scenario, name }) => scenario === 'failover' && name === 'worst of all trials, ms')
-    .map(
-      ({ ours, apache }): ChartFigure => ({
-        title: 'Longest pause in writes after the leader is killed',
-        better: 'lower',
-        ours,
-        apache,
-        print: ms => `${rounded(ms)} ms`,
-      }),
-    )
-  return [...loads, ...failover]
+    .map(({ ours, apache }) => [
+      'Longest pause in writes after the leader is killed',
+      `${rounded(ours)} ms`,
+      `${rounded(apache)} ms`,
+    ])
+  const head = ['Three servers, 100-byte values', 'zkcluster', 'Apache']
+  return `${tableOf(head, [...loads, ...failover])}\n\n${worstLatency(runs)}`
 }
 
 const CHART = 'docs/performance.svg'
-
-export function headline(runs: readonly Run[]): string {
-  const rows = headlineFigures(runs).map(({ title, ours, apache, print }) => [
-    title,
-    print(ours),
-    print(apache),
-  ])
-  return [
-    `![A bar chart of the results in the following table](${CHART})`,
-    tableOf(['Three servers', 'zkcluster', 'Apache'], rows),
-    worstLatency(runs),
-  ].join('\n\n')
-}
+const CHART_IMAGE = `![A bar chart of zkcluster's CPU time as a share of Apache's, for each application workload](${CHART})`
 
 /** The rows of the sizing guide: words, load, share of writes. */
 const SIZING_ROWS: readonly (readonly [string, string, number])[] = [
@@ -229,24 +206,35 @@ function sizing(runs: readonly Run[]): string {
   return tableOf(['Workload', 'Requests', 'p99 latency', ...resources], rows)
 }
 
-const GENERATED = /(?<=<!-- written by test\/bench\/summary\.ts -->\n)[^]*?(?=<!-- end -->)/
+function idleSessions(runs: readonly Run[]): string {
+  const idle = figuresOf(runs).filter(({ scenario }) => scenario === 'idle')
+  const ours = (name: string): number => idle.find(each => each.name === name)?.ours ?? Number.NaN
+  // Each of the 5,000 sessions pings every ten seconds.
+  const cores = (500 * ours('CPU per ping, us')) / 1e6
+  return `The pings of 5,000 idle sessions used ${rounded(cores * 100)}% of a core on a standalone server.`
+}
+
+const GENERATED = /(?<=<!-- written by test\/bench\/summary\.ts -->\n)[^]*?(?=<!-- end -->)/g
 
 /** The path and the current text of each page, and of the chart. */
 export function summaryPages(): ReadonlyMap<string, string> {
   const runs = readRuns()
-  const parts = [
-    [join(import.meta.dirname, '..', '..', 'README.md'), headline(runs)],
-    [join(import.meta.dirname, 'README.md'), missedGoals(runs)],
-    [join(import.meta.dirname, '..', '..', 'docs', 'operate', 'sizing.md'), sizing(runs)],
-  ] as const
+  const apps = readApps(RESULTS)
+  const root = join(import.meta.dirname, '..', '..')
+  const partsByPage = {
+    'README.md': [[CHART_IMAGE, worstApps(apps), headline(runs)].join('\n\n')],
+    'test/bench/README.md': [missedGoals(runs, apps)],
+    'docs/operate/sizing.md': [appsSizing(apps), sizing(runs), idleSessions(runs)],
+  }
   const pages = new Map(
-    parts.map(([path, part]) => {
-      const page = readFileSync(path, 'utf8')
-      if (!GENERATED.test(page)) throw new Error(`${path} has lost its markers`)
-      return [path, page.replace(GENERATED, () => `${part}\n`)]
+    Object.entries(partsByPage).map(([name, parts]) => {
+      const page = readFileSync(join(root, name), 'utf8')
+      if (page.match(GENERATED)?.length !== parts.length)
+        throw new Error(`${name} has lost its markers`)
+      return [join(root, name), page.replace(GENERATED, () => `${parts.shift()}\n`)]
     }),
   )
-  return pages.set(join(import.meta.dirname, '..', '..', CHART), chartOf(headlineFigures(runs)))
+  return pages.set(join(root, CHART), appsChart(apps))
 }
 
 export function writeSummaries(): void {

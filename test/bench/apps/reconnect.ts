@@ -10,6 +10,8 @@ const PATH_BYTES = 110
 const SET_WATCHES_MAX_BYTES = 128 << 10
 /** Each client watches a tenth of the znodes. */
 const GROUPS = 10
+/** With many more, a small machine risks Apache's time limit for a TLS handshake. */
+const HANDSHAKES_AT_ONCE = 100
 
 /** In one step, all clients move to the next member at once and restore their watches. */
 export function reconnect(clients: number, watches: number): SetUp {
@@ -27,12 +29,13 @@ export function reconnect(clients: number, watches: number): SetUp {
     let storms = 0
     return () => {
       storms++
+      const waiting = sessions.entries()
       return Promise.all(
-        sessions.map(async (session, i) => {
-          const connect = (): Promise<void> => session.connect(stage.address(i + storms))
-          // An overloaded server drops handshakes that take too long, and real clients try again.
-          await connect().catch(connect).catch(connect)
-          await session.call(requests[i % GROUPS]!, Xid.setWatches)
+        times(stage.address(0).tls ? HANDSHAKES_AT_ONCE : clients, async () => {
+          for (const [i, session] of waiting) {
+            await session.connect(stage.address(i + storms))
+            await session.call(requests[i % GROUPS]!, Xid.setWatches)
+          }
         }),
       )
     }

@@ -44,8 +44,9 @@ export function cpuRatio(result: AppResult, other: Contender = 'apache'): number
 }
 
 export function meanCpuRatio(results: readonly AppResult[], other: Contender = 'apache'): number {
-  const product = results.reduce((all, result) => all * cpuRatio(result, other), 1)
-  return product ** (1 / results.length)
+  const counted = results.filter(result => !workloadOf(result).isOutlier)
+  const product = counted.reduce((all, result) => all * cpuRatio(result, other), 1)
+  return product ** (1 / counted.length)
 }
 
 export function appsTable(results: readonly AppResult[], other: Contender): string {
@@ -61,7 +62,7 @@ export function appsTable(results: readonly AppResult[], other: Contender): stri
   return [
     `Each pair of figures is zkcluster / ${other === 'apache' ? 'Apache' : 'the other build'}.`,
     tableOf(['Name', 'Workload', 'Members', 'Step', ...figures], rows),
-    `The geometric mean of the CPU ratios is ${meanCpuRatio(results, other).toFixed(2)}.`,
+    `The geometric mean of the CPU ratios is ${meanCpuRatio(results, other).toFixed(2)}. It leaves out \`count-2m\`, which would distort it in our favour.`,
   ].join('\n\n')
 }
 

@@ -47,7 +47,10 @@ export async function benchApps(options: BenchOptions, command: string): Promise
     const all: Servers[] = []
     for (const name of names) all.push(await start(name, group[0]!, options))
     for (const workload of group) {
-      const rounds = await takeTurns(workload, all, options)
+      const rounds: Round[] = []
+      for (const together of workload.hasManySessions ? all.map(each => [each]) : [all]) {
+        rounds.push(...(await takeTurns(workload, together, options)))
+      }
       const result = { name: workload.name, command, machine, rounds }
       results.push(result)
       if (!isAlone) storeApp(out, result)
@@ -89,6 +92,8 @@ async function enableTls({ members }: BenchEnsemble): Promise<Address[]> {
       secureClientPortAddress: '127.0.0.1',
       serverCnxnFactory: 'org.apache.zookeeper.server.NettyServerCnxnFactory',
     })
+    // Without this setting, Apache reads its key store again for every connection.
+    if (member.kind === 'apache') member.configure({ 'ssl.authProvider': 'x509' })
   }
   const tls = createSecureContext({
     ca: AUTHORITY.certificate,

@@ -66,7 +66,13 @@ export class Session {
   }
 
   /** Drops the current connection, if there is one, and continues the session at `address`. */
-  async connect({ port, tls }: Address): Promise<void> {
+  connect(address: Address): Promise<void> {
+    const attempt = (): Promise<void> => this.#connectOnce(address)
+    // An overloaded server drops handshakes that take too long, and real clients try again.
+    return attempt().catch(attempt).catch(attempt)
+  }
+
+  async #connectOnce({ port, tls }: Address): Promise<void> {
     this.#socket?.destroy()
     this.#receivedBytes = 0
     this.#greeting = Promise.withResolvers()
@@ -120,7 +126,8 @@ export class Session {
   }
 
   #pingIfIdle(): void {
-    if (this.#isIdle && this.#greeting === undefined) this.#send(PING, Xid.ping)
+    const isConnected = this.#socket !== undefined && this.#greeting === undefined
+    if (this.#isIdle && isConnected) this.#send(PING, Xid.ping)
     this.#isIdle = true
   }
 

@@ -10,12 +10,17 @@ import type { SetUp } from './stage.ts'
  * As in Dubbo's ZookeeperRegistry, each provider of a service is an ephemeral znode whose name is
  * its encoded URL, and each consumer lists all providers whenever one comes or goes.
  */
-export function registry(providers: number, nameBytes: number, consumers: number): SetUp {
+export function registry(
+  providers: number,
+  nameBytes: number,
+  consumers: number,
+  mode: CreateMode = CreateMode.ephemeral,
+): SetUp {
   return async stage => {
     const parent = `${stage.root}/providers`
     const path = (number: number): string =>
       `${parent}/${`${number}-`.padEnd(nameBytes, 'dubbo%3A%2F%2F10.0.75.1%3A20880%2Forders%3F')}`
-    const register = (number: number): Frame => create(path(number), value(9), CreateMode.ephemeral)
+    const register = (number: number): Frame => create(path(number), value(9), mode)
     // Half of the providers have restarted in a scattered order, as in a tree that has been in use.
     const restarted = times(providers / 2, i => (i * 7919) % providers)
     await stage.write([

@@ -1,4 +1,5 @@
 /** The workloads of `npm run bench -- apps`. */
+import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { countZnodes, ephemerals, largeValues, protectedMultis } from './bursts.ts'
 import { reconnect } from './reconnect.ts'
 import { replicatedLog } from './replicated-log.ts'
@@ -12,6 +13,12 @@ export interface AppWorkload {
   readonly unit: string
   readonly members: number
   readonly hasTls?: boolean
+  /** The highest acceptable ratio to Apache's CPU time. The default is 1. */
+  readonly cpuGoal?: number
+  /** The generator may lack the file descriptors to connect this workload to two servers at once. */
+  readonly hasManySessions?: boolean
+  /** Its ratio is so small that it would distort the mean. */
+  readonly isOutlier?: boolean
   readonly setUp: SetUp
 }
 
@@ -98,6 +105,7 @@ export const STRESS_TESTS: readonly AppWorkload[] = [
     title: '300 watchers read a changed value of 100 kB',
     unit: 'change',
     members: 3,
+    cpuGoal: 0.9,
     setUp: clusterState(100_000, 300),
   },
   {
@@ -105,6 +113,7 @@ export const STRESS_TESTS: readonly AppWorkload[] = [
     title: 'Clients write values of 900 kB',
     unit: '6 writes',
     members: 3,
+    cpuGoal: 0.8,
     setUp: largeValues(900_000),
   },
   {
@@ -112,6 +121,7 @@ export const STRESS_TESTS: readonly AppWorkload[] = [
     title: 'Multis of 100 operations, with an ACL of three entries',
     unit: '12 multis',
     members: 1,
+    cpuGoal: 0.5,
     setUp: protectedMultis(100),
   },
   {
@@ -126,6 +136,7 @@ export const STRESS_TESTS: readonly AppWorkload[] = [
     title: '10,000 sessions watch one small znode',
     unit: 'change',
     members: 1,
+    hasManySessions: true,
     setUp: clusterState(100, 10_000),
   },
   {
@@ -133,6 +144,7 @@ export const STRESS_TESTS: readonly AppWorkload[] = [
     title: '100 clients reconnect with 1,000 watches each',
     unit: 'storm',
     members: 1,
+    cpuGoal: 0.7,
     setUp: reconnect(100, 1000),
   },
   {
@@ -140,6 +152,7 @@ export const STRESS_TESTS: readonly AppWorkload[] = [
     title: '300 watchers list 1,000 names of 700 bytes',
     unit: 'change',
     members: 1,
+    cpuGoal: 0.9,
     setUp: registry(1000, 700, 300),
   },
   {
@@ -147,20 +160,23 @@ export const STRESS_TESTS: readonly AppWorkload[] = [
     title: '50 watchers list 10,000 children',
     unit: 'change',
     members: 1,
-    setUp: registry(10_000, 20, 50),
+    cpuGoal: 0.5,
+    setUp: registry(10_000, 20, 50, CreateMode.persistent),
   },
   {
     name: 'children-100k',
     title: '50 watchers list 100,000 children',
     unit: 'change',
     members: 1,
-    setUp: registry(100_000, 20, 50),
+    cpuGoal: 0.5,
+    setUp: registry(100_000, 20, 50, CreateMode.persistent),
   },
   {
     name: 'count-2m',
     title: 'A client counts 2 million znodes',
     unit: 'request',
     members: 1,
+    isOutlier: true,
     setUp: countZnodes(2_000_000),
   },
 ]

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { thisMachine } from '../report.ts'
+import type { AppResult } from './results.ts'
+import { missedAppGoals, worstApps } from './summary.ts'
+
+function result(name: string, cpuMs: number, stalls: readonly number[]): AppResult {
+  const apache = { server: 'apache', cpuMs: 10, stepMs: 1, stallMs: 30, rssBytes: 1 } as const
+  const ours = stalls.map(stallMs => ({ ...apache, server: 'ours' as const, cpuMs, stallMs }))
+  return { name, command: '', machine: thisMachine(), rounds: [apache, ...ours] }
+}
+
+const RESULTS = [result('registry', 1.25, [5, 90, 5]), result('write-900k', 20, [5, 5, 5])]
+
+test('the README names the worst workload even if it is not in the chart, and the worst round', () => {
+  assert.match(worstApps(RESULTS), /50% of Apache's .*\n.* 200%, for ".*900 kB"/)
+  assert.match(worstApps(RESULTS), /90 ms \(Apache: 30 ms\), during "Service registry/)
+})
+
+test('counting znodes does not improve the mean', () => {
+  assert.match(worstApps([...RESULTS, result('count-2m', 0.001, [5])]), /\b50% of Apache's/)
+})
+
+test('only the goals that are missed are listed', () => {
+  assert.deepEqual(
+    missedAppGoals(RESULTS).map(([, figure]) => figure),
+    ['registry: longest stall, ms', 'write-900k: CPU'],
+  )
+})
