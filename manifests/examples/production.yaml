@@ -14,6 +14,8 @@ spec:
     separateNodes: Required
   networkPolicy:
     clients: Labelled
+  tls:
+    members: {}
   update:
     canarySeconds: 120
   backup:

@@ -6,7 +6,7 @@ import { type Command, Failure, run, say } from '../release/programs.ts'
 export const NAMESPACE = 'zk-quickstart'
 const OPERATOR_NAMESPACE = 'zk-system'
 const RESOURCE = 'zkclusters.zkcluster.dev'
-const EXAMPLE = 'manifests/examples/three-voters.yaml'
+const EXAMPLE = 'manifests/examples/member-tls.yaml'
 /** The API server records this name in every object that the quickstart has applied. */
 const MANAGER = 'zkcluster-quickstart'
 const APPLY = ['apply', '--server-side', `--field-manager=${MANAGER}`]
