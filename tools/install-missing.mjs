@@ -14,7 +14,7 @@ const isComplete = Object.entries(manifestOf('.').devDependencies).every(
 if (!isComplete) {
   process.stderr.write('Installing the dependencies and Node.js 26 into node_modules (npm ci).\n')
   // The log level hides EBADENGINE warnings: they are about a Node.js that is not used afterwards.
-  const install = 'npm ci --include=dev --no-audit --no-fund --loglevel=error'
+  const install = 'npm ci --include=dev --prefer-offline --no-audit --no-fund --loglevel=error'
   process.exitCode = spawnSync(install, { shell: true, stdio: ['ignore', 2, 2] }).status ?? 1
 }
 

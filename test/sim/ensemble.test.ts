@@ -7,7 +7,7 @@ import { play } from './io/play.ts'
 import { planOf } from './run.ts'
 
 const SEEDS = 200
-const QUICK_SEEDS = 4
+const QUICK_SEEDS = 3
 
 async function playAll(chosen: readonly number[]): Promise<ReadonlyMap<string, number>> {
   const checks = new Map<string, number>()

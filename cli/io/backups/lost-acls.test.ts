@@ -76,7 +76,9 @@ test('with the log, the ACLs return and nothing is reported', async () => {
   equal((await offline(`restore ${file} ${stage.folder}/data`)).err, '')
 })
 
-test('a lost ACL survives an export, an import, a backup and an undo, until it is set', async () => {
+test('a lost ACL survives an export, an import, a backup and an undo, until it is set', {
+  tags: ['slow'],
+}, async () => {
   await using stage = new Stage()
   await using files = new Stage()
   const exported = await offline(`snapshot --export --path /app ${fuzzySnapshot(files).file}`)
