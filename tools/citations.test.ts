@@ -30,11 +30,15 @@ function wrongCitations(files: ReadonlyMap<string, string>): readonly string[] {
     for (const { 0: citation, index, groups = {} } of text.matchAll(CITATION)) {
       const path = groups['path'] ?? ''
       const near = join(dirname(file), path)
+      // The benchmark's generators write to the same folder below results/.
+      const nearResults = join(dirname(file).replace(/^test\/bench(?=\/apps$)/, '$&/results'), path)
       // Paths in Markdown links are relative to the page. Generators write to docs/reference.
       const isLink = groups['link'] !== undefined && file.endsWith('.md')
       const cited = pages.filter(
         page =>
-          page === near || (!isLink && `/${page}`.endsWith(`/${path.replace(/^\.\.\//, 'docs/')}`)),
+          page === near ||
+          page === nearResults ||
+          (!isLink && `/${page}`.endsWith(`/${path.replace(/^\.\.\//, 'docs/')}`)),
       )
       if (cited.some(page => hasSection(headings.get(page) ?? [], groups))) continue
       const line = text.slice(0, index).split('\n').length

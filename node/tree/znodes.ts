@@ -179,7 +179,7 @@ export class Znodes {
   #countInAncestors(parent: number, change: 1 | -1): void {
     const { columns } = this
     for (let id = this.parent(parent); id !== NO_PARENT; id = this.parent(id)) {
-      const first = this.firstChild(id)
+      const first = columns.get(id, Field.firstChild) - 1
       columns.page(first)[columns.base(first) + Field.previous]! -= change
     }
   }

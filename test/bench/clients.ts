@@ -68,7 +68,7 @@ export async function benchClients(out: string): Promise<void> {
   ].join('\n')
   process.stdout.write(`\n${page}`)
   mkdirSync(out, { recursive: true })
-  writeFileSync(join(out, 'clients.md'), page)
+  writeFileSync(`${join(out, 'clients')}.md`, page)
 }
 
 function tableOf(samples: readonly Sample[]): readonly string[] {

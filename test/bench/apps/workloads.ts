@@ -15,7 +15,7 @@ export interface AppWorkload {
   readonly hasTls?: boolean
   /** The highest acceptable ratio to Apache's CPU time. The default is 1. */
   readonly cpuGoal?: number
-  /** The generator may lack the file descriptors to connect this workload to two servers at once. */
+  /** The generator may lack the file descriptors to run this on two servers at once. */
   readonly hasManySessions?: boolean
   /** Its ratio is so small that it would distort the mean. */
   readonly isOutlier?: boolean
