@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NO_ZXID } from '../../lib/wire/ids.ts'
+import type { Notification } from '../../lib/wire/notification.ts'
 import { SenderState } from '../../lib/wire/notification.ts'
 import { Contacts } from './contacts.ts'
 import { quorumRule } from './quorum.ts'
@@ -24,4 +25,21 @@ test('Apache members count as a quorum only by themselves, and only while they a
 
 test('a member that has just started is not cut off', () => {
   assert.equal(new Contacts().isCutOff, false)
+})
+
+const OF_APACHE = { state: SenderState.looking } as Notification
+const OF_OURS = { ...OF_APACHE, disk: {} } as Notification
+
+test('a closed election connection means an exit only for a zkcluster member', () => {
+  const contacts = new Contacts()
+  const exited = () => [1, 2, 3].filter(id => contacts.hasExited(id))
+  contacts.hear(1, OF_OURS)
+  contacts.hear(2, OF_APACHE)
+  for (const id of [1, 1, 2, 3]) contacts.onPeerDown(id)
+  assert.deepEqual(exited(), [1])
+  contacts.onPeerUp(1)
+  assert.deepEqual(exited(), [])
+  contacts.hear(1, OF_APACHE)
+  contacts.onPeerDown(1)
+  assert.deepEqual(exited(), [])
 })

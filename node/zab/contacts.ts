@@ -20,14 +20,25 @@ export class Contacts {
   /** How often this process has repeated a vote. */
   #turns = 0
   readonly #unreachable = new Set<PeerId>()
+  /** Members that ran zkcluster when their election connection last ended. */
+  readonly #leftAsOurs = new Set<PeerId>()
 
   /** Members whose election connection has ended, or could not be opened. */
   get unreachable(): ReadonlySet<PeerId> {
     return this.#unreachable
   }
 
+  /**
+   * Whether the member's process seems to have ended. That can't be told for Apache's members: they
+   * close all election connections in a reconfig, and open their quorum port only once they lead.
+   */
+  hasExited(id: PeerId): boolean {
+    return this.#unreachable.has(id) && this.#leftAsOurs.has(id)
+  }
+
   hear(from: PeerId, { disk, state }: Notification): void {
     this.#unreachable.delete(from)
+    this.#leftAsOurs.delete(from)
     if (!this.#contacts.has(from) && this.#contacts.size >= CONTACTS_MAX) return
     const hasLeader = state !== SenderState.looking
     this.#contacts.set(from, { isApache: disk === undefined, hasLeader, heardAtTurn: this.#turns })
@@ -39,6 +50,7 @@ export class Contacts {
 
   onPeerDown(id: PeerId): void {
     this.#unreachable.add(id)
+    if (this.#contacts.get(id)?.isApache === false) this.#leftAsOurs.add(id)
     this.#contacts.delete(id)
   }
 

@@ -130,7 +130,7 @@ export class Learner {
   /** Whether this member is connecting to a leader that seems to have exited. */
   get #isLeaderDown(): boolean {
     const isCalled = this.#phase === 'connecting' && this.#servedBy === undefined
-    return isCalled && this.#core.contacts.unreachable.has(this.leader)
+    return isCalled && this.#core.contacts.hasExited(this.leader)
   }
 
   onPeerDown(): void {
