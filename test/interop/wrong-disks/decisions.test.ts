@@ -124,7 +124,11 @@ void test('a member is recovered while the others serve', async t => {
     await t.test(
       'a decision that waits for a quorum says that it stands, and is shown',
       async () => {
-        const type = await zkUntil(ensemble, 'recover --member 1 --yes', /stands after Ctrl-C/)
+        const type = await zkUntil(
+          ensemble,
+          'recover --member 1 --yes',
+          /Neither Ctrl-C nor a restart cancels/,
+        )
         await type('\x03')
         await zk(ensemble, 'recover', 0, /^1 +chosen, no quorum/m)
         await zk(ensemble, 'status', 0, /a recovery has chosen the data of this member/)
