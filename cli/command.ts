@@ -5,7 +5,7 @@ import type { Watcher } from '../client/watches.ts'
 import type { Options } from './options.ts'
 
 /** The arguments of a command. */
-export interface Given {
+export interface CommandArgs {
   readonly words: readonly string[]
   /** Options without a value. */
   readonly flags: ReadonlySet<string>
@@ -67,5 +67,5 @@ export interface Command {
   readonly pathAt?: number
   /** Without that word, the command takes the znode that `cd` has chosen. */
   readonly isHereByDefault?: boolean
-  readonly run: (given: Given, world: World) => Promise<Result>
+  readonly run: (given: CommandArgs, world: World) => Promise<Result>
 }

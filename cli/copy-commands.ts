@@ -6,7 +6,7 @@ import type { Job } from '../client/subtree/job.ts'
 import { type ReadZnode, readZnodes } from '../client/subtree/read.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { isWithin, pathFault } from '../lib/wire/paths.ts'
-import type { Command, Given, Result, World } from './command.ts'
+import type { Command, CommandArgs, Result, World } from './command.ts'
 import { CommandError, withOutcome } from './errors.ts'
 import { integerOf } from './given.ts'
 import { readExport } from './import-file.ts'
@@ -18,7 +18,7 @@ import { resolvePath } from './working-path.ts'
 /** Raising a sequence counter by this much takes minutes. */
 export const STEPS_MAX = '10000000'
 
-async function write(job: Job, source: Source, { flags, values }: Given): Promise<Result> {
+async function write(job: Job, source: Source, { flags, values }: CommandArgs): Promise<Result> {
   const isDry = flags.has('dry-run')
   const stepsMax = integerOf('--counters', values.get('counters') ?? STEPS_MAX, 0)
   const options = { overwrites: flags.has('overwrite'), isDry, stepsMax }
@@ -37,7 +37,10 @@ async function* readNoting(job: Job, top: string): AsyncGenerator<readonly Znode
   if (count > 0) job.note(`${count} ephemeral znodes are left out: they belong to sessions`)
 }
 
-async function exportSubtree({ words: [path = '', file] }: Given, world: World): Promise<Result> {
+async function exportSubtree(
+  { words: [path = '', file] }: CommandArgs,
+  world: World,
+): Promise<Result> {
   let count = 0
   async function* counted(): AsyncGenerator<readonly Znode[]> {
     for await (const batch of readNoting(world, path)) {
@@ -79,7 +82,7 @@ function checked(path: string): string {
 }
 
 /** The second path of `cp` is the copy itself. Users of the shell's `cp` expect a folder there. */
-function refuseSpill(from: Place, to: Place, { flags }: Given, { zk }: World): void {
+function refuseSpill(from: Place, to: Place, { flags }: CommandArgs, { zk }: World): void {
   if (to.path !== '/' || from.path === '/') return
   const isChroot = to.servers === undefined && zk.chroot !== ''
   if (!to.isBare && (isChroot || flags.has('overwrite') || flags.has('dry-run'))) return
@@ -98,7 +101,7 @@ function moved(batches: readonly (readonly Znode[])[], from: string, to: string)
   }
 }
 
-async function copy(given: Given, world: World): Promise<Result> {
+async function copy(given: CommandArgs, world: World): Promise<Result> {
   const [first = '', second = ''] = given.words
   const from = placeOf(first, world.here)
   const to = placeOf(second, world.here)
@@ -114,7 +117,7 @@ async function copy(given: Given, world: World): Promise<Result> {
 }
 
 /** Only within one ensemble: another address could lead to the same znodes, which would be lost. */
-async function move(given: Given, world: World): Promise<Result> {
+async function move(given: CommandArgs, world: World): Promise<Result> {
   const { zk } = world
   const [from = '', to = ''] = given.words.map(word => {
     if (!/^[^/]*:\d+(\/|,|$)/.test(word)) return checked(resolvePath(world.here, word))

@@ -6,7 +6,7 @@ import {
   printHostPort,
   printLines,
 } from '../lib/wire/config-string.ts'
-import type { Command, Given, World } from './command.ts'
+import type { Command, CommandArgs, World } from './command.ts'
 import { CommandError } from './errors.ts'
 import { integerOf } from './given.ts'
 import { flag, valued } from './options.ts'
@@ -35,7 +35,7 @@ function membersOf(path: string, { readFile }: World): readonly string[] {
   return printLines(parseMembership(wanted.join('\n'), true))
 }
 
-function changeOf({ values }: Given, world: World) {
+function changeOf({ values }: CommandArgs, world: World) {
   const list = (name: string): string[] | undefined => values.get(name)?.split(',')
   const [joining, leaving, members, file] = [
     list('add'),

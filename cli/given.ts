@@ -1,5 +1,5 @@
 /** Converts arguments to numbers. */
-import type { Given } from './command.ts'
+import type { CommandArgs } from './command.ts'
 import { CommandError } from './errors.ts'
 
 const INT_MAX = 0x7fff_ffff
@@ -23,7 +23,7 @@ export function choiceOf<const T extends string>(
 }
 
 /** The value of `-v`. The default -1 means any version. */
-export function versionOf({ values }: Given): number {
+export function versionOf({ values }: CommandArgs): number {
   const text = values.get('v')
   return text === undefined ? -1 : integerOf('-v', text, -1)
 }

@@ -2,7 +2,7 @@
 import type { QuotaLimits } from '../client/quota.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { LIMITS_NAME, QUOTA_PATH } from '../lib/wire/paths.ts'
-import type { Command, Given, World } from './command.ts'
+import type { Command, CommandArgs, World } from './command.ts'
 import { CommandError } from './errors.ts'
 import { integerOf } from './given.ts'
 import { flag, valued } from './options.ts'
@@ -37,7 +37,7 @@ async function warnUnlessEnforced({ zk, note }: World, letter: Letter): Promise<
   note(`[Warning]: this limit ${verb} enforced: the servers need enforceQuota=true`)
 }
 
-async function setQuota({ words, values }: Given, world: World): Promise<QuotaLimits> {
+async function setQuota({ words, values }: CommandArgs, world: World): Promise<QuotaLimits> {
   const { zk, note } = world
   const [path = ''] = words
   const given = LETTERS.filter(letter => values.has(letter))

@@ -6,7 +6,7 @@ import { type Branch, pathsOf, readSubtree } from '../client/subtree/paths.ts'
 import { mapMany, valueBatches } from '../client/subtree/requests.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { isLostAcl } from '../lib/wire/lost-acl.ts'
-import type { Command, Given, Result, World } from './command.ts'
+import type { Command, CommandArgs, Result, World } from './command.ts'
 import { integerOf } from './given.ts'
 import { flag, valued } from './options.ts'
 
@@ -72,7 +72,7 @@ async function withLostAcl(world: World, paths: readonly string[]): Promise<read
   return found
 }
 
-async function find({ words, flags, values }: Given, world: World): Promise<Result> {
+async function find({ words, flags, values }: CommandArgs, world: World): Promise<Result> {
   const [path = ''] = words
   const name = values.get('name')
   const data = values.get('data')
@@ -91,7 +91,7 @@ async function find({ words, flags, values }: Given, world: World): Promise<Resu
 
 /** Asks before more than one znode is deleted, unless the user has given `-f`. */
 export function confirmDelete(
-  { words: [path = ''], flags }: Given,
+  { words: [path = ''], flags }: CommandArgs,
   { confirm }: World,
 ): (count: number) => Promise<void> {
   return async count => {

@@ -11,7 +11,7 @@ import { encodeBase64 } from '../lib/wire/base64.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import { decodeUtf8, plainUtf8Bytes } from '../lib/wire/utf8.ts'
 import { parseAcl } from './acl-text.ts'
-import type { Command, Given, Result, World } from './command.ts'
+import type { Command, CommandArgs, Result, World } from './command.ts'
 import { bytesOfBase64 } from './data-text.ts'
 import { CommandError } from './errors.ts'
 import { integerOf, versionOf } from './given.ts'
@@ -23,14 +23,14 @@ import { confirmDelete } from './subtree-commands.ts'
 const TTL_MS_MAX = 0xff_ffff_ffff
 
 /** `get path watch`: the syntax of ZooKeeper 3.4, which scripts still use. */
-function isWatching(name: string, { words, flags }: Given, { note }: World): boolean {
+function isWatching(name: string, { words, flags }: CommandArgs, { note }: World): boolean {
   if (words.length < 2) return flags.has('w')
   const options = name === 'get' ? '[-s] [-w]' : '[-w]'
   note(`'${name} path [watch]' has been deprecated. Please use '${name} ${options} path' instead.`)
   return true
 }
 
-function createOptions({ flags, values }: Given, acl: string | undefined): CreateOptions {
+function createOptions({ flags, values }: CommandArgs, acl: string | undefined): CreateOptions {
   const [isEphemeral, sequential, isContainer] = ['e', 's', 'c'].map(flag => flags.has(flag))
   const ttl = values.get('t')
   if (isContainer && (isEphemeral || sequential)) {
@@ -50,7 +50,7 @@ function createOptions({ flags, values }: Given, acl: string | undefined): Creat
   }
 }
 
-async function create(given: Given, { zk, note, readBytes }: World): Promise<Result> {
+async function create(given: CommandArgs, { zk, note, readBytes }: World): Promise<Result> {
   const [path = '', ...rest] = given.words
   const file = given.values.get('file')
   if (file !== undefined && rest.length > 1) throw new CommandError(BOTH)
@@ -65,7 +65,7 @@ async function create(given: Given, { zk, note, readBytes }: World): Promise<Res
 const BOTH = 'Pass the data either as an argument or with --file, not both'
 const SET_USAGE = 'path data [-s] [-v version] [-b]'
 
-async function dataToSet(given: Given, { readBytes }: World): Promise<Uint8Array | string> {
+async function dataToSet(given: CommandArgs, { readBytes }: World): Promise<Uint8Array | string> {
   const text = given.words[1]
   const file = given.values.get('file')
   if (text !== undefined && file !== undefined) throw new CommandError(BOTH)
@@ -86,7 +86,12 @@ function dataText(data: Uint8Array | null, text: string, flags: ReadonlySet<stri
 const NULL: Uint8Array = plainUtf8Bytes('null')
 
 /** Appends the stat to the lines if the user asked for it. */
-function withStat(lines: string[], stat: Stat, { flags }: Given, { dateText }: Style): string {
+function withStat(
+  lines: string[],
+  stat: Stat,
+  { flags }: CommandArgs,
+  { dateText }: Style,
+): string {
   return (flags.has('s') ? [...lines, statText(stat, dateText)] : lines).join('\n')
 }
 
@@ -96,7 +101,7 @@ type Style = Pick<World, 'dateText' | 'isClassic'>
 export function dataResult(
   path: string,
   { data, text, stat }: { data: Uint8Array | null; text: string; stat: Stat },
-  given: Given,
+  given: CommandArgs,
   style: Style,
 ): Result {
   const isExact = given.flags.has('raw')

@@ -22,7 +22,7 @@ interface Found {
   readonly stat: Stat | undefined
 }
 
-interface Read<T extends Found> extends Pick<Request<T>, 'read' | 'readMissing'> {
+interface ReadMethod<T extends Found> extends Pick<Request<T>, 'read' | 'readMissing'> {
   /** The client's method. */
   readonly operation: string
   readonly name: 'exists' | 'getData' | 'getChildren2'
@@ -30,7 +30,7 @@ interface Read<T extends Found> extends Pick<Request<T>, 'read' | 'readMissing'>
   readonly kind: 'data' | 'child'
 }
 
-export const EXISTS: Read<Found> = {
+export const EXISTS: ReadMethod<Found> = {
   operation: 'exists',
   name: 'exists',
   kind: 'data',
@@ -38,14 +38,14 @@ export const EXISTS: Read<Found> = {
   readMissing: () => ({ stat: undefined }),
 }
 
-export const GET_DATA: Read<ZnodeData> = {
+export const GET_DATA: ReadMethod<ZnodeData> = {
   operation: 'getData',
   name: 'getData',
   kind: 'data',
   read: reader => new ZnodeData(reader.buffer(), readStat(reader)),
 }
 
-export const GET_CHILDREN: Read<Children> = {
+export const GET_CHILDREN: ReadMethod<Children> = {
   operation: 'getChildren',
   name: 'getChildren2',
   kind: 'child',
@@ -56,7 +56,7 @@ export const GET_CHILDREN: Read<Children> = {
 export function askRead<T extends Found>(
   driver: Driver,
   chroot: Chroot,
-  what: Read<T>,
+  what: ReadMethod<T>,
   path: string,
   { watch, signal }: Watched,
 ): Promise<T> {

@@ -42,12 +42,12 @@ export function noticesOf(disks: readonly MemberDisk[]): readonly string[] {
     'that member, replace its version-2 by the one in the folder, write the ids of the voters ' +
     '(such as 1,2,3) into a file `recover` beside it, and start it (docs/troubleshooting/quorum-lost.md#set-aside-data).'
   return [
-    waiting.map(({ member }) => standingText(member)),
+    waiting.map(({ member }) => awaitingQuorumText(member)),
     folders.length === 0 ? [] : [...folders, wayBack],
   ].flat()
 }
 
-export function standingText(member: PeerId): string {
+export function awaitingQuorumText(member: PeerId): string {
   return (
     `Member ${member} has been chosen for the recovery, and is waiting for a quorum of its voters. ` +
     'Neither Ctrl-C nor a restart cancels this choice, but you can choose another member. ' +
@@ -77,7 +77,7 @@ export function consequencesKey(member: PeerId, disks: readonly MemberDisk[]): s
     const isPeer =
       chosen === undefined ||
       ([chosen, disk].every(isServing) && chosen.report.ensembleId === disk.report.ensembleId)
-    // The last report of a member that is not reached may be that of a member that serves.
+    // An unreachable member may still be serving, so its last zxid must not affect the key.
     const mayWrite = isServing(disk) || disk.state === 'not reached'
     const token = stateToken(new Map([[disk.member, disk.report]]), mayWrite)
     return [disk.member, token, isPeer || isKeptBy(chosen, disk)]

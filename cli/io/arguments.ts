@@ -1,7 +1,7 @@
 /** Splits words into options and arguments. Options may have one dash or two, as in zkCli.sh. */
 import { parseArgs } from 'node:util'
 import { shownName } from '../../lib/base/shown.ts'
-import type { Command, Given } from '../command.ts'
+import type { Command, CommandArgs } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { JSON_OPTION, type Options, spelled } from '../options.ts'
 import { resolvePath } from '../working-path.ts'
@@ -29,7 +29,7 @@ function asGnu(words: readonly string[], options: Options): readonly string[] {
 }
 
 /** Throws CommandError with `usage`. */
-export function parseWords(words: readonly string[], options: Options, usage: string): Given {
+export function parseWords(words: readonly string[], options: Options, usage: string): CommandArgs {
   const known = Object.entries(options).map(([name, { value }]) => {
     const type = value === undefined ? ('boolean' as const) : ('string' as const)
     return [name, name.length === 1 ? { type, short: name } : { type }] as const
@@ -87,7 +87,7 @@ export function parseCommand(
   command: Omit<Command, 'run'>,
   words: readonly string[],
   here?: string,
-): Given & { readonly isJson: boolean } {
+): CommandArgs & { readonly isJson: boolean } {
   const usage = `${name} ${command.usage}`.trimEnd()
   const typed = parseWords(words, { ...command.options, ...JSON_OPTION }, usage)
   const isHere = here !== undefined && command.isHereByDefault === true && typed.words.length === 0

@@ -1,7 +1,7 @@
 /** `zk du`: reads the sizes from an ensemble or from a snapshot. */
 
 import { shownName } from '../../lib/base/shown.ts'
-import type { Given, Result } from '../command.ts'
+import type { CommandArgs, Result } from '../command.ts'
 import { measure, usageText } from '../du.ts'
 import { CommandError } from '../errors.ts'
 import { choiceOf, integerOf } from '../given.ts'
@@ -12,7 +12,7 @@ const ROWS = '10'
 const ROWS_MAX = 10_000
 
 export async function du(
-  { words: [path = '/'], values }: Given,
+  { words: [path = '/'], values }: CommandArgs,
   world: ToolWorld,
 ): Promise<Result> {
   const by = choiceOf('--by', values.get('by'), ['memory', 'bytes', 'znodes'])

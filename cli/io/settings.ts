@@ -16,7 +16,7 @@ import { isCurrent, judgeCertificate } from '../../node/io/tls/certificate-path.
 import { issuersOf } from '../../node/io/tls/peer-certificates.ts'
 import { readKeyStore, readTrustStore } from '../../node/io/tls/stores.ts'
 import { STRONG } from '../../node/io/tls/weakness.ts'
-import type { Given } from '../command.ts'
+import type { CommandArgs } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
 import { flag, JSON_OPTION, type Options, valued } from '../options.ts'
@@ -47,7 +47,10 @@ const TIMEOUT_MS = '30000'
 const CONNECT_MS = 5000
 
 /** Throws CommandError if a named file or value cannot be used. */
-export async function settingsOf({ values, flags }: Given, env: Environment): Promise<Settings> {
+export async function settingsOf(
+  { values, flags }: CommandArgs,
+  env: Environment,
+): Promise<Settings> {
   const properties = propertiesOf(values.get('client-configuration'), env)
   const timeoutMs = integerOf('-timeout', values.get('timeout') ?? TIMEOUT_MS, 1)
   const connectMs = flags.has('waitforconnection') ? timeoutMs : Math.min(timeoutMs, CONNECT_MS)

@@ -1,7 +1,7 @@
 /** The type of commands that need no session, or not always. */
 
 import type { Job } from '../../client/subtree/job.ts'
-import type { Command, Given, Result } from '../command.ts'
+import type { Command, CommandArgs, Result } from '../command.ts'
 import type { Settings } from './settings.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -20,5 +20,5 @@ export interface ToolWorld {
 }
 
 export interface Tool extends Omit<Command, 'run'> {
-  readonly run: (given: Given, world: ToolWorld) => Promise<Result>
+  readonly run: (given: CommandArgs, world: ToolWorld) => Promise<Result>
 }

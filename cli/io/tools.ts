@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { clusterText } from '../cluster-status.ts'
-import type { Given, Result } from '../command.ts'
+import type { CommandArgs, Result } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { integerOf } from '../given.ts'
 import { choice, flag, valued } from '../options.ts'
@@ -15,7 +15,7 @@ import type { Tool } from './tool.ts'
 const STATUS_POLL_MS = 500
 
 /** One port for all members, or one for each. */
-function adminPortsOf({ values }: Given): readonly number[] | undefined {
+function adminPortsOf({ values }: CommandArgs): readonly number[] | undefined {
   const ports = values.get('admin-port')?.split(',')
   return ports?.map(port => integerOf('--admin-port', port, 1, 0xffff))
 }
@@ -33,7 +33,7 @@ const PLACES = {
   namespace: valued('namespace', 'of the ZkCluster; default: that of the current context'),
 } as const
 
-function namespaceOf({ values }: Given): string | undefined {
+function namespaceOf({ values }: CommandArgs): string | undefined {
   return values.get('n') ?? values.get('namespace')
 }
 
@@ -41,7 +41,7 @@ function exitCodeOf(status: { readonly hasQuorum: boolean; readonly split?: stri
   return status.hasQuorum && status.split === undefined ? 0 : 1
 }
 
-async function statusOfCluster(name: string, given: Given): Promise<Result> {
+async function statusOfCluster(name: string, given: CommandArgs): Promise<Result> {
   const { Cluster } = await import('./members/cluster.ts')
   const status = await (await Cluster.open(name, namespaceOf(given), process.env)).status()
   return { text: clusterText(status), json: status, exitCode: exitCodeOf(status) }

@@ -26,9 +26,9 @@ import type { Disks } from '../zab/disks/verdict.ts'
 import { firstOf, groups } from './groups.ts'
 import { handOverRefusal } from './hand-over.ts'
 import { LoadMeter } from './load-meter.ts'
-import { Outlook } from './outlook.ts'
 import { NOT_LEADING } from './own-commands.ts'
 import { quorumView } from './quorum-view.ts'
+import { RiskMonitor } from './risk-monitor.ts'
 import type {
   AdminView,
   Authorization,
@@ -44,10 +44,10 @@ import type {
   Groups,
   LoadView,
   MemoryView,
-  OutlookView,
   PrometheusView,
   QuorumView,
   QuotaCounts,
+  RiskView,
   ServerMode,
   SessionCounts,
   SessionsView,
@@ -102,7 +102,7 @@ export class MemberView implements AdminView {
   readonly #dirs: DataDirs
   readonly #ensemble: Ensemble | undefined
   readonly #startedMs: number
-  readonly #outlook: Outlook
+  readonly #risks: RiskMonitor
   #withdrawnUntilMs = Number.NEGATIVE_INFINITY
   #traceMask = FIRST_TRACE_MASK
   #quotas: { readonly zxid: Zxid; readonly counts: QuotaCounts } | undefined = undefined
@@ -131,7 +131,7 @@ export class MemberView implements AdminView {
     this.#ensemble = ensemble
     this.#startedMs = ports.clock.monotonicMs()
     this.loadMeter = new LoadMeter(pipeline)
-    this.#outlook = new Outlook(pipeline, this)
+    this.#risks = new RiskMonitor(pipeline, this)
     this.snapshots = {
       isSnapshotEnabled: config.admin.snapshotEnabled,
       isRestoreEnabled: config.admin.restoreEnabled,
@@ -339,8 +339,8 @@ export class MemberView implements AdminView {
     return this.#pipeline.ranking.ask()
   }
 
-  outlook(): OutlookView {
-    return this.#outlook.view()
+  outlook(): RiskView {
+    return this.#risks.view()
   }
 
   load(): LoadView {
@@ -355,9 +355,9 @@ export class MemberView implements AdminView {
     return this.#ports.clock.monotonicMs() < this.#withdrawnUntilMs
   }
 
-  /** See `Outlook.sample`. */
+  /** See `RiskMonitor.sample`. */
   sampleGrowth(): void {
-    this.#outlook.sample()
+    this.#risks.sample()
   }
 
   configuration(): ConfigurationView {

@@ -54,7 +54,7 @@ export interface AdminView {
   resetConnectionStats(): void
   /** The clients and paths with the most load. Each call keeps the member counting for a while. */
   top(): MemberTop
-  outlook(): OutlookView
+  outlook(): RiskView
   load(): LoadView
 
   configuration(): ConfigurationView
@@ -140,7 +140,7 @@ export interface LoadView {
 }
 
 /** What may become a problem. Growth is in bytes. */
-export interface OutlookView {
+export interface RiskView {
   readonly isPurging: boolean
   readonly memoryGrowth: readonly Growth[]
   readonly watchesGrowth: readonly Growth[]

@@ -4,19 +4,19 @@ import { type NameRules, parseRules, RuleError } from '../../lib/kerberos/names.
 import type { AuthConfig, QuorumSaslConfig, SaslUsers, StoreConfig, TlsConfig } from './config.ts'
 import type { Values } from './key.ts'
 import { DIGEST_NAMES, type StoreKeys } from './keys/security.ts'
-import type { Read } from './keys.ts'
+import type { ParsedSettings } from './keys.ts'
 import { type Findings, shown } from './problems.ts'
 import { JAAS_KEY, type SaslSections } from './sasl-users.ts'
-import type { Given } from './settings.ts'
+import type { RawSettings } from './settings.ts'
 
 /** The SASL user whose password may be set outside the JAAS file. */
 const SUPER_USER = 'super'
 
 export function buildAuth(
-  read: Read,
+  read: ParsedSettings,
   sections: SaslSections,
   hasSecurePort: boolean,
-  given: Given,
+  given: RawSettings,
   findings: Findings,
 ): AuthConfig {
   const { auth, client } = read
@@ -55,7 +55,7 @@ export function buildAuth(
   }
 }
 
-function buildRules({ auth: { kerberos } }: Read, findings: Findings): NameRules {
+function buildRules({ auth: { kerberos } }: ParsedSettings, findings: Findings): NameRules {
   try {
     return parseRules(kerberos.ruleText)
   } catch (error) {
@@ -66,15 +66,18 @@ function buildRules({ auth: { kerberos } }: Read, findings: Findings): NameRules
 }
 
 /** Whether an `authProvider.N` names this class of Apache. */
-export function hasProvider(auth: Read['auth'], kind: 'X509' | 'SASL' | 'Ensemble'): boolean {
+export function hasProvider(
+  auth: ParsedSettings['auth'],
+  kind: 'X509' | 'SASL' | 'Ensemble',
+): boolean {
   return auth.providers.some(name => name.endsWith(`.${kind}AuthenticationProvider`))
 }
 
 /** `client`: for the client port; `quorum`: between members and for the AdminServer. */
 export function buildTls(
-  read: Read,
+  read: ParsedSettings,
   side: 'client' | 'quorum',
-  given: Given,
+  given: RawSettings,
   findings: Findings,
 ): TlsConfig {
   const isQuorum = side === 'quorum'
@@ -99,7 +102,10 @@ export function buildTls(
 }
 
 /** For `metricsProvider.httpsPort`. Scrapers are not checked by their host names. */
-export function buildMetricsTls({ metricsTls: keys, tls }: Read, findings: Findings): TlsConfig {
+export function buildMetricsTls(
+  { metricsTls: keys, tls }: ParsedSettings,
+  findings: Findings,
+): TlsConfig {
   const prefix = 'metricsProvider.ssl.'
   const keyStore = buildStore(keys.keyStore, `${prefix}keyStore`, findings)
   const trustStore = buildStore(keys.trustStore, `${prefix}trustStore`, findings)
@@ -154,7 +160,7 @@ function buildStore(
 
 /** The JAAS file may be for members only. Then clients have no SASL, as with Apache. */
 function buildClientUsers(
-  { auth, quorumSasl }: Read,
+  { auth, quorumSasl }: ParsedSettings,
   sections: SaslSections,
   findings: Findings,
 ): SaslUsers | undefined {
@@ -180,7 +186,7 @@ function buildClientUsers(
 }
 
 export function buildQuorumSasl(
-  { quorumSasl, quorumSections }: Read,
+  { quorumSasl, quorumSections }: ParsedSettings,
   sections: SaslSections,
 ): QuorumSaslConfig {
   const none = { users: new Map(), service: undefined, login: undefined, kerberosLogin: undefined }

@@ -4,13 +4,16 @@ import { buildMetricsTls, buildQuorumSasl } from './build-security.ts'
 import type { AdminConfig, Config, LimitsConfig, MetricsConfig, QuorumConfig } from './config.ts'
 import type { Ensemble } from './ensemble.ts'
 import { PROMETHEUS_PROVIDER } from './keys/admin.ts'
-import type { Read } from './keys.ts'
+import type { ParsedSettings } from './keys.ts'
 import type { Findings } from './problems.ts'
 import type { SaslSections } from './sasl-users.ts'
-import type { Given } from './settings.ts'
+import type { RawSettings } from './settings.ts'
 
 /** A standalone member has no local sessions: Apache reads these keys in an ensemble only. */
-export function buildSessions({ sessions, basic }: Read, hasOthers: boolean): Config['sessions'] {
+export function buildSessions(
+  { sessions, basic }: ParsedSettings,
+  hasOthers: boolean,
+): Config['sessions'] {
   const { minTimeoutMs: min, maxTimeoutMs: max, localEnabled, localUpgradingEnabled } = sessions
   return {
     ...sessions,
@@ -22,7 +25,7 @@ export function buildSessions({ sessions, basic }: Read, hasOthers: boolean): Co
 }
 
 /** Zero and negative sizes mean "no limit". */
-export function buildStorage({ storage }: Read): Config['storage'] {
+export function buildStorage({ storage }: ParsedSettings): Config['storage'] {
   return {
     ...storage,
     snapSizeLimitBytes: Math.max(storage.snapSizeLimitBytes, 0),
@@ -30,7 +33,7 @@ export function buildStorage({ storage }: Read): Config['storage'] {
   }
 }
 
-export function buildLimits({ limits }: Read): LimitsConfig {
+export function buildLimits({ limits }: ParsedSettings): LimitsConfig {
   const { maxBufferBytes, maxBufferExtraBytes = Math.max(maxBufferBytes, 1024) } = limits
   const maxFieldBytes = maxBufferBytes + maxBufferExtraBytes
   return { ...limits, maxBufferExtraBytes, maxFieldBytes }
@@ -38,7 +41,7 @@ export function buildLimits({ limits }: Read): LimitsConfig {
 
 const MEMBER_URL = /^\d+=https?:\/\/[^\s/?#@]+$/
 
-export function buildAdmin({ admin, dashboard: keys }: Read): AdminConfig {
+export function buildAdmin({ admin, dashboard: keys }: ParsedSettings): AdminConfig {
   const port = keys.port || undefined
   const isReachable = admin.enabled || port !== undefined
   const memberUrls = keys.memberUrls.filter(entry => MEMBER_URL.test(entry))
@@ -49,7 +52,11 @@ export function buildAdmin({ admin, dashboard: keys }: Read): AdminConfig {
   return { ...admin, dashboard, hasTls: hasPort && (admin.forceHttps || admin.portUnification) }
 }
 
-export function buildMetrics(read: Read, given: Given, findings: Findings): MetricsConfig {
+export function buildMetrics(
+  read: ParsedSettings,
+  given: RawSettings,
+  findings: Findings,
+): MetricsConfig {
   const { metrics } = read
   if (metrics.provider !== PROMETHEUS_PROVIDER) {
     return { ...metrics, provider: 'default', ports: [], tls: undefined }
@@ -67,7 +74,11 @@ export function buildMetrics(read: Read, given: Given, findings: Findings): Metr
 /** Id of a member without a myid; validation has reported that. */
 const NO_SERVER_ID = -1
 
-export function buildQuorum(read: Read, ensemble: Ensemble, sections: SaslSections): QuorumConfig {
+export function buildQuorum(
+  read: ParsedSettings,
+  ensemble: Ensemble,
+  sections: SaslSections,
+): QuorumConfig {
   const { quorum } = read
   const { peerType } = read.membership
   const { election, observer } = quorum

@@ -15,7 +15,7 @@ import {
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { nextConfigPath } from './dynamic-files.ts'
 import { keptPaths, startWithKept } from './kept-members.ts'
-import type { Read } from './keys.ts'
+import type { ParsedSettings } from './keys.ts'
 import { type Findings, shown } from './problems.ts'
 import { commentIn, parseProperties } from './properties.ts'
 
@@ -38,7 +38,7 @@ interface Sources {
   readonly entries: ReadonlyMap<string, string>
   /** The path of zoo.cfg. */
   readonly path: string | undefined
-  readonly read: Read
+  readonly read: ParsedSettings
   readonly readFile: ReadFile
 }
 
@@ -139,7 +139,7 @@ function readEntries(text: string, path: string, findings: Findings): Map<string
 
 function readLines(
   entries: Iterable<readonly [string, string]>,
-  { quorum }: Read,
+  { quorum }: ParsedSettings,
   where: string,
   findings: Findings,
 ): Membership | undefined {

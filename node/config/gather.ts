@@ -5,11 +5,11 @@ import { findKey } from './keys.ts'
 import type { Findings } from './problems.ts'
 import { commentIn } from './properties.ts'
 import { HIDDEN } from './secret.ts'
-import type { Given } from './settings.ts'
+import type { RawSettings } from './settings.ts'
 import { PROPERTY_PREFIX, UnreadKeys } from './unread-keys.ts'
 
 interface Gathered {
-  readonly given: Given
+  readonly given: RawSettings
   /** All system properties that Apache would have now; secrets are hidden. */
   readonly properties: ReadonlyMap<string, string>
   /** The same properties, with their secrets. */

@@ -48,7 +48,7 @@ class Tables {
 }
 
 /** The values of all keys as they were read, before build.ts derives the Config from them. */
-export type Read = Values<Tables>
+export type ParsedSettings = Values<Tables>
 
 export const TABLES: Tables = new Tables()
 

@@ -6,7 +6,7 @@ import { type Findings, shown } from './problems.ts'
 import { Secret } from './secret.ts'
 
 /** Configured texts by the name in keys.ts; members of families by their own name. */
-export type Given = ReadonlyMap<string, string>
+export type RawSettings = ReadonlyMap<string, string>
 
 /** What Java makes of an empty address. */
 const LOCAL_HOST = '127.0.0.1'
@@ -27,10 +27,10 @@ const FACTORS: Readonly<Record<Unit, number>> = {
  * that one pass finds all problems.
  */
 export class Settings {
-  readonly #given: Given
+  readonly #given: RawSettings
   readonly #findings: Findings
 
-  constructor(given: Given, findings: Findings) {
+  constructor(given: RawSettings, findings: Findings) {
     this.#given = given
     this.#findings = findings
   }
@@ -209,7 +209,7 @@ function decode(text: string): number | undefined {
 }
 
 /** Warns about configured keys that have no effect here, and refuses those that must not be set. */
-export function judgeUse(given: Given, findings: Findings): void {
+export function judgeUse(given: RawSettings, findings: Findings): void {
   for (const key of UNUSED_KEYS) {
     const value = given.get(key.name)
     if (!value || value.toLowerCase() === key.default.toLowerCase()) continue

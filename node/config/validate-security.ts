@@ -2,11 +2,11 @@
 import type { DigestAlgorithm } from '../../lib/base/ports.ts'
 import { hasProvider } from './build-security.ts'
 import type { Config } from './config.ts'
-import type { Read } from './keys.ts'
+import type { ParsedSettings } from './keys.ts'
 import type { Findings } from './problems.ts'
 import { JAAS_KEY } from './sasl-users.ts'
 
-export function validateSecurity(config: Config, read: Read, findings: Findings): void {
+export function validateSecurity(config: Config, read: ParsedSettings, findings: Findings): void {
   quorumSaslFlags(read, findings)
   fipsMode(config, findings)
   keyStores(config, findings)
@@ -15,7 +15,7 @@ export function validateSecurity(config: Config, read: Read, findings: Findings)
 }
 
 /** Also for a standalone member, whose Config has no quorum. */
-function quorumSaslFlags({ quorumSasl }: Read, findings: Findings): void {
+function quorumSaslFlags({ quorumSasl }: ParsedSettings, findings: Findings): void {
   const { enabled, serverRequired, learnerRequired } = quorumSasl
   if (serverRequired && !(learnerRequired && enabled)) {
     findings.problem(
@@ -88,7 +88,7 @@ function availableSchemes(config: Config): ReadonlySet<string> {
   return schemes
 }
 
-function enforcedSchemes(config: Config, read: Read, findings: Findings): void {
+function enforcedSchemes(config: Config, read: ParsedSettings, findings: Findings): void {
   const { enabled, schemes } = config.auth.enforce
   if (!enabled) return
   if (schemes.length === 0) {

@@ -12,16 +12,16 @@ import {
 } from '../../lib/wire/config-string.ts'
 import type { Config } from './config.ts'
 import { type Ensemble, myIdPath } from './ensemble.ts'
-import type { Read } from './keys.ts'
+import type { ParsedSettings } from './keys.ts'
 import type { Findings } from './problems.ts'
-import type { Given } from './settings.ts'
+import type { RawSettings } from './settings.ts'
 import { validateSecurity } from './validate-security.ts'
 
 interface Facts {
   readonly config: Config
   readonly ensemble: Ensemble
-  readonly read: Read
-  readonly given: Given
+  readonly read: ParsedSettings
+  readonly given: RawSettings
   readonly findings: Findings
 }
 

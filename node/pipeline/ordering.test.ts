@@ -8,7 +8,7 @@ import { EventType, OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { readTxn, type SingleTxn, type Txn } from '../../lib/wire/records/txn.ts'
 import { Database } from '../tree/database.ts'
-import { Asker, checkMonotonic, checkRead, type Read, readsOf } from './testing/asker.ts'
+import { type AnsweredRead, Asker, checkMonotonic, checkRead, readsOf } from './testing/asker.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
 
@@ -156,7 +156,7 @@ class NaiveClient {
   readonly child = new Set<string>()
   readonly events: string[] = []
 
-  watch({ asked, err }: Read): void {
+  watch({ asked, err }: AnsweredRead): void {
     if (!asked.watch) return
     if (asked.type === OpCode.exists) this.data.add(asked.path)
     else if (err === ErrorCode.ok && asked.type === OpCode.getData) this.data.add(asked.path)

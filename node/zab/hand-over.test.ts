@@ -9,7 +9,7 @@ import { membership } from './testing/configs.ts'
 import { upToDateHandle } from './testing/handles.ts'
 import { emptyState } from './testing/state.ts'
 
-interface Given {
+interface Scenario {
   /** Members whose disks have no space. */
   readonly full?: readonly PeerId[]
   /** Members that have not written the last transaction. */
@@ -27,7 +27,7 @@ function successor({
   silent = [],
   isOverdue,
   to,
-}: Given): PeerId | undefined {
+}: Scenario): PeerId | undefined {
   const config = membership(3, 0)
   const core = new Core({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, emptyState(1), config, config)
   core.history.append({ zxid: makeZxid(1, 1), bytes: new Uint8Array(0) })

@@ -1,7 +1,7 @@
 /** Renders the schema as CustomResourceDefinitions. */
 import { defined } from '../../lib/base/defined.ts'
 import { GROUP, VERSION } from '../../lib/kubernetes/zk-cluster.ts'
-import { lateRulesOf } from './late-rules.ts'
+import { newValueRulesOf } from './new-value-rules.ts'
 import type { Field, Resource, Schema, ValidationRule } from './schema.ts'
 
 export type Json =
@@ -97,7 +97,7 @@ function root(resource: Resource): JsonObject {
       spec: openApi(resource.spec),
       status: { ...openApi(resource.status), default: UNSEEN },
     },
-    ...validations([...resource.rules, ...lateRulesOf(resource.spec)]),
+    ...validations([...resource.rules, ...newValueRulesOf(resource.spec)]),
   }
 }
 

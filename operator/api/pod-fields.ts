@@ -1,7 +1,7 @@
 /** Parts of the ZkCluster spec: pods, probes, restarts and network access. */
 import { CONTAINER, OWN_VARIABLES, OWN_VOLUMES } from './limits.ts'
 import { RESOURCES } from './resource-fields.ts'
-import { type Field, integer, type LateRule, type ListSchema, OBJECT_NAME } from './schema.ts'
+import { type Field, integer, type ListSchema, type NewValueRule, OBJECT_NAME } from './schema.ts'
 
 function probe(period: number, failures: number, what: string): Field {
   return {
@@ -54,7 +54,7 @@ const PATH_MAX = 2048
 const NAME: Field = { kind: 'string', required: true, maxLength: NAME_MAX, description: 'Name.' }
 
 /** Every name may occur once. Kubernetes refuses a duplicate without saying which list it is in. */
-function onceEach(key: string, what: string): LateRule {
+function onceEach(key: string, what: string): NewValueRule {
   return {
     holds: of => `${of}.all(a, ${of}.exists_one(b, b.${key} == a.${key}))`,
     message: `${what}: each ${key} may occur only once`,
@@ -66,8 +66,8 @@ function onceEach(key: string, what: string): LateRule {
  * such entries in existing objects: an evaluation error would prevent the operator from
  * writing the status.
  */
-function ofEntries(key: string, lateRules: readonly LateRule[]): readonly LateRule[] {
-  return lateRules.map(({ holds, message }) => ({
+function ofEntries(key: string, newValueRules: readonly NewValueRule[]): readonly NewValueRule[] {
+  return newValueRules.map(({ holds, message }) => ({
     holds: of => `${of}.exists(a, !has(a.${key})) || ${holds(of)}`,
     message,
   }))
@@ -81,7 +81,7 @@ const ENVIRONMENT: Field = {
       '`valueFrom.secretKeyRef`.',
     { name: NAME, value: { kind: 'string', maxLength: 65_536, description: 'Value.' } },
   ),
-  lateRules: ofEntries('name', [
+  newValueRules: ofEntries('name', [
     {
       holds: of =>
         `!${of}.exists(e, e.name == 'POD_NAME' || e.name.startsWith('${OWN_VARIABLES}'))`,
@@ -101,7 +101,7 @@ const ENVIRONMENT: Field = {
 
 const VOLUMES: Field = {
   ...foreignList('core/v1 Volume', 'Additional volumes.', { name: NAME }),
-  lateRules: ofEntries('name', [
+  newValueRules: ofEntries('name', [
     {
       holds: of => `!${of}.exists(v, v.name in ${listOf(OWN_VOLUMES)})`,
       message: `volumes: members have volumes ${OWN_VOLUMES.join(', ')}; use other names`,
@@ -115,7 +115,7 @@ const VOLUME_MOUNTS: Field = {
     name: NAME,
     mountPath: { kind: 'string', required: true, maxLength: PATH_MAX, description: 'Path.' },
   }),
-  lateRules: ofEntries('mountPath', [
+  newValueRules: ofEntries('mountPath', [
     {
       holds: of =>
         `!${of}.exists(m, m.mountPath.matches(` +
@@ -131,7 +131,7 @@ const VOLUME_MOUNTS: Field = {
 function containers(description: string): Field {
   return {
     ...foreignList('core/v1 Container', description, { name: NAME, resources: RESOURCES }),
-    lateRules: ofEntries('name', [
+    newValueRules: ofEntries('name', [
       {
         holds: of => `!${of}.exists(c, c.name == '${CONTAINER}')`,
         message: `name: ${CONTAINER} is the container of the member; use other names`,
@@ -148,7 +148,7 @@ function listOf(names: readonly string[]): string {
 /**
  * Volumes that only some members have. Without them, their names are free for the user's volumes.
  */
-export const OPTIONAL_VOLUMES: readonly LateRule[] = [
+export const OPTIONAL_VOLUMES: readonly NewValueRule[] = [
   ['log', 'storage', 'log'],
   ['tls-clients', 'tls', 'clients'],
   ['tls-members', 'tls', 'members'],

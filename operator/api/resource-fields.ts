@@ -34,7 +34,12 @@ function memoryFrom(leastMi: number, description: string): Field {
     )
   }
   const message = `memory: expected ${leastMi}Mi or more, such as 512Mi; 512m means half a byte`
-  return { kind: 'quantities', hasMemoryField: true, description, lateRules: [{ holds, message }] }
+  return {
+    kind: 'quantities',
+    hasMemoryField: true,
+    description,
+    newValueRules: [{ holds, message }],
+  }
 }
 
 export const MEMBER_RESOURCES: Field = {

@@ -18,7 +18,7 @@ export interface ValidationRule {
  * The API server's ratcheting is not enough: it checks a map or an object again when any other
  * part of it changes.
  */
-export interface LateRule {
+export interface NewValueRule {
   /** CEL that is true for a valid value; `of` is an expression for the value. */
   readonly holds: (of: string) => string
   readonly message: string
@@ -29,7 +29,7 @@ interface Common {
   readonly description: string
   readonly rules?: readonly ValidationRule[]
   /** Only for fields whose parents are all objects. */
-  readonly lateRules?: readonly LateRule[]
+  readonly newValueRules?: readonly NewValueRule[]
 }
 
 interface StringSchema extends Common {

@@ -156,8 +156,11 @@ function asText(message: string): string {
   return message.replaceAll(/[<*_]/g, sign => `\\${sign}`)
 }
 
-function rulesOf({ rules = [], lateRules = [] }: Schema): readonly { readonly message: string }[] {
-  return [...rules, ...lateRules]
+function rulesOf({
+  rules = [],
+  newValueRules = [],
+}: Schema): readonly { readonly message: string }[] {
+  return [...rules, ...newValueRules]
 }
 
 function rulesText(rules: readonly { readonly message: string }[]): string {

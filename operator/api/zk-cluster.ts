@@ -24,7 +24,7 @@ import { ROOM_STATUS } from './room-fields.ts'
 import {
   column,
   integer,
-  type LateRule,
+  type NewValueRule,
   type ObjectSchema,
   type Resource,
   type ValidationRule,
@@ -87,7 +87,7 @@ const SCHEMES_RULE: ValidationRule = {
 }
 
 /** Many users may read ConfigMaps but not Secrets. */
-const PASSWORD_RULE: LateRule = {
+const PASSWORD_RULE: NewValueRule = {
   holds: of => `!${of}.exists(key, key.lowerAscii().endsWith('password'))`,
   message:
     'config: a password would be readable in a ConfigMap; use a Secret with ' +
@@ -180,7 +180,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         'Keys of zoo.cfg, such as `maxClientCnxns: "300"`. A change restarts members one by one, ' +
         'except for 4lw.commands.whitelist, which members re-read.',
       rules: [refusedKeysRule(), SCHEMES_RULE, NUMBER_RULE, TIMING_RULE],
-      lateRules: [PASSWORD_RULE],
+      newValueRules: [PASSWORD_RULE],
     },
     logLevel: {
       kind: 'string',
@@ -243,7 +243,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         'continues with its data when this is false again.',
     },
   },
-  lateRules: OPTIONAL_VOLUMES,
+  newValueRules: OPTIONAL_VOLUMES,
   rules: [
     {
       // The API server also checks rules against the bare default of spec, before it fills in the

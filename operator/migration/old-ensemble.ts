@@ -44,7 +44,7 @@ export interface OldWorkload {
   /** A change of the template restarts no pod. */
   readonly isOnDelete: boolean
   readonly container: string
-  /** Those of new pods. A value that comes from elsewhere is empty. */
+  /** The container's environment in the pod template. A variable with `valueFrom` maps to ''. */
   readonly variables: ReadonlyMap<string, string>
   readonly hasScriptProbe: boolean
   /** The chart's NetworkPolicy exists, and the one that the status suggests does not. */

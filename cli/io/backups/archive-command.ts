@@ -11,7 +11,7 @@ import type { Log } from '../../../lib/base/ports.ts'
 import { shownName } from '../../../lib/base/shown.ts'
 import { type HostPort, parseHostPort } from '../../../lib/wire/config-string.ts'
 import { lineWriter, standardOutput, writesToJournal } from '../../../node/io/log/log-output.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import { integerOf } from '../../given.ts'
 import type { ToolWorld } from '../tool.ts'
@@ -21,7 +21,7 @@ const DEFAULTS = { schedule: '0 0 * * *', retention: '7d', interval: '5s', buffe
 const CHECK_MS = 60_000
 const INTERVAL_MS = { min: 100, max: 3_600_000 } as const
 
-export async function archive({ words, values }: Given, world: ToolWorld): Promise<Result> {
+export async function archive({ words, values }: CommandArgs, world: ToolWorld): Promise<Result> {
   if (world.isShell) throw new CommandError('archive runs until it is stopped', 'run `zk archive`')
   const [location = '', where = ''] = words
   const option = (name: keyof typeof DEFAULTS): string => values.get(name) ?? DEFAULTS[name]

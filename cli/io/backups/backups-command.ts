@@ -15,10 +15,10 @@ import { timeText } from '../../../archive/target.ts'
 import { shownDuration } from '../../../lib/base/amounts.ts'
 import { shownName, shownText } from '../../../lib/base/shown.ts'
 import { hex } from '../../../lib/wire/ids.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import { choiceOf, durationOf, locationOf } from './history-source.ts'
 
-export async function backups(given: Given): Promise<Result> {
+export async function backups(given: CommandArgs): Promise<Result> {
   const maxAge = given.values.get('max-age')
   const verifies = given.flags.has('verify')
   const sinceMs = maxAge === undefined ? 0 : Date.now() - durationOf('--max-age', maxAge)

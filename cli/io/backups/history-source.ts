@@ -10,12 +10,12 @@ import { ROOT } from '../../../archive/names.ts'
 import { parseDuration, parseTarget, type Target } from '../../../archive/target.ts'
 import { shownName } from '../../../lib/base/shown.ts'
 import { zlibCompression } from '../../../node/io/disk/gzip.ts'
-import type { Given } from '../../command.ts'
+import type { CommandArgs } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import { DISK, sizeOf } from '../disk/disk-files.ts'
 
 /** `--from`, else ZK_ARCHIVE. */
-export function locationOf({ values }: Given): string {
+export function locationOf({ values }: CommandArgs): string {
   const location = values.get('from') ?? process.env['ZK_ARCHIVE']
   if (location) return location
   throw new CommandError(
@@ -33,7 +33,7 @@ export function archiveOwner(): string | undefined {
   return process.env['ZK_ARCHIVE_OWNER'] || undefined
 }
 
-export function choiceOf({ values }: Pick<Given, 'values'>): Choice {
+export function choiceOf({ values }: Pick<CommandArgs, 'values'>): Choice {
   return { timeline: values.get('timeline'), owner: archiveOwner() }
 }
 
@@ -46,7 +46,7 @@ export function durationOf(what: string, text: string): number {
 /** An archive, or a data directory with or without `version-2` in its name. */
 export async function openHistory(
   location: string,
-  { values }: Given,
+  { values }: CommandArgs,
   warn: (line: string) => void,
 ): Promise<History> {
   const snapshots = isUrl(location) ? undefined : dataIn(location)
@@ -84,7 +84,7 @@ function dataIn(folder: string): string | undefined {
 }
 
 /** The moment of `--at`, `--to` or `--before`. Undefined if there is none. */
-export function targetOf({ values }: Given): Target | undefined {
+export function targetOf({ values }: CommandArgs): Target | undefined {
   const [name, other] = ['at', 'to', 'before'].filter(each => values.has(each))
   if (name === undefined) return undefined
   if (other !== undefined) throw new CommandError(`--${name} cannot be combined with --${other}`)

@@ -10,7 +10,7 @@ import { shownJson, shownName } from '../../../lib/base/shown.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import { changesAt, clientIn } from '../../disk/blame.ts'
 import { txnJson, txnText } from '../../disk/txn-text.ts'
 import { CommandError } from '../../errors.ts'
@@ -23,13 +23,13 @@ import type { ToolWorld } from '../tool.ts'
 import { targetOf } from './history-source.ts'
 import { find, historyOf, momentText, pathsOf, stateAt, waitMsOf, znodesOf } from './past-state.ts'
 
-async function stateOf(given: Given, world: ToolWorld, scope: Scope): Promise<State> {
+async function stateOf(given: CommandArgs, world: ToolWorld, scope: Scope): Promise<State> {
   const [target = NEWEST, waitMs] = [targetOf(given), waitMsOf(given)]
   const note = (line: string): void => world.terminal.printError(line)
   return await stateAt(await historyOf(given, world), target, scope, waitMs, note)
 }
 
-export async function getAt(given: Given, world: ToolWorld): Promise<Result> {
+export async function getAt(given: CommandArgs, world: ToolWorld): Promise<Result> {
   const { path, full } = pathsOf(given, world)
   // The Stat counts the children.
   const depth = given.flags.has('s') || world.wantsJson ? 'children' : 'znode'
@@ -41,7 +41,7 @@ export async function getAt(given: Given, world: ToolWorld): Promise<Result> {
   return dataResult(path, { data, text, stat }, given, { isClassic: false, dateText })
 }
 
-export async function exportAt(given: Given, world: ToolWorld): Promise<Result> {
+export async function exportAt(given: CommandArgs, world: ToolWorld): Promise<Result> {
   const { path, full, chroot } = pathsOf(given, world)
   const scope = scopeOf(full)
   const state = await stateOf(given, world, scope)
@@ -57,7 +57,7 @@ export async function exportAt(given: Given, world: ToolWorld): Promise<Result> 
   return { text: `${shownName(path)} at ${momentText(state)} is in ${shownName(file)}`, json }
 }
 
-export async function blame(given: Given, world: ToolWorld): Promise<Result> {
+export async function blame(given: CommandArgs, world: ToolWorld): Promise<Result> {
   const { terminal, wantsJson } = world
   const { full } = pathsOf(given, world)
   const history = await historyOf(given, world)
@@ -100,7 +100,10 @@ export async function blame(given: Given, world: ToolWorld): Promise<Result> {
 }
 
 /** From audit logs, and from the members of -server for sessions that still exist. */
-async function clientsOf({ values }: Given, { settings }: ToolWorld): Promise<Map<string, string>> {
+async function clientsOf(
+  { values }: CommandArgs,
+  { settings }: ToolWorld,
+): Promise<Map<string, string>> {
   const clients = new Map<string, string>()
   const take = (line: string): void => {
     const found = clientIn(line)

@@ -9,7 +9,7 @@ import { atTop, belowTop, type Znode } from '../../../client/subtree/export-file
 import { shownName } from '../../../lib/base/shown.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import { pathFault } from '../../../lib/wire/paths.ts'
-import type { Given } from '../../command.ts'
+import type { CommandArgs } from '../../command.ts'
 import { exportOf } from '../../disk/snapshot-znodes.ts'
 import { CommandError } from '../../errors.ts'
 import type { ToolWorld } from '../tool.ts'
@@ -23,19 +23,19 @@ export interface Paths {
   readonly chroot: string
 }
 
-export function pathsOf({ words: [path = ''] }: Given, { settings }: ToolWorld): Paths {
+export function pathsOf({ words: [path = ''] }: CommandArgs, { settings }: ToolWorld): Paths {
   const fault = pathFault(path)
   if (fault !== undefined) throw new CommandError(`${shownName(path)}: ${fault}`)
   const chroot = parseAddresses(settings.server).chroot || '/'
   return { path, full: atTop(chroot, path), chroot }
 }
 
-export function historyOf(given: Given, { terminal }: ToolWorld): Promise<History> {
+export function historyOf(given: CommandArgs, { terminal }: ToolWorld): Promise<History> {
   return openHistory(locationOf(given), given, line => terminal.printError(shownName(line)))
 }
 
 /** How long a command waits for the archiver's next uploads. */
-export function waitMsOf({ values }: Given): number {
+export function waitMsOf({ values }: CommandArgs): number {
   const text = values.get('wait') ?? '30s'
   const waitMs = parseDuration(text)
   if (waitMs !== undefined) return waitMs

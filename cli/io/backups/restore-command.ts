@@ -16,7 +16,7 @@ import { readSnapshotObject } from '../../../archive/io/snapshot-object.ts'
 import { newDatabase } from '../../../archive/replay.ts'
 import { NEWEST } from '../../../archive/target.ts'
 import { shownName } from '../../../lib/base/shown.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import { lostAclWarning } from '../../disk/snapshot-file.ts'
 import { CommandError } from '../../errors.ts'
 import { integerOf } from '../../given.ts'
@@ -27,7 +27,7 @@ import { archiveOwner, openHistory, sourceText, targetOf } from './history-sourc
 const MOVE_AWAY = 'name a new directory, or move its version-2 away, and that of dataLogDir'
 const INSIDE_ARCHIVE = /\/timelines(\/\d{8}T\d{6}Z-.*|\/)?$/
 
-export async function restore(given: Given, { terminal }: ToolWorld): Promise<Result> {
+export async function restore(given: CommandArgs, { terminal }: ToolWorld): Promise<Result> {
   const { words, flags, values } = given
   const [location = '', dataDir = ''] = words
   const id = values.get('myid')
@@ -58,7 +58,7 @@ export async function restore(given: Given, { terminal }: ToolWorld): Promise<Re
   ])
 }
 
-async function keep(dataDir: string, given: Given): Promise<Result> {
+async function keep(dataDir: string, given: CommandArgs): Promise<Result> {
   const name = shownName(dataDir)
   if (!given.flags.has('if-missing')) {
     throw new CommandError(`${name} holds data already, which stays as it is`, MOVE_AWAY)
@@ -76,7 +76,7 @@ function stateText({ zxid, time, znodes, digest }: Restored): string {
   return `${zxid}${time ? ` of ${time}` : ''}: ${znodes} znodes, digest ${digest}`
 }
 
-function reported({ values }: Given, restored: Restored, lines: readonly string[]): Result {
+function reported({ values }: CommandArgs, restored: Restored, lines: readonly string[]): Result {
   const report = values.get('report')
   if (report !== undefined) writeFileSync(report, JSON.stringify(restored))
   return { text: lines.join('\n'), json: restored }
@@ -84,7 +84,7 @@ function reported({ values }: Given, restored: Restored, lines: readonly string[
 
 async function stateOf(
   location: string,
-  given: Given,
+  given: CommandArgs,
   warn: (line: string) => void,
 ): Promise<State> {
   const target = targetOf(given)

@@ -4,7 +4,7 @@ import { atTop, belowTop } from '../../../client/subtree/export-file.ts'
 import { sequenceOf } from '../../../client/subtree/sequence.ts'
 import { shownName } from '../../../lib/base/shown.ts'
 import { parentOf } from '../../../lib/wire/paths.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import { STEPS_MAX } from '../../copy-commands.ts'
 import { znodesBelow } from '../../disk/snapshot-znodes.ts'
 import { CommandError } from '../../errors.ts'
@@ -27,7 +27,7 @@ import {
   znodesOf,
 } from './past-state.ts'
 
-export async function undoSubtree(given: Given, world: ToolWorld): Promise<Result> {
+export async function undoSubtree(given: CommandArgs, world: ToolWorld): Promise<Result> {
   const { flags, values } = given
   const paths = pathsOf(given, world)
   const { path, full, chroot } = paths
@@ -90,7 +90,7 @@ function ephemeralsOf({ database }: State, { full, chroot }: Paths): readonly st
 
 /** Another `undo` for the same ensemble and history, which the user can paste. */
 function commandText(
-  { values }: Given,
+  { values }: CommandArgs,
   { isShell, settings }: ToolWorld,
   words: readonly string[],
 ): string {

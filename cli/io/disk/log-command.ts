@@ -4,7 +4,7 @@ import { shownJson } from '../../../lib/base/shown.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
 import { listLogs } from '../../../node/storage/file-names.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import { compareLogs, comparisonText } from '../../disk/log-compare.ts'
 import { type LogEntry, logEntries, txnOf } from '../../disk/log-entries.ts'
 import { LogCheck, type LogReport, reportText } from '../../disk/log-report.ts'
@@ -12,7 +12,7 @@ import { partAt, txnJson, txnText } from '../../disk/txn-text.ts'
 import type { ToolWorld } from '../tool.ts'
 import { DISK, filesOf, sizeOf, snapshotsBeside, twoOf } from './disk-files.ts'
 
-export async function readLogs(given: Given, world: ToolWorld): Promise<Result> {
+export async function readLogs(given: CommandArgs, world: ToolWorld): Promise<Result> {
   const { words, flags, values } = given
   if (flags.has('compare')) return await compare(twoOf(words))
   const print = flags.has('check') ? undefined : printing(values.get('path'), world)

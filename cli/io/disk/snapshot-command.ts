@@ -5,7 +5,7 @@ import { shownJson, shownName } from '../../../lib/base/shown.ts'
 import { gunzipSource, zlibCompression } from '../../../node/io/disk/gzip.ts'
 import type { Compression } from '../../../node/storage/disk.ts'
 import { listSnapshots } from '../../../node/storage/file-names.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import {
   readSnapshotFile,
   type SnapshotRead,
@@ -55,7 +55,7 @@ export async function readNewest(
   return read
 }
 
-export async function readSnapshots(given: Given, world: ToolWorld): Promise<Result> {
+export async function readSnapshots(given: CommandArgs, world: ToolWorld): Promise<Result> {
   const { words, flags, values } = given
   const top = values.get('path') ?? '/'
   if (flags.has('compare')) return await compare(twoOf(words), top, world)

@@ -9,7 +9,7 @@ import type { Answer } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import { parseProperties } from '../../../node/config/properties.ts'
 import { readText } from '../../../node/io/disk/text-file.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import {
   checkBalance,
   checkCertificate,
@@ -36,7 +36,7 @@ import { withUnlisted } from './unlisted-observers.ts'
 const ANSWER_MS = 5000
 
 export async function doctor(
-  { words: [zooCfg], flags }: Given,
+  { words: [zooCfg], flags }: CommandArgs,
   world: ToolWorld,
   adminPorts: readonly number[] | undefined,
 ): Promise<Result> {

@@ -4,13 +4,16 @@ import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { DEFAULT_AUTH, handOver } from '../../../node/io/process/hand-over-command.ts'
 import { healthProblem, memberArguments } from '../../../node/io/process/health-check.ts'
 import { environmentOf } from '../../../node/io/process/member-config.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import { integerOf } from '../../given.ts'
 import type { ToolWorld } from '../tool.ts'
 import { findEnsemble, type MemberList, namedMembers, portFor } from './members.ts'
 
 /** A zoo.cfg comes first, then the servers that the user named, then the member that runs here. */
-export async function health({ words: [zooCfg] }: Given, { settings }: ToolWorld): Promise<Result> {
+export async function health(
+  { words: [zooCfg] }: CommandArgs,
+  { settings }: ToolWorld,
+): Promise<Result> {
   if (zooCfg === undefined && settings.isNamed === true) {
     const members = await namedMembers(settings)
     const reasons = members
@@ -30,7 +33,7 @@ function healthResult(reason: string | undefined, members: number): Result {
 }
 
 export async function handOverCommand(
-  { words: [admins], values }: Given,
+  { words: [admins], values }: CommandArgs,
   { settings }: ToolWorld,
   adminPorts: readonly number[] | undefined,
 ): Promise<Result> {

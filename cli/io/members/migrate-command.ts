@@ -5,7 +5,7 @@ import { findObstacles, freeFirstId } from '../../../client/migration/obstacles.
 import { surveyOld } from '../../../client/migration/survey.ts'
 import { shownName } from '../../../lib/base/shown.ts'
 import { PORTS } from '../../../lib/kubernetes/zk-cluster.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import type { ToolWorld } from '../tool.ts'
 import { tlsOf } from './members.ts'
@@ -23,7 +23,7 @@ const WITHOUT_LEADER = 'the settings of the members, because no leader answers'
 const ONLY_IN_SHADOW = 'whether old members and pods reach each other, which the stage Shadow tests'
 
 export async function checkMigration(
-  { flags }: Given,
+  { flags }: CommandArgs,
   { settings: { server, options } }: ToolWorld,
   adminPort: number = PORTS.admin,
 ): Promise<Result> {

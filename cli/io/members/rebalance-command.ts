@@ -18,7 +18,7 @@ import {
 } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { memberOf } from '../../../lib/wire/live-member.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import { integerOf } from '../../given.ts'
 import { type RebalancePorts, rebalance } from '../../rebalance.ts'
@@ -40,7 +40,7 @@ const REACHABLE =
   'zkcluster-as-bitnami ZOO_ENABLE_ADMIN_SERVER and ZOO_ADMIN_SERVER_ADDRESS'
 
 export async function rebalanceClients(
-  { words: [zooCfg], flags, values }: Given,
+  { words: [zooCfg], flags, values }: CommandArgs,
   world: ToolWorld,
   adminPorts: readonly number[] | undefined,
 ): Promise<Result> {

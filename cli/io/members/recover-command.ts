@@ -7,9 +7,10 @@ import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { parseReport } from '../../../lib/wire/disk-report.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import {
   apacheRefusal,
+  awaitingQuorumText,
   backupText,
   clientsText,
   consequencesKey,
@@ -20,7 +21,6 @@ import {
   type MemberDisk,
   noQuorumText,
   noticesOf,
-  standingText,
   votersText,
 } from '../../disk/recovery-text.ts'
 import {
@@ -66,7 +66,7 @@ interface View extends Sides {
 }
 
 export async function recover(
-  given: Given,
+  given: CommandArgs,
   world: ToolWorld,
   adminPorts: readonly number[] | undefined,
 ): Promise<Result> {
@@ -125,8 +125,8 @@ export async function recover(
     checkRecoveryAllowed(chosen, now.servers)
   }
   await order(chosen, named, world)
-  if (world.wantsJson) world.terminal.printError(standingText(member))
-  else world.terminal.print(standingText(member))
+  if (world.wantsJson) world.terminal.printError(awaitingQuorumText(member))
+  else world.terminal.print(awaitingQuorumText(member))
   const hasQuorum = await serves(chosen)
   const outcome = hasQuorum
     ? `Member ${member} serves with a quorum.`
@@ -141,7 +141,10 @@ export async function recover(
 }
 
 /** The values of --member and --voters. */
-function choiceOf({ values }: Given): { member: number | undefined; named: number[] | undefined } {
+function choiceOf({ values }: CommandArgs): {
+  member: number | undefined
+  named: number[] | undefined
+} {
   const text = values.get('member')
   const member = text === undefined ? undefined : integerOf('--member', text, 0)
   const named = values

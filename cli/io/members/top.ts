@@ -8,7 +8,7 @@ import {
   type Figure,
   type Top,
 } from '../../../lib/wire/top.ts'
-import type { Given, Result } from '../../command.ts'
+import type { CommandArgs, Result } from '../../command.ts'
 import { choiceOf, integerOf } from '../../given.ts'
 import { type MemberLoad, type Size, topText } from '../../top.ts'
 import { rankingLines } from '../../top-ranking.ts'
@@ -31,7 +31,7 @@ interface Frame {
 }
 
 export async function top(
-  { flags, values }: Given,
+  { flags, values }: CommandArgs,
   source: TopSource,
   { terminal, wantsJson, isShell }: ToolWorld,
 ): Promise<Result> {

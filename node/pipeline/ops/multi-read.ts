@@ -12,7 +12,7 @@ import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
 import { childNamesBytes, writeNodeStat } from '../../tree/replies.ts'
 import type { Connection } from '../connection.ts'
 import { writeErrorResult, writeMultiEnd, writeMultiHeader } from './multi.ts'
-import type { Read } from './operation.ts'
+import type { ReadHandler } from './operation.ts'
 import { writeChildren, writeValue } from './reads.ts'
 
 /** Longest reply: the frame of a request can name the same large value many times. */
@@ -26,7 +26,7 @@ interface Part {
 }
 
 /** Measures the reply first, so that one which is too long takes no memory. */
-export const multiRead: Read = ({ tree }, connection, reader, out) => {
+export const multiRead: ReadHandler = ({ tree }, connection, reader, out) => {
   const maxBytes = Math.min(REPLY_MAX_BYTES, connection.replyMaxBytes)
   const parts: Part[] = []
   const bytes = multiReadBytes(tree, connection, reader, maxBytes, parts)

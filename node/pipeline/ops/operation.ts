@@ -11,7 +11,7 @@ import type { Connection } from '../connection.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
 
 /** Answers at once: writes the body of the reply, or returns the error that replaces it. */
-export type Read = (
+export type ReadHandler = (
   database: Database,
   connection: Connection,
   reader: Reader,
@@ -27,7 +27,7 @@ export interface ReadOperation {
   readonly mayTakeLong: boolean
   /** False: the reply is only a header. Events, if any, are sent before it. */
   readonly hasBody: boolean
-  readonly run: Read
+  readonly run: ReadHandler
 }
 
 /** A write: `Request` is its record, `Body` its transaction. */

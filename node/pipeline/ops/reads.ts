@@ -24,7 +24,7 @@ import { ValueStream } from '../../tree/value-stream.ts'
 import { WatchMode } from '../../tree/watch-table.ts'
 import type { Connection } from '../connection.ts'
 import { PIECE_BYTES, STREAM_BYTES } from '../output.ts'
-import type { Read } from './operation.ts'
+import type { ReadHandler } from './operation.ts'
 
 /** The rest of a longer list of names is written when the client is ready for it. */
 const LIST_MAX_BYTES = 500_000
@@ -84,7 +84,7 @@ function watch(
   return err
 }
 
-export const exists: Read = (database, connection, reader, out) => {
+export const exists: ReadHandler = (database, connection, reader, out) => {
   const length = reader.range()
   const start = reader.rangeStart
   const watches = reader.boolean()
@@ -127,7 +127,7 @@ function askedFor(
   return err === ErrorCode.ok ? node : err
 }
 
-export const getData: Read = (database, connection, reader, out) => {
+export const getData: ReadHandler = (database, connection, reader, out) => {
   const node = askedFor(database, connection, reader, 'data')
   if (node < 0) return node as ErrorCode
   writeValue(database.tree, connection, out, node)
@@ -135,14 +135,14 @@ export const getData: Read = (database, connection, reader, out) => {
   return ErrorCode.ok
 }
 
-export const getChildren: Read = (database, connection, reader, out) => {
+export const getChildren: ReadHandler = (database, connection, reader, out) => {
   const node = askedFor(database, connection, reader, 'child')
   if (node < 0) return node as ErrorCode
   writeChildren(database.tree, connection, out, node)
   return ErrorCode.ok
 }
 
-export const getChildren2: Read = (database, connection, reader, out) => {
+export const getChildren2: ReadHandler = (database, connection, reader, out) => {
   const node = askedFor(database, connection, reader, 'child')
   if (node < 0) return node as ErrorCode
   writeChildren(database.tree, connection, out, node)
@@ -150,7 +150,7 @@ export const getChildren2: Read = (database, connection, reader, out) => {
   return ErrorCode.ok
 }
 
-export const getAllChildrenNumber: Read = (database, connection, reader, out) => {
+export const getAllChildrenNumber: ReadHandler = (database, connection, reader, out) => {
   const length = reader.range()
   if (length < 0) return ErrorCode.marshallingError
   const { tree } = database
@@ -161,7 +161,7 @@ export const getAllChildrenNumber: Read = (database, connection, reader, out) =>
   return ErrorCode.ok
 }
 
-export const getAcl: Read = (database, connection, reader, out) => {
+export const getAcl: ReadHandler = (database, connection, reader, out) => {
   const length = reader.range()
   if (length < 0) return ErrorCode.marshallingError
   const { tree } = database
@@ -176,7 +176,7 @@ export const getAcl: Read = (database, connection, reader, out) => {
   return ErrorCode.ok
 }
 
-export const getEphemerals: Read = (database, connection, reader, out) => {
+export const getEphemerals: ReadHandler = (database, connection, reader, out) => {
   const asked = reader.string() ?? ''
   const prefix = ['', '/'].includes(asked.trim()) ? '' : asked
   const { sessionId } = connection
@@ -193,16 +193,16 @@ export const getEphemerals: Read = (database, connection, reader, out) => {
 }
 
 /** Echoes the path, which may be any string. */
-export const sync: Read = (_database, _connection, reader, out) => {
+export const sync: ReadHandler = (_database, _connection, reader, out) => {
   const length = reader.range()
   if (length < 0) out.int(-1)
   else out.range(reader.view, reader.rangeStart, length)
   return ErrorCode.ok
 }
 
-export const ping: Read = () => ErrorCode.ok
+export const ping: ReadHandler = () => ErrorCode.ok
 
-export const whoAmI: Read = (_database, { schemes, ids }, _reader, out) => {
+export const whoAmI: ReadHandler = (_database, { schemes, ids }, _reader, out) => {
   out.vector(ids, (writer, id) => writer.string(id.scheme).string(schemes.userName(id)))
   return ErrorCode.ok
 }

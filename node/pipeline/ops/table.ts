@@ -5,7 +5,7 @@ import { create, create2 } from './create.ts'
 import { deleteZnode } from './delete.ts'
 import { multi } from './multi.ts'
 import { multiRead } from './multi-read.ts'
-import type { Operation, OtherOperation, Read, ReadOperation } from './operation.ts'
+import type { Operation, OtherOperation, ReadHandler, ReadOperation } from './operation.ts'
 import {
   exists,
   getAcl,
@@ -58,11 +58,11 @@ export const OPERATIONS: ReadonlyMap<number, Operation> = new Map<number, Operat
   [OpCode.createSession, other('unknown', 'SESS')],
 ])
 
-function read(name: string, run: Read): ReadOperation {
+function read(name: string, run: ReadHandler): ReadOperation {
   return { route: 'read', name, mayTakeLong: false, hasBody: true, run }
 }
 
-function longRead(name: string, run: Read): ReadOperation {
+function longRead(name: string, run: ReadHandler): ReadOperation {
   return { ...read(name, run), mayTakeLong: true }
 }
 

@@ -15,7 +15,7 @@ import { EncodedPath } from '../../tree/encoded-path.ts'
 import { WatchMode } from '../../tree/watch-table.ts'
 import { writeNotification } from '../../tree/watches.ts'
 import type { Connection, WantedWatch } from '../connection.ts'
-import type { Read } from './operation.ts'
+import type { ReadHandler } from './operation.ts'
 
 const requested = new EncodedPath()
 
@@ -26,7 +26,7 @@ function readPath(reader: Reader): EncodedPath {
   return requested.ofRequest(reader.view, reader.rangeStart, length)
 }
 
-export const addWatch: Read = (database, connection, reader, out) => {
+export const addWatch: ReadHandler = (database, connection, reader, out) => {
   const path = readPath(reader)
   const mode = reader.int()
   let err: ErrorCode = ErrorCode.marshallingError
@@ -66,11 +66,11 @@ const MODES = new Map<number, { readonly data: number; readonly child: number }>
   [WatcherType.persistentRecursive, { data: WatchMode.recursive, child: 0 }],
 ])
 
-export const checkWatches: Read = (database, connection, reader) => {
+export const checkWatches: ReadHandler = (database, connection, reader) => {
   return checkOrRemove(database, connection, reader, false)
 }
 
-export const removeWatches: Read = (database, connection, reader) => {
+export const removeWatches: ReadHandler = (database, connection, reader) => {
   return checkOrRemove(database, connection, reader, true)
 }
 
@@ -129,11 +129,11 @@ function missedChildren(tree: DataTree, node: number, since: bigint): EventType 
   return tree.long(node, Field.pzxid) > since ? EventType.nodeChildrenChanged : undefined
 }
 
-export const setWatches: Read = (database, connection, reader) => {
+export const setWatches: ReadHandler = (database, connection, reader) => {
   return rearm(database, connection, reader, ONE_SHOT_LISTS)
 }
 
-export const setWatches2: Read = (database, connection, reader) => {
+export const setWatches2: ReadHandler = (database, connection, reader) => {
   return rearm(database, connection, reader, ALL_LISTS)
 }
 

@@ -120,7 +120,7 @@ export function checkMonotonic(received: readonly Received[]): void {
   }
 }
 
-export interface Read {
+export interface AnsweredRead {
   readonly zxid: bigint
   readonly asked: Asked
   readonly err: number
@@ -129,7 +129,7 @@ export interface Read {
 
 const READS: ReadonlySet<number> = new Set([OpCode.getData, OpCode.exists, OpCode.getChildren2])
 
-export function readsOf({ client, asked }: Asker): Read[] {
+export function readsOf({ client, asked }: Asker): AnsweredRead[] {
   const byXid = new Map(asked.map(one => [one.xid, one]))
   return client.replies.flatMap(({ xid, zxid, err, body }) => {
     const one = byXid.get(xid)
@@ -139,7 +139,7 @@ export function readsOf({ client, asked }: Asker): Read[] {
 }
 
 /** The reply matches the tree. */
-export function checkRead({ tree }: Database, { asked, err, body, zxid }: Read): void {
+export function checkRead({ tree }: Database, { asked, err, body, zxid }: AnsweredRead): void {
   const id = tree.find(asked.path)
   const facts = (): object => ({ ...asked, zxid, err })
   invariant(err === (id < 0 ? ErrorCode.noNode : ErrorCode.ok), 'a read is true', facts)

@@ -131,7 +131,7 @@ export class Survey {
     return this.hasRefused(vote, true) && refused?.isEstablished === true
   }
 
-  /** Undefined: nothing is wrong any more. */
+  /** Records the question that an administrator has to decide. Pass undefined to withdraw it. */
   ask(question: Question | undefined): void {
     this.#question = question
   }

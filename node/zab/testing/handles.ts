@@ -5,7 +5,7 @@ import { LearnerHandle } from '../learner-handle.ts'
 
 const LIMIT_TICKS = 10
 
-interface Given {
+interface HandleOptions {
   /** Absent: the id. */
   readonly link?: LinkId
   readonly isObserver?: boolean
@@ -14,7 +14,7 @@ interface Given {
   readonly last?: Zxid
 }
 
-export function promisedHandle(id: PeerId, given: Given = {}): LearnerHandle {
+export function promisedHandle(id: PeerId, given: HandleOptions = {}): LearnerHandle {
   const { link = id, isObserver = false, features = 0, last = NO_ZXID } = given
   const handle = new LearnerHandle(link, LIMIT_TICKS)
   handle.register({ id, isObserver, features, ensembleId: 0n, processId: 0n, configVersion: 0n })
@@ -23,7 +23,7 @@ export function promisedHandle(id: PeerId, given: Given = {}): LearnerHandle {
   return handle
 }
 
-export function upToDateHandle(id: PeerId, given: Given = {}): LearnerHandle {
+export function upToDateHandle(id: PeerId, given: HandleOptions = {}): LearnerHandle {
   const handle = promisedHandle(id, given)
   handle.beginHistory()
   handle.newLeaderSent(handle.lastLogged, LIMIT_TICKS)

@@ -1,7 +1,7 @@
 /** The steps of scripted sessions as data, so that every server gets the same ones. */
 import type { OperationName } from '../../../lib/wire/records/operations.ts'
 import type { MultiOp } from '../../../lib/wire/records/proto.ts'
-import { type Answer, type Client, type Given, request } from '../harness/client.ts'
+import { type Answer, type Client, type RequestFields, request } from '../harness/client.ts'
 
 type WatchStep = 'setWatches' | 'setWatches2'
 type MultiStep = 'multi' | 'multiRead'
@@ -9,7 +9,7 @@ type PlainStep = Exclude<OperationName, WatchStep | MultiStep | 'check' | 'close
 
 /** Some operations with the fields that are not the usual ones. */
 type Fields<N extends OperationName> = {
-  [K in N]: { readonly do: K; readonly xid?: number } & Given<K>
+  [K in N]: { readonly do: K; readonly xid?: number } & RequestFields<K>
 }[N]
 
 /** One operation of a multi or multiRead. */
@@ -19,7 +19,9 @@ export type PartStep =
   | { readonly do: 'other'; readonly type: number }
 
 /** Lists of setWatches and setWatches2. `ago`: their zxid, as a distance from the last one. */
-export type WatchLists = Omit<Given<'setWatches2'>, 'relativeZxid'> & { readonly ago: number }
+export type WatchLists = Omit<RequestFields<'setWatches2'>, 'relativeZxid'> & {
+  readonly ago: number
+}
 
 /** One request of one session. */
 export type RequestStep =

@@ -39,13 +39,13 @@ type Path = string | null
 type Data = Uint8Array | string | null
 
 /** The fields that a test sets. Bytes may be given as text. */
-export type Given<N extends OperationName> = {
+export type RequestFields<N extends OperationName> = {
   readonly [F in keyof FieldsOf<N>]?:
     | FieldsOf<N>[F]
     | (Uint8Array extends FieldsOf<N>[F] ? string : never)
 }
 
-export type CreateOptions = Omit<Given<'createTtl'>, 'path'>
+export type CreateOptions = Omit<RequestFields<'createTtl'>, 'path'>
 
 export const OPEN: readonly RawAcl[] = [acl(31, 'world', 'anyone')]
 
@@ -79,7 +79,7 @@ const XIDS: { readonly [N in OperationName]?: number } = {
 const BYTES: readonly string[] = ['data', 'auth', 'token']
 
 /** A request without its header; also one operation of a multi or multiRead. */
-export function request<N extends OperationName>(operation: N, given: Given<N>): MultiOp {
+export function request<N extends OperationName>(operation: N, given: RequestFields<N>): MultiOp {
   const fields = Object.entries({ ...USUAL[operation], ...given }).map(([name, value]) => {
     return [name, BYTES.includes(name) && typeof value === 'string' ? utf8Bytes(value) : value]
   })
@@ -135,7 +135,7 @@ export class Client {
   /** Any operation, for those without a method below. */
   async ask<N extends OperationName>(
     operation: N,
-    given: Given<N> = {},
+    given: RequestFields<N> = {},
     xid: number | undefined = XIDS[operation],
   ): Promise<Answer<ResultOf<N>>> {
     const { type, write } = request(operation, given)
@@ -213,7 +213,7 @@ export class Client {
     return this.ask('multi', { ops })
   }
 
-  async reconfig(change: Given<'reconfig'>): Promise<Answer<DataResponse>> {
+  async reconfig(change: RequestFields<'reconfig'>): Promise<Answer<DataResponse>> {
     return this.ask('reconfig', change)
   }
 

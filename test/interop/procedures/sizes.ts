@@ -1,7 +1,7 @@
 /** Ensembles grow and shrink: by editing zoo.cfg, and as in Apache's guide to reconfiguration. */
 import type { Member } from '../ensemble/ensemble.ts'
 import { superClient } from '../ensemble/super.ts'
-import type { Given } from '../harness/client.ts'
+import type { RequestFields } from '../harness/client.ts'
 import { until } from '../harness/wait.ts'
 import { putBack } from '../wrong-disks/disk-states.ts'
 import { SERVICE_MS } from '../wrong-disks/judge.ts'
@@ -26,7 +26,7 @@ async function growFrom(site: Site, first: Member): Promise<void> {
 }
 
 /** Repeats the request, because the leader refuses it until the new voters are synchronised. */
-export async function reconfig(through: Member, change: Given<'reconfig'>): Promise<void> {
+export async function reconfig(through: Member, change: RequestFields<'reconfig'>): Promise<void> {
   const isDone = async (): Promise<boolean> => {
     const client = await superClient(through).catch(() => undefined)
     const answer = await client?.reconfig(change).catch(() => undefined)

@@ -6,11 +6,11 @@ import type { Pipeline } from '../pipeline/pipeline.ts'
 import { writeReserve } from '../storage/space.ts'
 import { findLostAcls } from '../tree/lost-acls.ts'
 import { Trend } from './trend.ts'
-import type { AdminView, OutlookView } from './view.ts'
+import type { AdminView, RiskView } from './view.ts'
 
 type Figures = Pick<AdminView, 'memory' | 'volume' | 'directorySizes' | 'configuration'>
 
-export class Outlook {
+export class RiskMonitor {
   readonly #pipeline: Pipeline
   readonly #view: Figures
   readonly #memory = new Trend()
@@ -41,7 +41,7 @@ export class Outlook {
     this.#disk.add(nowMs, retainedBytes)
   }
 
-  view(): OutlookView {
+  view(): RiskView {
     const { config, connections, database, watches } = this.#pipeline
     const volume = this.#view.volume()
     const [watcher] = largest(connections, 1, each => watchCount(watches, each))

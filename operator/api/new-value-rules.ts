@@ -1,14 +1,14 @@
-/** Rules that apply only to new values: see `LateRule` in schema.ts. */
-import type { LateRule, Schema, ValidationRule } from './schema.ts'
+/** Rules that apply only to new values: see `NewValueRule` in schema.ts. */
+import type { NewValueRule, Schema, ValidationRule } from './schema.ts'
 
 /**
- * Two rules for each late rule, both for the root of a resource. Only there can a rule see the
+ * Turns each rule into two CEL rules at the root of the resource. Only there can a rule see the
  * status, which new objects lack. And the API server skips a rule with `oldSelf` on a new field.
  */
-export function lateRulesOf(spec: Schema): readonly ValidationRule[] {
-  return [...withPaths(spec, ['spec'])].flatMap(([late, names]) => {
-    const [now, before] = [holdsIn('self', names, late), holdsIn('oldSelf', names, late)]
-    const about = { message: late.message, fieldPath: `.${names.join('.')}` }
+export function newValueRulesOf(spec: Schema): readonly ValidationRule[] {
+  return [...withPaths(spec, ['spec'])].flatMap(([rule, names]) => {
+    const [now, before] = [holdsIn('self', names, rule), holdsIn('oldSelf', names, rule)]
+    const about = { message: rule.message, fieldPath: `.${names.join('.')}` }
     return [
       { rule: `has(self.status) || ${now}`, ...about },
       // A value that was already invalid may stay.
@@ -18,7 +18,7 @@ export function lateRulesOf(spec: Schema): readonly ValidationRule[] {
 }
 
 /** CEL that is true if the field is absent or valid. */
-function holdsIn(root: string, names: readonly string[], { holds }: LateRule): string {
+function holdsIn(root: string, names: readonly string[], { holds }: NewValueRule): string {
   const pathTo = (depth: number): string => [root, ...names.slice(0, depth)].join('.')
   const absent = names.map((_, index) => `!has(${pathTo(index + 1)}) || `)
   return absent.slice(1).join('') + holds(pathTo(names.length))
@@ -27,8 +27,8 @@ function holdsIn(root: string, names: readonly string[], { holds }: LateRule): s
 function* withPaths(
   schema: Schema,
   names: readonly string[],
-): Generator<readonly [LateRule, readonly string[]]> {
-  for (const late of schema.lateRules ?? []) yield [late, names]
+): Generator<readonly [NewValueRule, readonly string[]]> {
+  for (const rule of schema.newValueRules ?? []) yield [rule, names]
   if (schema.kind !== 'object' && schema.kind !== 'foreign') return
   for (const [name, field] of Object.entries(schema.fields ?? {}))
     yield* withPaths(field, [...names, name])
