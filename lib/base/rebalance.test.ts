@@ -48,10 +48,11 @@ test('clients that choose a member at random end within 1.2 times the mean', () 
       const random = new TestRandom(seed)
       const { outcome, counts, closed, rounds } = play(start, () => random.int(start.length))
       const facts = `seed ${seed}: ${start.join()} to ${counts.join()} in ${rounds} rounds`
-      ok(outcome === 'Balanced' && Math.max(...counts) <= 1.2 * mean && rounds <= 16, facts)
+      ok(outcome === 'Balanced' && Math.max(...counts) <= 1.2 * mean && rounds <= 12, facts)
       allClosed += closed
     }
-    // To give an empty member 0.75 times the mean takes 0.75 closes for each client at best.
+    // Clients choose at random, so filling an empty member to the planner's aim of 0.8 times the
+    // mean takes about 0.8 closes per client. A very full member needs more, as clients return.
     ok(
       allClosed / seeds <= Math.max(2 * surplus, 0.9 * total),
       `${start.join()}: ${allClosed / seeds} closes on average`,
