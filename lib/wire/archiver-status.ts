@@ -64,10 +64,18 @@ export const BACKUP_GAUGES: readonly Gauge[] = [
     help: '1 if transactions reach the store and the newest state can be restored.',
     read: ({ reason }) => (reason === 'Archiving' ? 1 : 0),
   },
-  timeGauge('restorable_from', 'restorableFrom', 'Beginning of the window without a gap.'),
-  timeGauge('restorable_until', 'restorableUntil', 'End of that window.'),
-  timeGauge('last_transaction', 'lastTransactionTime', 'The newest archived transaction.'),
-  timeGauge('last_copy', 'lastCopyTime', 'The newest full copy.'),
-  timeGauge('last_verification', 'lastVerificationTime', 'The last restore that checked a chain.'),
+  timeGauge(
+    'restorable_from',
+    'restorableFrom',
+    'Start of the latest period that can be restored without a gap.',
+  ),
+  timeGauge('restorable_until', 'restorableUntil', 'End of the period that can be restored.'),
+  timeGauge('last_transaction', 'lastTransactionTime', 'Time of the newest archived transaction.'),
+  timeGauge('last_copy', 'lastCopyTime', 'Time of the newest full copy.'),
+  timeGauge(
+    'last_verification',
+    'lastVerificationTime',
+    'When a test restore last verified a backup.',
+  ),
   timeGauge('last_gap', 'gapUntil', 'End of the gap before the present timeline.'),
 ]

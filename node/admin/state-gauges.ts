@@ -10,25 +10,26 @@ export const STATE_GAUGES = {
   zkcluster_last_zxid: 'zxid of the last applied transaction: epoch * 2^32 + counter',
   zkcluster_config_version: 'version of the configuration of the ensemble, which is a zxid',
   zkcluster_has_leader: '1 while this member leads, is in sync with a leader, or serves standalone',
-  zkcluster_refused:
-    '1 while this member waits for a person, because it cannot know which data is right',
+  zkcluster_refused: '1 while this member waits for an administrator to choose which data to keep',
   zkcluster_split: '1 while this member serves, and hears members that serve under another leader',
   zkcluster_set_aside_folders: 'folders with data that was set aside, until they are deleted',
   zkcluster_log_write_stalled_seconds: 'age of the log write in progress; 0 if there is none',
   zkcluster_utilization: 'CPU used in the last ten seconds, as a share of what the member can use',
   zkcluster_tree_bytes: 'memory that the znodes and their ACL lists need',
-  zkcluster_tree_max_bytes: 'from this size of the tree on, writes that add data are refused',
+  zkcluster_tree_max_bytes: 'size of the tree at which writes that add data are refused',
   zkcluster_watches_bytes: 'memory that the watches of this member need',
-  zkcluster_watches_max_bytes: 'from this size on, new watches are refused',
+  zkcluster_watches_max_bytes: 'memory use of watches at which new ones are refused',
   zkcluster_clients_bytes: 'memory that connections, watches, requests and replies need',
-  zkcluster_clients_max_bytes: 'above this, the clients that hold most are disconnected',
+  zkcluster_clients_max_bytes: 'memory use of clients above which the largest are disconnected',
   zkcluster_memory_disconnections: 'clients disconnected for lack of memory since the start',
   zkcluster_memory_refused_writes: 'writes refused for lack of memory since the start',
   zkcluster_memory_refused_watches: 'watches refused for lack of memory since the start',
   zkcluster_snapshot_timestamp_seconds: 'when the newest snapshot was written',
   zkcluster_transactions_since_snapshot: 'logged transactions that the newest snapshot lacks',
-  zkcluster_certificate_not_before_timestamp_seconds: 'when the certificate below began',
-  zkcluster_certificate_not_after_timestamp_seconds: 'when its next certificate for TLS ends',
+  zkcluster_certificate_not_before_timestamp_seconds:
+    'when the TLS certificate that expires first became valid',
+  zkcluster_certificate_not_after_timestamp_seconds:
+    'earliest expiry of the TLS certificates of this member',
 } as const
 
 type StateGauge = keyof typeof STATE_GAUGES

@@ -47,9 +47,9 @@ ZkMemberBehind and ZkConfigurationsDiffer miss smaller differences, but don't fi
 
 ## Backups
 
-The archiver exports these metrics. The operator repeats them for each ZkCluster with
-\`spec.backup\`, unless that cluster is stopped or migrating. In an idle ensemble the last
-transaction grows old, while \`restorable_until\` keeps advancing.
+The archiver exports these metrics. The operator also exports them for each ZkCluster with
+\`spec.backup\`, unless that cluster is stopped or migrating. In an idle ensemble, the time of the last
+transaction stands still, while \`restorable_until\` keeps advancing.
 
 ${table(BACKUP_GAUGES.map(({ name, help }) => [name, help]))}
 
