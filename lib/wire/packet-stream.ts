@@ -7,7 +7,7 @@ import { AUTHINFO_MAX_BYTES, PACKET_FIXED_BYTES, type QuorumPacket } from './rec
 const AUTHINFO_MAX = 1024
 /** Enough for the identities of most packets. */
 const AUTHINFO_USUAL_BYTES = 256
-/** A buffer is at most this many times as large as what has arrived, whatever the packet claims. */
+/** A packet may claim any length, so its buffer is at most this many times what has arrived. */
 const GROWTH_MAX = 16
 const NOTHING: Uint8Array = new Uint8Array(0)
 

@@ -46,3 +46,13 @@ test('a reader reads the right bytes after it changes between buffers and their 
     }),
   )
 })
+
+test('ranges are compared as bytes, even if they would be zero or NaN as doubles', () => {
+  for (const filler of [0, 0xff]) {
+    const one = inner(24, () => filler)
+    assert.ok(isSameRange(viewOf(one), 0, viewOf(one.slice()), 0, 24))
+    for (let changed = 0; changed < 24; changed++) {
+      assert.ok(!isSameRange(viewOf(one), 0, viewOf(one.with(changed, filler ^ 0x80)), 0, 24))
+    }
+  }
+})

@@ -54,8 +54,14 @@ export function isSameRange(
     }
     return true
   }
+  let i = 0
+  // Equal doubles have equal bytes, except for the two zeros. Those and NaN are left to the next loop.
+  for (; i + 8 <= length; i += 8) {
+    const word = one.getFloat64(start + i, true)
+    if (word !== other.getFloat64(otherStart + i, true) || word === 0) break
+  }
   const last = length - 4
-  for (let i = 0; i < last; i += 4) {
+  for (; i < last; i += 4) {
     if (one.getInt32(start + i, true) !== other.getInt32(otherStart + i, true)) return false
   }
   return one.getInt32(start + last, true) === other.getInt32(otherStart + last, true)

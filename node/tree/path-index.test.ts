@@ -63,14 +63,14 @@ test('the segments of a large index grow and shrink at different times', () => {
 test('names that differ in one digit are spread over segments and slots', () => {
   const index = new PathIndex()
   const hashes = new Set<number>()
-  for (let i = 0; i < 5000; i++) {
+  for (let i = 0; i < 15_000; i++) {
     const bytes = utf8Bytes(`/queue/item-${String(i).padStart(10, '0')}`)
     const hash = hashBytes(viewOf(bytes), 0, bytes.length, 12_345)
     index.insert(hash, i)
     hashes.add(hash)
   }
   assert.equal(new Set([...hashes].map(hash => index.segment(hash))).size, 32)
-  assert.ok(hashes.size > 4990)
+  assert.ok(hashes.size > 14_990)
 })
 
 test('the hash depends on the seed and on every byte, not on their offset', () => {

@@ -1,7 +1,7 @@
 /**
  * Finds znodes by the bytes of their path: open addressing over the hashes of paths, without a
- * string or an object per znode. Each of the 32 segments grows alone, so no single insertion
- * moves all entries.
+ * string or an object per znode. A large index has 32 segments that each grow alone, so no single
+ * insertion moves many entries. A small index has only one, because connections have their own.
  */
 import { giveBack } from './give-back.ts'
 
@@ -9,7 +9,9 @@ import { giveBack } from './give-back.ts'
 const SEGMENT_BITS = 5
 const SEGMENTS = 1 << SEGMENT_BITS
 const SEGMENT_SHIFT = 32 - SEGMENT_BITS
-const SEGMENT_START = 16
+const SEGMENT_START = 32
+/** The only segment is split instead of growing beyond this size. */
+const SPLITS_AT_WORDS: number = 32 << 10
 /** Smaller segments never shrink. */
 const SHRINKS_FROM_WORDS = 1024
 /** Every segment before its first entry. Never written. */
@@ -23,8 +25,9 @@ export class PathIndex {
    * Pairs of a hash and id + 1, which is 0 in an empty pair. The stored hash saves reading the
    * records of other znodes: in a large tree each of them is a cache miss.
    */
-  readonly #slots: Int32Array[] = Array.from({ length: SEGMENTS }, () => EMPTY)
-  readonly #counts = new Int32Array(SEGMENTS)
+  readonly #slots: Int32Array[] = [EMPTY]
+  readonly #counts: number[] = [0]
+  #segmentMask = 0
   #bytes = 0
 
   /** Size of all segments. */
@@ -34,7 +37,7 @@ export class PathIndex {
 
   /** The pairs that may hold a path with this hash; `firstSlot` and `nextSlot` give their order. */
   segment(hash: number): Int32Array {
-    return this.#slots[hash >>> SEGMENT_SHIFT]!
+    return this.#slots[(hash >>> SEGMENT_SHIFT) & this.#segmentMask]!
   }
 
   /**
@@ -51,10 +54,15 @@ export class PathIndex {
   }
 
   insert(hash: number, id: number): void {
-    const segment = hash >>> SEGMENT_SHIFT
+    const segment = (hash >>> SEGMENT_SHIFT) & this.#segmentMask
     let slots = this.#slots[segment]!
     if (slots === EMPTY) slots = this.#resize(segment, EMPTY.length)
     if (this.#counts[segment]! + 1 > slots.length * 0.35 * staggered(segment)) {
+      if (this.#segmentMask === 0 && slots.length === SPLITS_AT_WORDS) {
+        this.#split()
+        this.insert(hash, id)
+        return
+      }
       slots = this.#resize(segment, slots.length * 2)
     }
     place(slots, hash, id + 1)
@@ -62,7 +70,7 @@ export class PathIndex {
   }
 
   remove(hash: number, id: number): void {
-    const segment = hash >>> SEGMENT_SHIFT
+    const segment = (hash >>> SEGMENT_SHIFT) & this.#segmentMask
     const slots = this.#slots[segment]!
     const mask = slots.length - 1
     let hole = firstSlot(slots, hash)
@@ -97,6 +105,20 @@ export class PathIndex {
       giveBack(slots)
       this.#slots[segment] = EMPTY
     }
+  }
+
+  #split(): void {
+    const old = this.#slots[0]!
+    this.#segmentMask = SEGMENTS - 1
+    this.#bytes = 2 * old.byteLength
+    for (let segment = 0; segment < SEGMENTS; segment++) {
+      this.#slots[segment] = new Int32Array((2 * old.length) / SEGMENTS)
+      this.#counts[segment] = 0
+    }
+    for (let at = 0; at < old.length; at += 2) {
+      if (old[at + 1] !== 0) this.insert(old[at]!, old[at + 1]! - 1)
+    }
+    giveBack(old)
   }
 
   #resize(segment: number, length: number): Int32Array {

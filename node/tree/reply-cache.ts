@@ -1,7 +1,7 @@
 /**
  * Large values and lists of children that are read repeatedly, serialized once for all readers
  * (docs/internals/tree.md "Shared replies"). The cache holds neither Stats nor permissions, and
- * `Znodes` reports every change to it. Whatever it declines is read from the tree instead.
+ * `Znodes` reports every change to it. Replies that it doesn't hold come from the tree.
  */
 import { CHILD_BYTES, ChildList, type Records } from './child-list.ts'
 import { Field } from './columns.ts'
@@ -10,7 +10,7 @@ import { type Account, SharedBytes } from './shared-bytes.ts'
 /** Smaller lists and values are copied from the tree about as quickly as they are looked up. */
 export const SHARED_CHILDREN_LEAST = 32
 const SHARED_VALUE_LEAST_BYTES: number = 32 << 10
-/** An entry that nobody has read for this long is evicted. */
+/** An entry that hasn't been read for this long is evicted. */
 export const UNUSED_MAX_MS = 120_000
 /** An eviction sorts all entries, which must not hold up clients. */
 const ENTRIES_MAX = 8192

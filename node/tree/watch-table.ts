@@ -47,6 +47,8 @@ export const WATCH_BYTES = 112
 const NONE = -1
 const LENGTH_MASK = 255
 const REMOVED_PER_STEP = 64
+/** Most connections have so few watches that searching their list is as quick as an index. */
+const UNINDEXED_MAX = 8
 
 /** A connection that has had a watch. It stays until the connection ends. */
 interface Holder {
@@ -54,6 +56,11 @@ interface Holder {
   readonly slot: number
   first: number
   count: number
+  /**
+   * Finds its watches by the ids of their paths. Unlike one index for all connections, it stays in
+   * the processor's cache during setWatches, and is dropped as a whole when the connection ends.
+   */
+  index: PathIndex | undefined
   /** As if no other connection watched its paths. */
   bytes: number
   isLeaving: boolean
@@ -70,8 +77,6 @@ export class WatchTable {
   readonly #slabs = new Slabs()
   readonly #pathIndex = new PathIndex()
   readonly #watches = new Columns(Watch.words)
-  /** Finds a watch by its path and its holder. */
-  readonly #watchIndex = new PathIndex()
   readonly #holderOf = new Map<Watcher, Holder>()
   readonly #holders: (Holder | undefined)[] = []
   readonly #freeSlots: number[] = []
@@ -80,6 +85,8 @@ export class WatchTable {
   readonly #ancestor = new EncodedPath()
   /** Counts recursive watches by the length of their path, so that few ancestors are looked up. */
   readonly #recursiveByLength = new Int32Array(LENGTH_MASK + 1)
+  /** The size of all holders' indexes. */
+  #indexBytes = 0
   #watcherCount = 0
   #collections = 0
   #recursive = 0
@@ -107,12 +114,17 @@ export class WatchTable {
   /** Memory that the watches need. */
   get footprintBytes(): number {
     const records = this.#paths.usedBytes + this.#watches.usedBytes
-    return records + this.#slabs.usedBytes + this.#pathIndex.bytes + this.#watchIndex.bytes
+    return records + this.#slabs.usedBytes + this.#pathIndex.bytes + this.#indexBytes
   }
 
   /** As `footprintBytes`, without the watches that are being removed. */
   get heldBytes(): number {
     return this.#share(this.#allBytes - this.#leavingBytes)
+  }
+
+  /** An upper bound for `heldBytes` that is quicker to compute. */
+  get unsharedBytes(): number {
+    return this.#allBytes
   }
 
   /** The part of `heldBytes` that one connection causes. */
@@ -134,7 +146,7 @@ export class WatchTable {
     const found = this.#findPath(encoded)
     const pathId = found === NONE ? this.#addPath(encoded) : found
     const holder = this.#holderOf.get(watcher) ?? this.#addHolder(watcher)
-    let id = found === NONE ? NONE : this.#findWatch(pathId, holder.slot)
+    let id = found === NONE ? NONE : this.#findWatch(pathId, holder)
     if (id === NONE) id = this.#addWatch(pathId, holder)
     const before = this.#watches.get(id, Watch.modes)
     this.#watches.set(id, Watch.modes, before | mode)
@@ -158,6 +170,7 @@ export class WatchTable {
     const holder = this.#holderOf.get(watcher)
     if (holder !== undefined) {
       this.#holderOf.delete(watcher)
+      this.#dropIndex(holder)
       holder.isLeaving = true
       this.#leavingBytes += holder.bytes
     }
@@ -236,7 +249,7 @@ export class WatchTable {
     const holder = this.#holderOf.get(watcher)
     if (holder === undefined || holder.count === 0) return NONE
     const pathId = this.#findPath(this.#encoded.of(path))
-    return pathId === NONE ? NONE : this.#findWatch(pathId, holder.slot)
+    return pathId === NONE ? NONE : this.#findWatch(pathId, holder)
   }
 
   #firstWatch(path: EncodedPath): number {
@@ -256,21 +269,26 @@ export class WatchTable {
     return NONE
   }
 
-  #findWatch(pathId: number, slot: number): number {
-    const watches = this.#watches
-    const hash = this.#watchHash(pathId, slot)
-    const slots = this.#watchIndex.segment(hash)
-    for (let at = firstSlot(slots, hash); slots[at + 1] !== 0; at = nextSlot(slots, at)) {
-      const id = slots[at + 1]! - 1
-      if (slots[at] !== hash) continue
-      if (watches.get(id, Watch.path) === pathId && watches.get(id, Watch.holder) === slot)
-        return id
+  #findWatch(pathId: number, { first, index }: Holder): number {
+    if (index === undefined) {
+      const watches = this.#watches
+      let id = first
+      while (id !== NONE && watches.get(id, Watch.path) !== pathId) {
+        id = watches.get(id, Watch.nextOfHolder)
+      }
+      return id
+    }
+    const key = this.#keyOf(pathId)
+    const slots = index.segment(key)
+    for (let at = firstSlot(slots, key); slots[at + 1] !== 0; at = nextSlot(slots, at)) {
+      if (slots[at] === key) return slots[at + 1]! - 1
     }
     return NONE
   }
 
-  #watchHash(pathId: number, slot: number): number {
-    return mixed(mixed(pathId ^ this.#hashSeed) + slot)
+  /** No two paths have the same key, because `mixed` is reversible. */
+  #keyOf(pathId: number): number {
+    return mixed(pathId ^ this.#hashSeed)
   }
 
   #holder(id: number): Holder {
@@ -281,7 +299,16 @@ export class WatchTable {
 
   #addHolder(watcher: Watcher): Holder {
     const slot = this.#freeSlots.pop() ?? this.#holders.length
-    const holder = { watcher, slot, first: NONE, count: 0, bytes: 0, isLeaving: false, foundIn: 0 }
+    const holder: Holder = {
+      watcher,
+      slot,
+      first: NONE,
+      count: 0,
+      index: undefined,
+      bytes: 0,
+      isLeaving: false,
+      foundIn: 0,
+    }
     this.#holders[slot] = holder
     this.#holderOf.set(watcher, holder)
     return holder
@@ -313,8 +340,30 @@ export class WatchTable {
     holder.first = id
     this.#weigh(holder, pathId, 1)
     if (holder.count++ === 0) this.#watcherCount++
-    this.#watchIndex.insert(this.#watchHash(pathId, holder.slot), id)
+    if (holder.index !== undefined) this.#index(holder.index, id)
+    else if (holder.count > UNINDEXED_MAX) {
+      holder.index = new PathIndex()
+      for (const each of this.#listed(id, Watch.nextOfHolder)) this.#index(holder.index, each)
+    }
     return id
+  }
+
+  #index(index: PathIndex, id: number): void {
+    const { bytes } = index
+    index.insert(this.#keyOf(this.#watches.get(id, Watch.path)), id)
+    this.#indexBytes += index.bytes - bytes
+  }
+
+  #unindex(index: PathIndex, id: number): void {
+    const { bytes } = index
+    index.remove(this.#keyOf(this.#watches.get(id, Watch.path)), id)
+    this.#indexBytes += index.bytes - bytes
+  }
+
+  #dropIndex(holder: Holder): void {
+    this.#indexBytes -= holder.index?.bytes ?? 0
+    holder.index?.discard()
+    holder.index = undefined
   }
 
   #removeModes(id: number, modes: number): void {
@@ -326,7 +375,10 @@ export class WatchTable {
     if ((before & ~modes) !== 0) return
     const pathId = watches.get(id, Watch.path)
     const holder = this.#holder(id)
-    this.#watchIndex.remove(this.#watchHash(pathId, holder.slot), id)
+    if (holder.index !== undefined) {
+      if (holder.count > UNINDEXED_MAX / 2) this.#unindex(holder.index, id)
+      else this.#dropIndex(holder)
+    }
     holder.first = this.#unlink(id, Watch.nextOfHolder, holder.first)
     this.#weigh(holder, pathId, -1)
     if (--holder.count === 0) this.#watcherCount--

@@ -231,3 +231,26 @@ test('an event without read permission is not sent, and its watch is consumed', 
   assert.deepEqual(client.events, [])
   assert.equal(watches.size, 0)
 })
+
+test('a connection finds each of its watches while their number grows and shrinks', () => {
+  const watches = new Watches(7)
+  const { data } = watches
+  const [client, other] = [new Client('x', true), new Client('y', true)]
+  const paths = Array.from({ length: 13_000 }, (_, i) => `/${i}`)
+  for (const path of paths) data.add(path, other, WatchMode.persistent)
+  const { footprintBytes } = data
+  // These sizes cross the points at which an index is built, dropped and split into segments.
+  for (const count of [8, 9, 4, 3, 9, 1000, 20, 13_000, 5, 0, 100]) {
+    for (const path of paths.slice(0, count)) data.add(path, client, WatchMode.standard)
+    for (const path of paths.slice(count, data.countOf(client))) data.collect(path, [], true)
+    assert.equal(data.countOf(client), count)
+    const found = paths.filter(path => data.modes(path, client) === WatchMode.standard)
+    assert.deepEqual(found, paths.slice(0, count))
+  }
+  const removal = watches.removeWatcher(client)
+  removal.next()
+  watches.dataChanged('/0', OPEN_ACL, 1n)
+  Array.from(removal)
+  assert.equal(data.size, paths.length)
+  assert.equal(data.footprintBytes, footprintBytes)
+})

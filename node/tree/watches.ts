@@ -35,6 +35,10 @@ export class Watches {
     return this.data.heldBytes + this.child.heldBytes
   }
 
+  holdLessThan(bytes: number): boolean {
+    return this.data.unsharedBytes + this.child.unsharedBytes < bytes || this.heldBytes < bytes
+  }
+
   bytesOf(watcher: Watcher): number {
     return this.data.bytesOf(watcher) + this.child.bytesOf(watcher)
   }

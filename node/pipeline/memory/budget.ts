@@ -179,7 +179,7 @@ export class MemoryBudget {
 
   /** Whether the holder may set a new watch that needs this much. */
   admitsWatch(holder: Holder, bytes: number): boolean {
-    if (this.#owner.database.watches.heldBytes < this.watchesMaxBytes) return true
+    if (this.#owner.database.watches.holdLessThan(this.watchesMaxBytes)) return true
     const { clientWatchesMaxBytes, exemptFromWatchLimit } = this.#decision.admission
     if (exemptFromWatchLimit.has(holder.remote.address)) return true
     return holder.watchBytes() + bytes <= clientWatchesMaxBytes
