@@ -74,6 +74,22 @@ test('beside new connections, busy clients get a quarter of the time and take tu
   assert.ok(loop.served.length >= before + SLICE_MS, 'the break ends with the backlog')
 })
 
+test('a light request is served during a break, but many of them do not hold up connections', () => {
+  const loop = new Loop()
+  loop.addReaders(200)
+  loop.backlog = 1000
+  loop.round()
+  const ask = () => {
+    loop.nowMs++
+    loop.served.push('light')
+  }
+  for (let i = 0; i < 100; i++) loop.work.defer(ask, true)
+  for (let i = 0; i < 5; i++) {
+    loop.round()
+    assert.deepEqual(loop.served.slice(SLICE_MS), ['light'])
+  }
+})
+
 test('with a fifth of a core, new connections still get most of the CPU time', () => {
   const loop = new Loop()
   // After 20 ms of work, the kernel stops the container for 80 ms.

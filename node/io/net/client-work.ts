@@ -28,6 +28,8 @@ const BREAK_MAX_CPU_MS = 15
 export const BREAK_MAX_MS = 250
 /** If its first round was long, a break lasts longer, or few connections would be accepted. */
 const BREAK_PER_FIRST_ROUND: number = 1 / 4
+/** Light work may use this much of a break, so that a reconnect storm doesn't hold it up. */
+const LIGHT_PER_BREAK_MS = 1
 
 interface Clocks extends Pick<Clock, 'monotonicMs'> {
   /**
@@ -69,6 +71,7 @@ export class ClientWork {
   #breakEndCpuMs = 0
   #breakEndMs = 0
   #breakRounds = 0
+  #lightLeftMs = 0
   #hasAccepted = false
 
   constructor(clock: Clocks, rounds: Rounds) {
@@ -144,6 +147,14 @@ export class ClientWork {
     this.#turnEndMs = 0
   }
 
+  #serveLightInBreak(): void {
+    while (this.#light.length > 0 && this.#lightLeftMs > 0) {
+      const beganMs = this.#clock.monotonicMs()
+      this.#light.shift()!.work()
+      this.#lightLeftMs -= this.#clock.monotonicMs() - beganMs
+    }
+  }
+
   #beginSlice(lengthMs: number): void {
     this.#state = 'slice'
     this.#sliceEndMs = this.#clock.monotonicMs() + lengthMs
@@ -169,7 +180,9 @@ export class ClientWork {
       this.#state = 'break'
       this.#breakBeganCpuMs = this.#clock.cpuMs()
       this.#breakRounds = 0
+      this.#lightLeftMs = LIGHT_PER_BREAK_MS
     }
+    if (this.#state === 'break') this.#serveLightInBreak()
     this.#rounds.afterNextPoll(this.#endRound)
   }
 
