@@ -55,7 +55,7 @@ export function isSameRange(
     return true
   }
   let i = 0
-  // Equal doubles have equal bytes, except for the two zeros. Those and NaN are left to the next loop.
+  // Equal doubles have equal bytes, except for the two zeros. The next loop takes those and NaN.
   for (; i + 8 <= length; i += 8) {
     const word = one.getFloat64(start + i, true)
     if (word !== other.getFloat64(otherStart + i, true) || word === 0) break
