@@ -18,6 +18,7 @@ import { after, before, describe, test } from 'node:test'
 import { promisify } from 'node:util'
 import { fourLetter } from '../../test/interop/harness/four-letter.ts'
 import { poll } from '../../test/interop/harness/wait.ts'
+import { OLDER_NODES, olderNode } from '../../test/interop/peers/older-node.ts'
 import { runEveryCommand } from '../../tools/every-command.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { runInstalledServers } from '../../tools/installed-servers.ts'
@@ -134,7 +135,8 @@ void describe('the npm package', () => {
   // The bundler's target covers only syntax. These are the functions that the compiler allows
   // (`lib` in tsconfig.io.json) and Node.js 20 lacks.
   void test('it calls no function that Node.js 20 lacks', () => {
-    const newer = /(\w\.(groupBy|withResolvers|transfer(ToFixedLength)?)|DisposableStack)\(.*/g
+    const newer =
+      /(\w\.(groupBy|withResolvers|transfer(ToFixedLength)?)|DisposableStack|URL\.parse)\(.*/g
     const files = globSync(
       join(folder, 'node_modules/zkcluster/dist/{zk,client,kerberos,bin,testing}/*.*js'),
     )
@@ -144,6 +146,12 @@ void describe('the npm package', () => {
   })
 
   void test(`its servers run on ${USERS_NODE}`, () => runInstalledServers(USERS_NODE, folder))
+
+  for (const version of OLDER_NODES) {
+    void test(`its servers run on Node.js ${version}`, async () => {
+      await runInstalledServers(await olderNode(version), folder)
+    })
+  }
 
   void test('tests of its users can start servers', async () => {
     const code = `import assert from 'node:assert'

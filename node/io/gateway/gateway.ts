@@ -17,6 +17,7 @@ import { callerAddress } from '../http/admin-guard.ts'
 import { healthPage } from '../http/health-pages.ts'
 import { sendWhole } from '../http/http-answers.ts'
 import { mayBePage, type OwnNames, originRefusal, ownNames } from '../http/page-origin.ts'
+import { parseUrl } from '../http/parse-url.ts'
 import { serveClient } from '../net/client-listener.ts'
 import { ReadTurn } from '../net/read-turn.ts'
 import { inPackage } from '../package-root.ts'
@@ -102,7 +103,7 @@ export class Gateway {
     if (member.ensemble !== undefined) member.ensemble.onChange = () => this.#live.changed()
     const hosts = (): readonly string[] => {
       const urls = this.#hasOwnPort ? [] : probe.pageUrls()
-      return urls.flatMap(url => URL.parse(url)?.hostname ?? [])
+      return urls.flatMap(url => parseUrl(url)?.hostname ?? [])
     }
     this.#pages = new DashboardPages(inPackage('dist/dashboard/'), log, hosts)
     this.#rest = new ZnodeRest(member, isWritable, request => this.#callerOf(request))
@@ -116,7 +117,7 @@ export class Gateway {
 
   /** Returns false if the request is for the AdminServer. */
   answer(request: IncomingMessage, response: ServerResponse): boolean {
-    const path = URL.parse(request.url ?? '/', 'http://localhost')?.pathname ?? '/'
+    const path = parseUrl(request.url ?? '/', 'http://localhost')?.pathname ?? '/'
     if (this.#answerOpen(path, response)) return true
     const isPage = this.#pages.isFor(path)
     if (!isPage && !this.#rest.isFor(path)) return this.#refuse(request, response)

@@ -7,6 +7,7 @@ import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { OPEN_ACL, type Stat } from '../../../lib/wire/records/data.ts'
 import type { Listener, Remote } from '../../pipeline/connection.ts'
 import type { Server } from '../../server.ts'
+import { parseUrl } from '../http/parse-url.ts'
 import { countUnread } from './unread-answers.ts'
 import { type Credentials, ReplyError, ZnodeSession } from './znode-session.ts'
 
@@ -97,7 +98,7 @@ export class ZnodeRest {
   }
 
   async #answer(request: IncomingMessage): Promise<Answer> {
-    const url = URL.parse(request.url ?? '/', 'http://localhost')
+    const url = parseUrl(request.url ?? '/', 'http://localhost')
     const run = METHODS[request.method ?? 'GET']
     if (run === undefined)
       throw new Refused(405, `expected one of ${Object.keys(METHODS).join(', ')}`)

@@ -25,6 +25,7 @@ import { AdminGuard, type AdminGuardOptions, type Refusal } from './admin-guard.
 import { healthPage, type PodFacts } from './health-pages.ts'
 import { sendPieces, sendWhole } from './http-answers.ts'
 import type { RunningServer } from './http-listen.ts'
+import { parseUrl } from './parse-url.ts'
 
 export interface AdminServerOptions extends AdminGuardOptions {
   readonly clock: Clock
@@ -96,7 +97,7 @@ class AdminHttp {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const method = request.method ?? 'GET'
-    const url = URL.parse(request.url ?? '/', 'http://localhost')
+    const url = parseUrl(request.url ?? '/', 'http://localhost')
     const name = url === null ? undefined : this.#commandName(url.pathname)
     const query = new Map(url?.searchParams)
     if (name === undefined) return this.#health(response, url?.pathname ?? '/')

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import type { AdminView } from '../../admin/view.ts'
+import { parseUrl } from './parse-url.ts'
 
 /** Host names that belong to members. */
 export type OwnNames = () => readonly string[]
@@ -33,7 +34,7 @@ export function originRefusal(
   hasLogin: boolean = false,
   proxyNames: readonly string[] = [],
 ): string | undefined {
-  const at = URL.parse(`http://${headers.host ?? ''}`)
+  const at = parseUrl(`http://${headers.host ?? ''}`)
   if (at === null) return 'the Host header names no host'
   const name = at.hostname.replace(/\.$/, '')
   // With DNS rebinding, an attacker's name resolves to this address, and its pages have the right
@@ -51,9 +52,9 @@ export function originRefusal(
   }
   if (origin === undefined) return undefined
   const [forwarded = ''] = String(headers['x-forwarded-host'] ?? '').split(',')
-  const page = URL.parse(origin)
+  const page = parseUrl(origin)
   const isPage = (host: string): boolean => {
-    return page !== null && URL.parse(`${page.protocol}//${host.trim()}`)?.host === page.host
+    return page !== null && parseUrl(`${page.protocol}//${host.trim()}`)?.host === page.host
   }
   if (page?.host === at.host || proxyNames.some(isPage)) return undefined
   // The name under which the browser has reached the proxy must be safe from DNS rebinding too.

@@ -25,6 +25,7 @@ import type { TlsPort } from '../tls/acceptor.ts'
 import { EventLoopLag, LAG_NAMES } from './event-loop-lag.ts'
 import { sendPieces, sendWhole } from './http-answers.ts'
 import { createHttpServer, listen, listenTls, type RunningServer } from './http-listen.ts'
+import { parseUrl } from './parse-url.ts'
 import { ScrapeWindow, STEP_MS } from './scrape-window.ts'
 
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
@@ -300,7 +301,7 @@ async function answer(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const url = URL.parse(request.url ?? '/', 'http://localhost')
+  const url = parseUrl(request.url ?? '/', 'http://localhost')
   if (url?.pathname !== '/metrics') return sendWhole(response, 404)
   const pieces = await exporter.scrape(url.searchParams.getAll('name[]'))
   await sendPieces(slices, response, { contentType: CONTENT_TYPE, pieces })
