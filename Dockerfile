@@ -8,6 +8,9 @@ ARG NODE=docker.io/library/node:26-bookworm-slim
 ARG DEBIAN=docker.io/library/debian:bookworm-slim
 ARG BUILDER=${BASE:-${NODE}}
 
+# Dependabot doesn't read arguments, so this line repeats NODE for it. No build uses this stage.
+FROM docker.io/library/node:26-bookworm-slim AS dependabot
+
 FROM ${BASE:-${NODE}} AS with-npm
 
 # The default base is the official Node.js image without npm, which members never run and whose

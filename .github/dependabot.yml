@@ -16,6 +16,14 @@ updates:
         update-types: ["version-update:semver-major"]
       - dependency-name: "@types/node"
         update-types: ["version-update:semver-major"]
+  # The base's tag follows minor versions and patches by itself, so this announces major versions.
+  # tools/tidy.test.ts then fails until the tests and the packages have the same one.
+  - package-ecosystem: docker
+    directory: /
+    schedule:
+      interval: weekly
+    commit-message:
+      prefix: "chore(deps)"
   - package-ecosystem: github-actions
     directories: [/, /.github/actions/*]
     schedule:

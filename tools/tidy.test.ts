@@ -57,7 +57,8 @@ test('the versions of Node.js agree', () => {
   deepEqual(readFileSync('.node-version', 'utf8').trim(), manifest.devDependencies.node)
   const [major] = manifest.devDependencies.node.split('.')
   for (const file of ['Dockerfile', 'test/e2e/Dockerfile', 'tools/release/images.ts']) {
-    deepEqual(/node:(\d+)/.exec(readFileSync(file, 'utf8'))?.[1], major, `the base in ${file}`)
+    const majors = new Set(readFileSync(file, 'utf8').match(/(?<=node:)\d+/g))
+    deepEqual([...majors], [major], `the base in ${file}`)
   }
   // The client's requirement. A member checks itself that it has Node.js 24.
   deepEqual(manifest.engines.node, '>=20')
