@@ -66,6 +66,7 @@ const BUNDLES: readonly Bundle[] = [
     entries: [
       'cli/io/zk.ts',
       'cli/io/zk-cli.ts',
+      'cli/io/zk-cleanup.ts',
       'cli/io/zk-server.ts',
       'cli/io/zk-snap-shot-toolkit.ts',
       'cli/io/zk-txn-log-toolkit.ts',

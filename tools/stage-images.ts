@@ -46,6 +46,7 @@ const IMAGES: readonly Image[] = [
     entry: 'dist/node/main.js',
     commands: {
       zk: 'dist/cli/zk.js',
+      'zkCleanup.sh': 'dist/cli/zk-cleanup.js',
       'zkCli.sh': 'dist/cli/zk-cli.js',
       'zkServer.sh': 'dist/cli/zk-server.js',
       'zkSnapShotToolkit.sh': 'dist/cli/zk-snap-shot-toolkit.js',

@@ -87,6 +87,7 @@ jobs:
         with:
           node-version: 20
       - run: npm ci
+      - run: sudo apt-get update
       - run: npm run test:docker
 
   kubernetes:

@@ -41,6 +41,8 @@ jobs:
           grep -q . "$RUNNER_TEMP/notes.md"
       # The image with Kerberos installs packages for each processor.
       - uses: docker/setup-qemu-action@96fe6ef7f33517b61c61be40b68a1882f3264fb8 # v4.2.0
+      # The packages for servers get their libatomic with apt.
+      - run: sudo apt-get update
       - name: Log in
         run: |
           buildah login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"

@@ -31,6 +31,7 @@ async function checkMembers(project: Project) {
     ['follower', 'follower', 'leader'],
   )
   assert.match(await project.exec('zoo1', 'cat', '/conf/zoo.cfg'), /^autopurge.purgeInterval=1$/m)
+  await project.exec('zoo1', 'zkCleanup.sh', '-n', '3')
   await project.down()
   await project.up()
   assert.equal(await project.zk('zoo3', 'get /greeting'), 'hello')

@@ -150,15 +150,28 @@ void test('an installation made by the guide of 0.3 is upgraded to the package',
 void test("the tarball works in place of Apache's", async t => {
   const machines = await Machines.boot(t, 'bare', ['zk1'])
   const [example] = commandBlocks('reference/packages.md', 'The tarball')
-  await assert.rejects(machines.on('zk1', example), /sudo apt install libatomic1/)
-  assert.match(
-    await machines.on('zk1', `apt-get install libatomic1\n${example}`),
-    /Mode: standalone/,
-  )
+  assert.doesNotMatch(await machines.on('zk1', 'ldconfig -p'), /libatomic/)
+  assert.match(await machines.on('zk1', example), /Mode: standalone/)
   const home = `/srv/admin/zkcluster-${packageVersion()}`
   const run = (commands: string): Promise<string> => machines.on('zk1', `cd ${home}\n${commands}`)
   await assert.rejects(run('bin/zkServer.sh start'), /already running as process/)
-  await run(`lib/node -e "require('koffi')"; bin/zkCli.sh create /kept value; bin/zkServer.sh stop`)
+  await run(`LD_LIBRARY_PATH=lib/libatomic lib/node -e "require('koffi')"`)
+  await run('bin/zkCli.sh create /kept value; bin/zkServer.sh stop')
+
+  await t.test("a cron job deletes a running server's old files with zkCleanup.sh", async () => {
+    const snapshots = async () => Number(await run('ls data/version-2 | grep -c ^snapshot'))
+    await run(`sed -i 's/^autopurge.*/snapCount=4/' conf/zoo.cfg; bin/zkServer.sh start`)
+    await eventually('there are old snapshots', async () => {
+      await run('bin/zk set /kept value')
+      return (await snapshots()) > 4
+    })
+    assert.match(
+      await run(`cd /; env -i ${home}/bin/zkCleanup.sh -n 3`),
+      /Removing file: .*log.1$/m,
+    )
+    await run(`bin/zkServer.sh stop; bin/zkCleanup.sh --config conf -n 3`)
+    assert.equal(await snapshots(), 3)
+  })
 
   await t.test('a forking unit runs it with the flags of java.env', async () => {
     await run(`echo 'SERVER_JVMFLAGS="-Djute.maxbuffer=4194304"' > conf/java.env

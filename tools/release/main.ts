@@ -20,7 +20,7 @@ const USAGE = `npm run release -- [options]: writes version ${VERSION} to build/
 ${IMAGE_USAGE}
   --arch LIST           processors of the images and packages (default: amd64,arm64)
   --docs-url URL        where docs/ is published, for the runbook links of the alerts
-  --no-packages         without the tarball and the .deb, which need dpkg-deb and the network
+  --no-packages         without the tarball and the .deb, which need Debian or Ubuntu
   --kerberos            also the image with Kerberos; needs the network, and QEMU for other CPUs
   --stand-ins           also the images for other people's charts; needs the same`
 

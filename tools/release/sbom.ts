@@ -35,6 +35,14 @@ export interface Sbom {
   readonly dependencies: readonly { readonly ref: string; readonly dependsOn: readonly string[] }[]
 }
 
+/** Comes with our copy of Node.js (libatomic.ts). */
+const LIBATOMIC: Component = {
+  'bom-ref': 'libatomic',
+  type: 'library',
+  name: 'libatomic',
+  licenses: [{ expression: 'GPL-3.0-or-later WITH GCC-exception-3.1' }],
+}
+
 const PACKAGE_FILE = /(^|\/)node_modules\/(@[^/]+\/)?[^/]+\/package\.json$/
 
 export function sbomOf(version: string, artifacts: readonly Artifact[]): Sbom {
@@ -53,7 +61,10 @@ export function sbomOf(version: string, artifacts: readonly Artifact[]): Sbom {
     if (base !== undefined) parts.push({ 'bom-ref': base, type: 'container', name: base })
     if (node !== undefined) {
       const purl = `pkg:generic/node@${node}`
-      parts.push({ 'bom-ref': purl, type: 'application', name: 'node', version: node, purl })
+      parts.push(
+        { 'bom-ref': purl, type: 'application', name: 'node', version: node, purl },
+        LIBATOMIC,
+      )
     }
     components.set(name, { 'bom-ref': name, type, name, version, licenses })
     for (const part of parts) components.set(part['bom-ref'], part)

@@ -17,6 +17,7 @@ import {
 import { dirname, join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
 import { stageScript } from '../stage-script.ts'
+import { addLibatomic } from './libatomic.ts'
 import { Failure, isInstalled, ROOT, run, runMain, say } from './programs.ts'
 import type { Artifact } from './sbom.ts'
 import { packageVersion } from './version.ts'
@@ -39,7 +40,9 @@ const USAGE = `npm run packages -- [options]: writes the tarball and the .deb to
 export function checkPackageTools(arches: readonly string[]): void {
   const unknown = arches.find(arch => !CPUS.has(arch))
   if (unknown !== undefined) throw new Failure(`--arch ${unknown}: expected amd64 or arm64`)
-  if (!isInstalled('dpkg-deb')) throw new Failure('Building the .deb needs dpkg-deb: install dpkg.')
+  if (!['dpkg-deb', 'apt-get'].every(isInstalled)) {
+    throw new Failure('Building the packages needs dpkg-deb and apt-get, as on Debian or Ubuntu.')
+  }
 }
 
 /** The folder with all that the packages for a processor contain, once they are built. */
@@ -69,6 +72,7 @@ export function buildServerPackages(arch: string, out: string, isFast: boolean =
   cpSync(join(STAGED, 'node'), home, { recursive: true, verbatimSymlinks: true })
   addCommands(home)
   addNativeFiles(home, work, CPUS.get(arch) ?? arch)
+  addLibatomic(arch, join(home, 'lib', 'libatomic'), join(work, 'libatomic'))
   copyText('conf/zoo_sample.cfg', join(home, 'conf', 'zoo_sample.cfg'))
   resetModes(home)
   const file = join(out, `${name}-linux-${arch}`)
@@ -102,7 +106,9 @@ exec "$ZK_NODE" "$ZK_HOME/${join('bin', readlinkSync(path))}" "$@"
     writeFileSync(path, script, { mode: 0o755 })
   }
   copyText('bin/zkEnv.sh', join(bin, 'zkEnv.sh'))
-  stageScript(join(FILES, 'bin', 'zkServer.sh'), join(bin, 'zkServer.sh'))
+  for (const name of ['zkServer.sh', 'zkCleanup.sh']) {
+    stageScript(join(FILES, 'bin', name), join(bin, name))
+  }
 }
 
 /** Adds Node.js, and koffi for Kerberos, because servers have no npm to install it with. */
@@ -154,7 +160,7 @@ Version: ${VERSION.replace('-', '~')}
 Architecture: ${arch}
 Maintainer: The zkcluster authors
 Installed-Size: ${Number.parseInt(run(['du', '-sk', root]), 10)}
-Depends: libc6 (>= 2.28), libstdc++6, libatomic1, passwd
+Depends: libc6 (>= 2.28), libstdc++6, passwd
 Suggests: libgssapi-krb5-2
 Section: net
 Priority: optional

@@ -27,9 +27,21 @@ load_settings() {
   trap - ERR
 }
 
-if ! zk_problem=$("$ZK_NODE" --version 2>&1); then
-  case "$zk_problem" in
-    *libatomic*) fail 'zkcluster needs the library libatomic. Run `sudo apt install libatomic1` or `sudo dnf install libatomic`.' ;;
-    *) fail "zkcluster needs Linux with glibc 2.28 or newer, and the package for this processor ($(uname -m)): $zk_problem" ;;
-  esac
+# Runs Apache's files of settings, and sets ZOOCFG to the path of zoo.cfg, or of the file that $1 names.
+find_config() {
+  ZOOBINDIR="$ZK_HOME/bin"
+  ZOOKEEPER_PREFIX=$ZK_HOME
+  : "${ZOOCFGDIR:=$ZK_HOME/conf}"
+  load_settings "$ZOOCFGDIR/zookeeper-env.sh"
+  load_settings "$ZOOCFGDIR/java.env"
+  export ZK_SHELL_FILES_RUN=1
+  ZOOCFG=${1:-${ZOOCFG:-zoo.cfg}}
+  [[ $ZOOCFG == */* ]] || ZOOCFG="$ZOOCFGDIR/$ZOOCFG"
+}
+
+# The system's libatomic gets security updates, so ours is only for machines that have none.
+if ! "$ZK_NODE" --version > /dev/null 2>&1; then
+  export LD_LIBRARY_PATH="${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$ZK_HOME/lib/libatomic"
+  zk_problem=$("$ZK_NODE" --version 2>&1) ||
+    fail "zkcluster needs Linux with glibc 2.28 or newer, and the package for this processor ($(uname -m)): $zk_problem"
 fi

@@ -9,14 +9,7 @@ if [ "$1" = --config ]; then
   ZOOCFGDIR=$2
   shift 2
 fi
-ZOOBINDIR="$ZK_HOME/bin"
-ZOOKEEPER_PREFIX=$ZK_HOME
-: "${ZOOCFGDIR:=$ZK_HOME/conf}"
-load_settings "$ZOOCFGDIR/zookeeper-env.sh"
-load_settings "$ZOOCFGDIR/java.env"
-export ZK_SHELL_FILES_RUN=1
-ZOOCFG=${2:-${ZOOCFG:-zoo.cfg}}
-[[ $ZOOCFG == */* ]] || ZOOCFG="$ZOOCFGDIR/$ZOOCFG"
+find_config "$2"
 : "${ZOO_LOG_DIR:=$ZK_HOME/logs}"
 
 find_pid_file() {
@@ -81,6 +74,9 @@ case "$1" in
   check) exec "$ZK_NODE" "$ZK_MAIN" --check "$ZOOCFG" ;;
   status) exec "$ZK_NODE" "$ZK_HOME/dist/cli/zk-server.js" status "$ZOOCFG" ;;
   version) echo "zkcluster, version $("$ZK_NODE" "$ZK_MAIN" --version)" ;;
-  print-cmd) printf '%q %q %q\n' "$ZK_NODE" "$ZK_MAIN" "$ZOOCFG" ;;
+  print-cmd)
+    [ -z "$LD_LIBRARY_PATH" ] || printf 'env LD_LIBRARY_PATH=%q ' "$LD_LIBRARY_PATH"
+    printf '%q %q %q\n' "$ZK_NODE" "$ZK_MAIN" "$ZOOCFG"
+    ;;
   *) fail "Usage: $0 [--config folder] start|start-foreground|stop|restart|status|check|version|print-cmd [zoo.cfg]" 2 ;;
 esac
