@@ -1,6 +1,8 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
+import { formatTime } from '../api/time.ts'
+import type { AutoscalingStatus } from '../api/types.ts'
 import { testPool } from '../desired/testing/input.ts'
 import type { MemberLoad } from '../ports/ensemble-api.ts'
 import { autoscalingStatus } from './autoscale.ts'
@@ -22,8 +24,8 @@ const IDLE: MemberLoad = {
   treeBytes: 1000,
 }
 
-/** The largest need of a dedicated pool, all of whose observers report these figures. */
-function needed(targets: JsonObject, { connections = 0, readLatencyMs, ...load }: Figures) {
+/** A dedicated pool, all of whose observers report these figures. */
+function poolWith(targets: JsonObject, { connections = 0, readLatencyMs, ...load }: Figures) {
   const autoscaling = { maxReplicas: 30, ...targets }
   const pool = testPool('p', { replicas: REPLICAS, dedicated: true, autoscaling }, 20).resource
   const answer = { ...template.answer!, connections, readLatencyMs, load: { ...IDLE, ...load } }
@@ -33,6 +35,11 @@ function needed(targets: JsonObject, { connections = 0, readLatencyMs, ...load }
     isVoter: false,
     answer,
   }))
+  return { pool, pods }
+}
+
+function needed(targets: JsonObject, figures: Figures) {
+  const { pool, pods } = poolWith(targets, figures)
   return needsOf({ service: 'p', pools: [pool], pods, size: REPLICAS }, pool)[0]?.replicas
 }
 
@@ -80,3 +87,43 @@ test('of two pools that follow the same load, only the first one grows', () => {
     [3, undefined],
   )
 })
+
+const ago = (seconds: number) => formatTime(healthy.nowMs - seconds * 1000)
+const HIGH = { utilizationPercent: 95, connections: 50 }
+const DUE = { highSince: ago(40), lowSince: ago(200) }
+const BASELINE = { members: 5, utilizationPercent: 95, readsPerSecond: 10_000 }
+
+/** The last column is the new size of the pool, or the reason why it keeps its size. */
+const STEPS: readonly [string, JsonObject, Figures, Partial<AutoscalingStatus>, number | string][] =
+  [
+    ['a new peak', {}, HIGH, {}, 'HighLoad'],
+    ['a short peak', {}, HIGH, { highSince: ago(38) }, 'HighLoad'],
+    ['a lasting peak', {}, HIGH, DUE, 20],
+    ['a need above maxReplicas', { maxReplicas: 12 }, HIGH, DUE, 12],
+    ['a pool at maxReplicas', { maxReplicas: 10 }, HIGH, DUE, 'AtMaximum'],
+    ['many writes', {}, { ...HIGH, writePercent: 50 }, DUE, 'WriteHeavy'],
+    ['hot clients', {}, { ...HIGH, busiestClientPercent: 90 }, DUE, 'HotClient'],
+    ['no clients to move', {}, { ...HIGH, connections: 0 }, DUE, 'ClientsNotMoving'],
+    ['a useless last step', {}, HIGH, { ...DUE, baseline: BASELINE }, 'NoEffect'],
+    [
+      'a useful last step',
+      {},
+      { ...HIGH, readsPerSecond: 2000 },
+      { ...DUE, baseline: BASELINE },
+      20,
+    ],
+    ['a short lull', {}, {}, { lowSince: ago(198) }, 'LowLoad'],
+    ['a lasting lull', {}, {}, DUE, 9],
+    ['a pool at minReplicas', { minReplicas: 10 }, {}, DUE, 'Steady'],
+  ]
+
+for (const [name, limits, figures, before, expected] of STEPS) {
+  test(`with ${name}, the autoscaler decides on ${expected}`, () => {
+    const delays = { scaleUpAfterSeconds: 40, scaleDownAfterSeconds: 200 }
+    const { pool: fresh, pods } = poolWith({ ...CPU, ...delays, ...limits }, figures)
+    const autoscaling = { wantedReplicas: REPLICAS, connections: 0, ...before }
+    const pool = { ...fresh, status: { autoscaling } }
+    const status = autoscalingStatus({ ...healthy, pods, pools: [pool] }, pool)
+    equal(status?.lastStep?.to ?? status?.reason, expected)
+  })
+}

@@ -1,7 +1,11 @@
 import type { JsonObject } from '../../api/manifest.ts'
 import { settled } from '../../controller/testing/story.ts'
+import { desire } from '../../desired/desired.ts'
+import { testInput } from '../../desired/testing/input.ts'
 import { observe } from '../../observe/observe.ts'
 import type { Observed } from '../../ports/observed.ts'
+import { gate } from '../gate.ts'
+import type { World } from '../world.ts'
 
 /** What the operator sees of a healthy cluster. Tests of a single rule change one detail of it. */
 export async function observedWhenSettled(spec: JsonObject = {}): Promise<Observed> {
@@ -10,4 +14,9 @@ export async function observedWhenSettled(spec: JsonObject = {}): Promise<Observ
   const observed = await observe({ kube, ensemble, old, pki, clock }, 'apps', 'zk')
   if (observed === undefined) throw new Error('the cluster does not exist')
   return observed
+}
+
+/** The input of a single rule. */
+export function worldOf(observed: Observed): World {
+  return { observed, desired: desire(testInput(observed.cluster)), gate: gate(observed) }
 }

@@ -1,0 +1,68 @@
+import { deepEqual, notDeepEqual, partialDeepStrictEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import type { JsonObject, Manifest } from '../api/manifest.ts'
+import { SERVICE } from '../api/service-fields.ts'
+import { clusterSelector, poolSelector } from './labels.ts'
+import { clientService, extraServices, headlessService, poolService } from './services.ts'
+import { testCluster, testInput, testPool } from './testing/input.ts'
+
+const FAMILIES = { ipFamilyPolicy: 'RequireDualStack', ipFamilies: ['IPv6', 'IPv4'] }
+const annotations = { 'example.com/internal': 'true' }
+
+function servicesOf(clusterSpec: JsonObject, poolSpec: JsonObject = {}) {
+  const pool = testPool('p', poolSpec, 20)
+  const input = testInput(testCluster(clusterSpec), [pool])
+  return {
+    client: clientService(input),
+    pool: poolService(input, pool),
+    headless: headlessService(input),
+    extra: extraServices(input),
+  }
+}
+
+const selectorOf = (service: Manifest) => (service['spec'] as JsonObject)['selector']
+
+test('every setting reaches the Service of a cluster, and that of a pool', () => {
+  const copied = {
+    ...FAMILIES,
+    type: 'LoadBalancer',
+    loadBalancerSourceRanges: ['10.0.0.0/8'],
+    externalTrafficPolicy: 'Local',
+  }
+  const service = { ...copied, annotations, nodePort: 31_000 }
+  deepEqual(Object.keys(service).sort(), Object.keys(SERVICE.fields).sort())
+  const ports = [{ port: 2181, nodePort: 31_000 }]
+  const expected = { metadata: { annotations }, spec: { ...copied, ports } }
+  partialDeepStrictEqual(servicesOf({ clientService: service }).client, expected)
+  partialDeepStrictEqual(servicesOf({}, { service }).pool, expected)
+})
+
+test('the headless Service and extra Services get their settings', () => {
+  const { headless, extra } = servicesOf({
+    tls: { clients: { secretName: 'tls' } },
+    headlessService: FAMILIES,
+    extraServices: [
+      { ...FAMILIES, name: 'old', type: 'NodePort', annotations, port: 1, securePort: 2 },
+    ],
+  })
+  partialDeepStrictEqual(headless, { spec: FAMILIES })
+  const ports = [
+    { port: 1, targetPort: 'client' },
+    { port: 2, targetPort: 'secure' },
+  ]
+  partialDeepStrictEqual(extra, [
+    { metadata: { name: 'old', annotations }, spec: { ...FAMILIES, type: 'NodePort', ports } },
+  ])
+})
+
+test("the cluster's Service selects all members only if no pool is dedicated", () => {
+  deepEqual(selectorOf(servicesOf({}).client), clusterSelector('zk'))
+  notDeepEqual(selectorOf(servicesOf({}, { dedicated: true }).client), clusterSelector('zk'))
+})
+
+test('the Service of a pool that may be empty also leads to the voters', () => {
+  const withMinimum = (minReplicas: number) =>
+    selectorOf(servicesOf({}, { autoscaling: { minReplicas, maxReplicas: 3 } }).pool)
+  deepEqual(withMinimum(0), clusterSelector('zk'))
+  deepEqual(withMinimum(1), poolSelector('zk', 'p'))
+})

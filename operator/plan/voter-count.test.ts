@@ -1,0 +1,92 @@
+/** The rules that add and remove the third voter. */
+import { equal, match, partialDeepStrictEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Zxid } from '../../lib/wire/ids.ts'
+import { testCluster } from '../desired/testing/input.ts'
+import type { Observed, ObservedPod } from '../ports/observed.ts'
+import { gate, type OpenGate } from './gate.ts'
+import { grow, join } from './grow.ts'
+import { cleanUpRemovedVoter, shrink, shrinkDead } from './shrink.ts'
+import { observedWhenSettled, worldOf } from './testing/observed.ts'
+
+const healthy = await observedWhenSettled()
+const open = gate(healthy) as OpenGate
+const last = healthy.pods[2]!
+const members = open.committed.members.filter(({ id }) => id !== last.id)
+const withoutLast = { ...healthy, committed: { ...open.committed, members } }
+
+/** The spec asks for `voters`. The leader and the unready pods are given by their ordinals. */
+function wanting(voters: number, leading: number, ...unready: readonly number[]) {
+  const pods = healthy.pods.map(
+    (pod, i): ObservedPod => ({
+      ...pod,
+      isReady: !unready.includes(i),
+      answer: { ...open.leader.answer, id: pod.id, role: i === leading ? 'leader' : 'follower' },
+    }),
+  )
+  return worldOf({ ...healthy, pods, cluster: testCluster({ voters }) })
+}
+
+test('a settled ensemble grows by one pod at a time', () => {
+  partialDeepStrictEqual(grow(wanting(5, 0)), { objects: [{ spec: { replicas: 4 } }] })
+  equal(grow(wanting(5, 0, 1)), undefined)
+  equal(grow(wanting(3, 0)), undefined)
+})
+
+test('a new pod gets its vote when both sides call it synced, and its disk is marked', () => {
+  const stepWith = ({
+    syncedObservers = 1,
+    isServing = true,
+    aheadBy = 0n,
+    claims = healthy.claims,
+  }) => {
+    const { answer } = open.leader
+    const leading = {
+      ...answer,
+      zxid: (answer.zxid + aheadBy) as Zxid,
+      leader: { ...answer.leader!, syncedObservers },
+    }
+    const pods = healthy.pods.with(2, {
+      ...last,
+      answer: { ...answer, role: 'observer', isServing },
+    })
+    const world = worldOf({ ...withoutLast, pods, claims })
+    return join({ ...world, gate: { ...open, leader: { ...open.leader, answer: leading } } })?.step
+  }
+  equal(stepWith({}), 'reconfig')
+  equal(stepWith({ isServing: false }), 'wait')
+  equal(stepWith({ aheadBy: 1n << 32n }), 'wait')
+  equal(stepWith({ syncedObservers: 0 }), 'wait')
+  equal(stepWith({ claims: [] }), 'wait')
+  const claims = healthy.claims.map(claim => ({ ...claim, initialized: undefined }))
+  equal(stepWith({ claims }), 'markInitialized')
+})
+
+test('the last voter leaves if all others are healthy, and hands over first if it leads', () => {
+  match(shrink(wanting(1, 0))?.message ?? '', /^removing voter zk-2/)
+  match(shrinkDead(wanting(1, 0, 2))?.message ?? '', /^removing voter zk-2/)
+  equal(shrink(wanting(1, 2))?.step, 'passLead')
+  for (const world of [wanting(3, 0), wanting(3, 0, 2), wanting(1, 0, 1), wanting(1, 0, 1, 2)]) {
+    equal(shrink(world) ?? shrinkDead(world), undefined)
+  }
+})
+
+test("a removed voter's disk is marked, and is deleted after its pod unless it is retained", () => {
+  const stepOf = (observed: Observed, whenScaled: string = 'Delete') => {
+    const cluster = testCluster({ voters: 1, storage: { whenScaled } })
+    return cleanUpRemovedVoter(worldOf({ ...observed, cluster }))
+  }
+  equal(stepOf(healthy), undefined)
+  equal(stepOf(withoutLast)?.step, 'markLeft')
+  const claims = healthy.claims.map(claim => ({ ...claim, leftAt: '1' }))
+  partialDeepStrictEqual(stepOf({ ...withoutLast, claims }), {
+    objects: [{ spec: { replicas: 2 } }],
+  })
+  const sets = new Map([[last.set, { ...healthy.sets.get(last.set)!, replicas: 2 }]])
+  equal(stepOf({ ...withoutLast, claims, sets }), undefined)
+  const gone = { ...withoutLast, claims, sets, pods: healthy.pods.slice(0, 2) }
+  partialDeepStrictEqual(stepOf(gone), { step: 'deleteClaim', claim: { ordinal: 2 } })
+  equal(stepOf(gone, 'Retain'), undefined)
+  equal(stepOf({ ...gone, committed: open.committed }), undefined)
+  equal(stepOf({ ...gone, claims: healthy.claims }), undefined)
+})
