@@ -235,6 +235,13 @@ test('fips-mode=true refuses DIGEST-MD5', () => {
   match(problems.join(), /^quorum.auth.learnerRequireSasl=true: expected fips-mode=false/)
 })
 
+test('sessionRequireClientSASLAuth alone decides whether clients must log in', () => {
+  for (const isRequired of [false, true]) {
+    const { auth } = configOf(`sessionRequireClientSASLAuth=${isRequired}`, SERVER)
+    deepEqual(auth.enforce, { enabled: isRequired, schemes: isRequired ? ['sasl'] : [] })
+  }
+})
+
 test('sessionRequireClientSASLAuth overrides enforce.auth.schemes, with a warning', () => {
   const other = 'enforce.auth.enabled=true\nenforce.auth.schemes=digest\n'
   const config = configOf(`${other}sessionRequireClientSASLAuth=true`, SERVER)

@@ -1,8 +1,11 @@
-import { deepEqual } from 'node:assert/strict'
+import { deepEqual, equal } from 'node:assert/strict'
+import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
 import type { Log } from '../../../lib/base/ports.ts'
-import { TLS_CONFIG } from '../../../tools/tls-stores.ts'
+import { Authority, type Certificate, LOCALHOST } from '../../../tools/certificates.ts'
+import { AUTHORITY, storeFile, TLS_CONFIG } from '../../../tools/tls-stores.ts'
+import type { TlsConfig } from '../../config/config.ts'
 import { systemTimers } from '../clock.ts'
 import { TlsCredentials } from './credentials.ts'
 import { secureLinks } from './secure-links.ts'
@@ -50,3 +53,55 @@ test('a member without TLS is logged where all members should use it', async t =
     deepEqual(told, enabled ? ['a member connected without TLS'] : [])
   }
 })
+
+type Side = Partial<TlsConfig> & { enabled?: boolean; portUnification?: boolean }
+
+async function linksOf({ enabled = true, portUnification = false, ...changes }: Side) {
+  const config = { ...TLS_CONFIG, ...changes }
+  const credentials = await TlsCredentials.load(config, 'ssl.quorum.', systemTimers, SILENT)
+  return secureLinks(credentials, { enabled, portUnification }, SILENT)
+}
+
+function presenting(name: string, { key, certificate }: Certificate): Side {
+  return { keyStore: storeFile(`${name}.pem`, key + certificate) }
+}
+
+const elsewhere = AUTHORITY.issue({ name: 'elsewhere', hosts: ['elsewhere.invalid'] })
+const foreign = new Authority('other').issue({ name: 'foreign', ...LOCALHOST, renews: elsewhere })
+const [MISNAMED, FOREIGN] = [presenting('misnamed', elsewhere), presenting('foreign', foreign)]
+const PLAIN = { enabled: false, portUnification: true }
+
+const LINKS: readonly [name: string, caller: Side, listener: Side, works: boolean][] = [
+  ['with TLS on both sides', {}, {}, true],
+  ['from plaintext to a TLS port', PLAIN, {}, false],
+  ['from plaintext to a unified port', PLAIN, { portUnification: true }, true],
+  ['from TLS to a member that still calls in plaintext', {}, PLAIN, true],
+  ['from a certificate of another CA', FOREIGN, {}, false],
+  ['to a certificate of another CA', {}, FOREIGN, false],
+  ['to another CA without hostname verification', { hostnameVerification: false }, FOREIGN, false],
+  ['to a certificate for another host', {}, MISNAMED, false],
+  ['to another host without verification', { hostnameVerification: false }, MISNAMED, true],
+  ['from a certificate for another host', MISNAMED, { clientHostnameVerification: true }, false],
+  ['from another host without verification', MISNAMED, {}, true],
+]
+
+for (const [name, caller, listener, works] of LINKS) {
+  test(`a link ${name} ${works ? 'works' : 'is refused'}`, async t => {
+    const [from, to] = [await linksOf(caller), await linksOf(listener)]
+    const server = createServer(to.receiver(each => each.on('error', () => {}).pipe(each)))
+    t.after(() => server.close())
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const { port } = server.address() as AddressInfo
+    const socket: Socket = from.open({ host: '127.0.0.1', port }, false, () =>
+      socket.write('hello'),
+    )
+    let echo = ''
+    socket.on('error', () => {})
+    socket.once('data', bytes => {
+      echo = String(bytes)
+      socket.destroy()
+    })
+    await new Promise(resolve => socket.once('close', resolve))
+    equal(echo === 'hello', works)
+  })
+}

@@ -1,0 +1,57 @@
+/** With a `dataLogDir`, syncing one directory does nothing for the files in the other. */
+import { deepEqual, equal } from 'node:assert/strict'
+import { test } from 'node:test'
+import { discardAll, installDatabase } from './discard.ts'
+import { dataDirs } from './file-names.ts'
+import { MemoryDisk } from './memory-disk.ts'
+import { purge } from './purge.ts'
+import { type RecoveryOptions, recover } from './recovery.ts'
+import { at, DIR, member } from './testing/members.ts'
+import { createTxn, newDatabase, recoveryOptions } from './testing/world.ts'
+import { truncate } from './truncate.ts'
+
+const dirs = dataDirs('/data', '/log')
+const log = (counter: number) => `${dirs.logs}/log.${at(counter).toString(16)}`
+const snapshot = (counter: number) => `${dirs.snapshots}/snapshot.${at(counter).toString(16)}`
+
+/** Has nine transactions in three logs. Nothing has synced the names of its files yet. */
+async function killedMember(): Promise<MemoryDisk> {
+  const [source, disk] = [await member(9, [3, 6], [1, 5, 7, 8]), new MemoryDisk()]
+  for (const path of source.paths) {
+    const moved = path.replace(`${DIR}/log.`, `${dirs.logs}/log.`)
+    await disk.writeFile(moved, source.peek(path), { sync: true })
+  }
+  return disk
+}
+
+function installSnap(options: RecoveryOptions): Promise<void> {
+  const sent = newDatabase()
+  for (const i of [1, 2]) sent.apply(createTxn(i, `/sent${i}`))
+  return installDatabase(options, sent)
+}
+
+type Work = (options: RecoveryOptions) => Promise<unknown>
+
+const CASES: readonly [name: string, Work, files: readonly string[], last: bigint][] = [
+  ['a start', async () => {}, [...[1, 5, 7, 8].map(snapshot), ...[1, 4, 7].map(log)], at(9)],
+  ['a TRUNC within a log', of => truncate(of, at(4)), [snapshot(1), log(1), log(4)], at(4)],
+  ['a TRUNC between two logs', of => truncate(of, at(3)), [snapshot(1), log(1)], at(3)],
+  ['a SNAP', installSnap, [snapshot(2)], at(2)],
+  ['discarding everything', discardAll, [], 0n],
+]
+
+for (const [name, work, files, last] of CASES) {
+  test(`both directories survive a power loss after ${name}`, async () => {
+    const disk = await killedMember()
+    const options = recoveryOptions(disk, { dirs })
+    await recover(options)
+    await work(options)
+    disk.crash()
+    deepEqual(disk.paths.toSorted(), files)
+    if (files.length > 0) equal((await recover(options)).lastZxid, last)
+  })
+}
+
+test('a purge removes old files from both directories', async () => {
+  deepEqual(await purge(await killedMember(), dirs, 3), [snapshot(1), log(1)])
+})
