@@ -9,7 +9,6 @@ export const SLOW_FILES: readonly string[] = [
 
   // They start many processes, or wait for real timeouts.
   'archive/io/archiver',
-  'archive/io/s3-store',
   'cli/io/backups/past',
   'cli/io/backups/undo',
   'cli/io/members/cluster',
