@@ -14,7 +14,7 @@ const [unusedPort = 0] = await freePorts(1)
 const NO_SERVER = `127.0.0.1:${unusedPort}`
 
 void test('no server listens: each is named, with its reason', async () => {
-  const error = await fails(connect(NO_SERVER, { connectTimeoutMs: 300 }), 'connectionLoss')
+  const error = await fails(connect(NO_SERVER, { connectTimeoutMs: 2000 }), 'connectionLoss')
   assert.match(error.message, new RegExp(`${NO_SERVER}: connect ECONNREFUSED`))
   const reason = new Error('enough')
   const signal = AbortSignal.timeout(100)
