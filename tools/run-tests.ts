@@ -4,13 +4,15 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { filterOf, unmatched } from './runner/filters.ts'
 import { type Job, runJob } from './runner/job.ts'
 import type { Result } from './runner/reporter.ts'
 import { SUITES } from './runner/suites.ts'
 import { listOf, secondsOf, timesOf, totalOf, withoutPasses } from './runner/summary.ts'
 import { SEED } from './seed.ts'
 
-const [name = '', ...filters] = process.argv.slice(2)
+const [name = '', ...texts] = process.argv.slice(2)
+const filters = texts.map(filterOf)
 const plan = SUITES[name]?.(filters)
 if (plan === undefined) {
   console.error(`Unknown suite "${name}". Use one of ${Object.keys(SUITES).join(', ')}.`)
@@ -18,14 +20,18 @@ if (plan === undefined) {
 }
 const waiting = new Set(plan.workers.flat())
 const jobCount = waiting.size
+// These are only warnings if other filters match, because a glob may name folders without tests.
+const warnings = unmatched(name, plan, filters)
 if (jobCount === 0) {
-  console.error(`No file of the ${name} tests matches ${filters.join(' ')}. ${plan.hint ?? ''}`)
+  console.error(warnings.join('\n'))
   process.exit(1)
 }
+const isLive = jobCount === 1
 
 const logs = join('build', 'test-logs', name)
 mkdirSync(logs, { recursive: true })
-console.log(`Running the ${name} tests with ZKCLUSTER_SEED=${SEED}. The logs are in ${logs}.`)
+console.log(`Running the ${name} tests with ZKCLUSTER_SEED=${SEED}.`)
+if (!isLive) console.log(`The logs are in ${logs}.`)
 await plan.setUp?.()
 
 const interrupt = new AbortController()
@@ -37,6 +43,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
 }
 
 const all: Result[] = []
+const failedLogs: string[] = []
 let finished = 0
 await Promise.all(
   plan.workers.map(async jobs => {
@@ -48,20 +55,23 @@ const timesPath = join(logs, 'times.txt')
 writeFileSync(timesPath, `${timesOf(all).join('\n')}\n`)
 const failures = listOf(all, 'failed')
 console.log(['', ...listOf(all, 'skipped'), ...failures].join('\n'))
-console.log(
-  `Finished in ${Math.round(process.uptime())} s. ${timesPath} has the time of each file.`,
-)
+for (const path of failedLogs) console.log(`details: ${path}`)
+const ending = interrupt.signal.aborted ? 'Interrupted after' : 'Finished in'
+console.log(`${ending} ${Math.round(process.uptime())} s. ${timesPath} has the time of each file.`)
 console.log(all.length === 0 ? 'The selected files have no test in this suite.' : totalOf(all))
+for (const warning of warnings) console.log(warning)
 if (plan.hint !== undefined) console.log(plan.hint)
 process.exitCode = failures.length > 0 || all.length === 0 ? 1 : 0
 
 async function runAndReport(job: Job): Promise<void> {
   const beganMs = performance.now()
-  const { results, output } = await runJob(job, logs, jobCount === 1, interrupt.signal)
+  const { results, output, logPath } = await runJob(job, logs, isLive, interrupt.signal)
   all.push(...results)
   const hasFailed = results.some(({ outcome }) => outcome === 'failed')
   const progress = `[${++finished}/${jobCount}]`.padStart(9)
   const time = secondsOf(performance.now() - beganMs)
   console.log(`${progress} ${hasFailed ? '✖' : '✔'} ${time}  ${job.name}`)
-  if (hasFailed) console.log(withoutPasses(output))
+  if (!hasFailed || isLive) return
+  console.log(withoutPasses(output))
+  failedLogs.push(logPath)
 }

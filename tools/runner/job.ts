@@ -20,6 +20,7 @@ export interface Finished {
   readonly results: readonly Result[]
   /** Empty if the output went to the terminal. */
   readonly output: string
+  readonly logPath: string
 }
 
 const KILL_AFTER_MS = 5000
@@ -60,7 +61,7 @@ export async function runJob(
   else if (child.exitCode !== 0 && !results.some(({ outcome }) => outcome === 'failed')) {
     fail(`the process ended with ${child.signalCode ?? `exit code ${child.exitCode}`}`)
   }
-  return { results, output: readFileSync(logPath, 'utf8') }
+  return { results, output: readFileSync(logPath, 'utf8'), logPath }
 }
 
 function argumentsOf({ files, flags }: Job, resultsPath: string): readonly string[] {

@@ -12,6 +12,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { filterOf, unmatched } from './filters.ts'
 import { runJob } from './job.ts'
 import { SLOW_FILES } from './slow-files.ts'
 import { SUITES } from './suites.ts'
@@ -46,6 +47,19 @@ test('every test file belongs to a suite of test:all', () => {
   )
 })
 
+test('a filter may be a path as a shell or an editor writes it', () => {
+  const texts = ['./lib/a.test.ts', resolve('lib/a.test.ts'), '/io/', 'tree/']
+  deepEqual(texts.map(filterOf), ['lib/a.test.ts', 'lib/a.test.ts', '/io/', 'tree/'])
+})
+
+test('a filter that selects nothing is named, with the command that has its files', () => {
+  const filters = ['tree/', 'tpyo', 'fresh-clone']
+  deepEqual(unmatched('quick', SUITES['quick']!(filters), filters), [
+    'No test file has "tpyo" in its path.',
+    '"fresh-clone" matches none of the quick tests. Run `npm run test:slow -- fresh-clone`.',
+  ])
+})
+
 test('no subtest has a tag, because the slow suite would not run its parent', () => {
   const tagged = /\w\.test\(\s*['"`].*\s*\{\s*tags\b/
   deepEqual(
@@ -73,6 +87,7 @@ test('failures and crashes fail the run, and a skip is no pass', { tags: ['slow'
   )
   equal(status, 1)
   match(stdout, /^1 passed, 3 failed, 1 skipped$/m)
+  match(stdout, /^details: .*lib-io-0.test.ts.log$/m)
   for (const text of ['the cause', 'the reason', 'SIGKILL', 'missing.ts'])
     ok(stdout.includes(text), text)
 })
@@ -95,6 +110,6 @@ test('a process that hangs is ended and counts as a failure', async t => {
 test('an interrupted run ends its tests and fails', { tags: ['slow'] }, t => {
   const source = `test('long', () => { process.kill(process.ppid); setTimeout(() => {}, 60_000) })`
   const { stdout, status } = run(t, 'quick', source)
-  match(stdout, /the run was interrupted/)
+  match(stdout, /the run was interrupted\nInterrupted after/)
   equal(status, 1)
 })

@@ -69,7 +69,10 @@ function quick(filters: readonly string[]): Plan {
       ...jobsOf(quickOf(OWN), [notSlow]),
     ]),
     ...(hasBehaviours && { setUp: bundleMember }),
-    hint: '`npm run test:slow` runs the slow tests, and `npm run test:all` also those with Apache and Kubernetes.',
+    hint:
+      filters.length > 0
+        ? 'Types, lint and slow tests were left out. `npm run check` and `npm run test:slow` run them.'
+        : '`npm run test:slow` runs the slow tests, and `npm run test:all` also those with Apache and Kubernetes.',
   }
 }
 
