@@ -41,6 +41,11 @@ test('the check names ignored settings and new ports, and writes nothing', async
   }
 })
 
+test('the check warns about data in /tmp', async t => {
+  const { text } = await setUp(t, 'dataLogDir=/tmp/zookeeper').check()
+  assert.match(text, /^Warning: .tmp.zookeeper.version-2 is in .tmp/m)
+})
+
 test('a key store or a data directory that would stop the start is an error', async t => {
   for (const [lines, error] of [
     [

@@ -54,7 +54,11 @@ function logInto(findings: Findings): Log {
 
 function checkDataAccess({ dataDir, dataLogDir, storage }: Config, findings: Findings): void {
   const { snapshots, logs } = dataDirs(dataDir, dataLogDir)
-  for (const folder of [snapshots, logs]) {
+  for (const folder of new Set([snapshots, logs])) {
+    // The zoo.cfg of Apache's sample and of Debian 12 has dataDir=/tmp/zookeeper.
+    if (folder.startsWith('/tmp/')) {
+      findings.warn(`${folder} is in /tmp, which many systems empty at a reboot. Move the data.`)
+    }
     try {
       const existing = nearestExisting(folder)
       accessSync(existing, constants.W_OK | constants.X_OK)

@@ -9,10 +9,10 @@ fail() {
   exit "${2:-1}"
 }
 
-# Runs a file of shell variables, if it exists, and exports them. Exit code 2 means an invalid configuration.
+# Runs a file of shell variables, if it exists, and exports them. The exit codes are the server's.
 load_settings() {
   [ -e "$1" ] || return 0
-  [ -r "$1" ] || fail "$1 is not readable for the user $(id -un)." 2
+  [ -r "$1" ] || fail "$1 is not readable for the user $(id -un)." 3
   if LC_ALL=C grep -qaP '\r|\x00|^\xEF\xBB\xBF' "$1"; then
     fail "$1 must be saved as UTF-8 with Unix line endings, and without a byte order mark." 2
   fi
