@@ -46,6 +46,7 @@ import {
   EXIT_DATA_DIR,
   EXIT_ELECTION_PORT,
   EXIT_INVALID,
+  EXIT_RESTART,
   EXIT_STORAGE,
   EXIT_UNEXPECTED,
 } from './process/exit-codes.ts'
@@ -83,6 +84,11 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   process.on('SIGTERM', () => stop())
   process.on('SIGINT', () => stop())
   onHangUp(() => stop())
+  // Sent by `zkServer.sh restart` when only systemd can start the next member.
+  process.on('SIGUSR2', () => {
+    process.once('exit', code => (process.exitCode = code || EXIT_RESTART))
+    stop()
+  })
   // `kill -3` makes a Java server print its threads and continue. Without a handler for SIGUSR1,
   // Node.js would open its debugger to every user of this machine.
   for (const signal of ['SIGQUIT', 'SIGUSR1']) {

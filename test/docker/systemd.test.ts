@@ -183,6 +183,21 @@ void test("the tarball works in place of Apache's", async t => {
     assert.doesNotMatch(await run('systemctl stop zookeeper; cat logs/*.out'), /is not run/)
     await assert.rejects(run('bin/zkServer.sh status'), /probably not running/)
   })
+  await t.test('a reload restarts it, with or without PIDFile', async () => {
+    const unit = '/etc/systemd/system/zookeeper.service'
+    const mainPid = (): Promise<string> => run(MAIN_PID.replace('zkcluster', 'zookeeper'))
+    await run(
+      `printf '%s\\n' "ExecReload=$PWD/bin/zkServer.sh restart" Restart=on-failure >> ${unit}`,
+    )
+    for (const edit of ['', '/^PIDFile/d']) {
+      await run(`sed -i '${edit}' ${unit}; systemctl daemon-reload; systemctl start zookeeper`)
+      const before = await mainPid()
+      await run('systemctl reload zookeeper || true')
+      await eventually('a new server runs', async () => !['0', before].includes(await mainPid()))
+      assert.equal(await run('bin/zk get /kept'), 'value')
+      await run('systemctl stop zookeeper; ! systemctl is-failed zookeeper')
+    }
+  })
   await t.test('a stale pid file stops no other process', async () => {
     const said = await run('echo $$ > data/zookeeper_server.pid; bin/zkServer.sh stop; echo alive')
     assert.match(said, /no zookeeper to stop.*\nalive/)

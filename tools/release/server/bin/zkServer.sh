@@ -56,7 +56,7 @@ stop() {
     echo "no zookeeper to stop ($ZOOPIDFILE names no running server)"
     return
   fi
-  kill "$pid" || exit 1
+  kill -s "${1:-TERM}" "$pid" || exit 1
   local end=$((SECONDS + STOP_SECONDS))
   while is_running; do
     ((SECONDS < end)) || fail "process $pid is still running after $STOP_SECONDS seconds."
@@ -66,10 +66,21 @@ stop() {
   echo STOPPED
 }
 
+# As ExecReload of a unit without PIDFile, this ends the service, because systemd can't follow the new
+# process. Such units rely on Restart=on-failure, since Java never exits with 0 after a signal.
+restart() {
+  if is_running && [ "$pid" = "$MAINPID" ] && [ -z "$PIDFILE" ] && grep -qa dist/node/main.js "/proc/$pid/cmdline"; then
+    stop USR2
+  else
+    stop
+  fi
+  start
+}
+
 case "$1" in
   start) find_pid_file; start ;;
   stop) find_pid_file; stop ;;
-  restart) find_pid_file; stop; start ;;
+  restart) find_pid_file; restart ;;
   start-foreground) exec "$ZK_NODE" "$ZK_MAIN" "$ZOOCFG" ;;
   check) exec "$ZK_NODE" "$ZK_MAIN" --check "$ZOOCFG" ;;
   status) exec "$ZK_NODE" "$ZK_HOME/dist/cli/zk-server.js" status "$ZOOCFG" ;;
