@@ -46,13 +46,14 @@ test('the check warns about data in /tmp', async t => {
   assert.match(text, /^Warning: .tmp.zookeeper.version-2 is in .tmp/m)
 })
 
-test('a key store or a data directory that would stop the start is an error', async t => {
+test('a key store, a data directory or a port that would stop the start is an error', async t => {
   for (const [lines, error] of [
     [
       `secureClientPort=${metrics}\nssl.keyStore.location=${MAIN}\nssl.keyStore.type=PEM`,
       /^Error: TLS/,
     ],
     [`dataLogDir=${MAIN}/logs`, /^Error: The data directory is not accessible/],
+    [`admin.serverPort=${client}`, /^Error: Port \d+ is set twice: clients and AdminServer/],
     ['datadir.autocreate=false', /^Error: .*version-2 does not exist/],
   ] as const) {
     const { text, isValid } = await setUp(t, lines).check()
@@ -70,6 +71,7 @@ test('flags that only the running Apache server has are named, without secrets',
   t.after(() => apache.kill())
   await once(apache.stdout, 'data')
   const { text } = await check('-Djute.maxbuffer=2000000')
+  assert.match(text, /=4194304. This member would use 2000000/)
   assert.deepEqual(
     text.match(/(?<=Apache server has )[^=]+/g),
     needed.map(flag => flag.split('=')[0]),

@@ -20,11 +20,16 @@ export async function describePorts(
 ): Promise<string[]> {
   const open = openPorts()
   const lines: string[] = []
+  const forClients: Port[] = []
   for (const { host, port, purpose } of portsOf(config)) {
     const address = await linkHost(host, log).catch((error: unknown) => {
       findings.problem(`The host name ${host} cannot be resolved: ${(error as Error).message}`)
       return host
     })
+    const bound = { host: address ?? ANY_HOST, port, purpose }
+    const other = forClients.find(each => overlap(each, bound))
+    if (other) findings.problem(`Port ${port} is set twice: ${other.purpose} and ${purpose}.`)
+    if (purpose.startsWith('clients')) forClients.push(bound)
     const where =
       address === ANY_HOST ? 'all IPv4 addresses' : (address ?? 'all IPv4 and IPv6 addresses')
     const state = open === undefined ? '' : open.has(port) ? 'open now' : 'closed now'
@@ -40,6 +45,11 @@ export async function describePorts(
     }
   }
   return lines
+}
+
+function overlap(a: HostPort, b: HostPort): boolean {
+  const shareAddress = a.host === b.host || a.host === ANY_HOST || b.host === ANY_HOST
+  return a.port === b.port && a.port !== 0 && shareAddress
 }
 
 function portsOf({ client, admin, metrics, quorum }: Config): readonly Port[] {

@@ -27,7 +27,9 @@ export function compareWithApache(config: Config, findings: Findings): void {
     const isOverridden = flag !== name && inZooCfg.has(name)
     const value = properties.get(flag)
     if (key?.use !== 'honoured' || isOverridden || value === config.properties.get(flag)) continue
-    findings.warn(`The running Apache server has -D${flag}=${value}. Add it to SERVER_JVMFLAGS.`)
+    const own = config.properties.get(flag)
+    const advice = own === undefined ? 'Add it to SERVER_JVMFLAGS' : `This member would use ${own}`
+    findings.warn(`The running Apache server has -D${flag}=${value}. ${advice}.`)
   }
 }
 
