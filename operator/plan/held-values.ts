@@ -9,8 +9,8 @@ import { type Rule, refused } from './world.ts'
 
 /** The present configuration stays in desired/config-map.ts. */
 export const configRefused: Rule = ({ desired: { input } }) => {
-  const { memberTls, kerberos } = input.facts
-  const message = startupProblem(zooCfg(input.cluster.spec, memberTls, kerberos), input)
+  const { memberTls, kerberos, auth } = input.facts
+  const message = startupProblem(zooCfg(input.cluster.spec, memberTls, kerberos, auth), input)
   if (message === undefined) return undefined
   return refused('ConfigInvalid', `members refuse spec.config: ${message}`)
 }
