@@ -1,5 +1,6 @@
 import type { JsonObject } from '../../api/manifest.ts'
 import { settled } from '../../controller/testing/story.ts'
+import type { TestWorld } from '../../controller/testing/world.ts'
 import { desire } from '../../desired/desired.ts'
 import { testInput } from '../../desired/testing/input.ts'
 import { observe } from '../../observe/observe.ts'
@@ -9,7 +10,10 @@ import type { World } from '../world.ts'
 
 /** What the operator sees of a healthy cluster. Tests of a single rule change one detail of it. */
 export async function observedWhenSettled(spec: JsonObject = {}): Promise<Observed> {
-  const { kube, ensemble, old, pki } = await settled(spec)
+  return await observedIn(await settled(spec))
+}
+
+export async function observedIn({ kube, ensemble, old, pki }: TestWorld): Promise<Observed> {
   const clock = { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs }
   const observed = await observe({ kube, ensemble, old, pki, clock }, 'apps', 'zk')
   if (observed === undefined) throw new Error('the cluster does not exist')

@@ -1,0 +1,269 @@
+/** Single decisions of a migration. migration.test.ts has the long histories. */
+
+import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { test } from 'node:test'
+import { KINDS } from '../api/kinds.ts'
+import type { Labels } from '../api/manifest.ts'
+import { listAt } from '../api/read.ts'
+import { SEED, voters } from '../controller/testing/story.ts'
+import { TestWorld } from '../controller/testing/world.ts'
+import { networkPolicy } from '../desired/network-policy.ts'
+import { serverLine } from '../desired/zoo-cfg.ts'
+import { SETTLED } from '../plan/steps.ts'
+import {
+  APPLIED,
+  all,
+  answer,
+  assertCases,
+  brief,
+  type Edit,
+  edited,
+  HEALTHY,
+  inputOf,
+  planOf,
+  pod,
+  seen,
+  spec,
+  status,
+} from '../plan/testing/cases.ts'
+import { observedIn } from '../plan/testing/observed.ts'
+import type { ShadowAnswer } from '../ports/ensemble-api.ts'
+import type { Observed, ObservedMigration, OldMember } from '../ports/observed.ts'
+import type { OldWorkload } from './old-ensemble.ts'
+import { goneMembers, obstaclesOf } from './progress.ts'
+import { migrationStatus } from './status.ts'
+import { TestOldWorkload } from './testing/old-workload.ts'
+
+const SOURCE = { servers: 'zk-0.zk-headless.old.svc.cluster.local:2181', superUserSecret: 'super' }
+const world = new TestWorld(SEED, { migrateFrom: { ...SOURCE, stage: 'Check' } })
+world.old.create([1, 2, 3], [4])
+const chart = new TestOldWorkload(world)
+world.kube.create({
+  ...KINDS.secret,
+  metadata: { name: 'super', namespace: 'apps' },
+  data: { username: 'c3VwZXI=', password: 'b2xk' },
+})
+
+/** Skips the minutes in which the operator only waits. */
+async function reach(stage: string, isEnough = () => false): Promise<Observed> {
+  world.edit({ migrateFrom: { stage } })
+  for (let pass = 0; !(await world.settle(1)) && !isEnough(); pass++) {
+    ok(pass < 100, world.plan.step.message)
+    world.tick(20_000)
+  }
+  deepEqual(world.ensemble.violations, [])
+  world.tick(61_000)
+  return await observedIn(world)
+}
+
+const CHECK = seen(await reach('Check'))
+const SHADOW = seen(await reach('Shadow'))
+chart.variables = { ...chart.variables, ZOO_RECONFIG_ENABLED: 'yes' }
+const NEW_TEMPLATE = seen(await observedIn(world))
+const LAST_OLD_VOTER = seen(await reach('Switch', () => voters(world).join() === '3,11,12,13'))
+const SWITCH = seen(await reach('Switch'))
+
+test('both ways add all votes before they take any, and an old observer gets none', async () => {
+  await reach('Shadow')
+  const changes = world.plans.flatMap(({ step }) => (step.step === 'reconfig' ? brief(step) : []))
+  const thrice = (change: string) => `(${change};){3}`
+  const order = [
+    '1\\d becomes participant',
+    '[123] becomes observer',
+    '[123] becomes participant',
+    '1\\d leaves',
+  ]
+  match(`${[...new Set(changes)].join(';')};`, new RegExp(`^${order.map(thrice).join('')}$`))
+  ok((await observedIn(world)).claims.every(each => each.initialized === undefined))
+})
+
+test('a migration stays with its ensemble, and guardPods keeps unlabelled Secrets from it', async () => {
+  world.edit({ migrateFrom: { servers: 'elsewhere:2181' } })
+  world.kube.delete(world.kube.find('ConfigMap', 'zk-ensemble')!)
+  world.kube.guardsPods = true
+  world.old.asked.clear()
+  const { record, old } = (await observedIn(world)).migration!
+  deepEqual([record.source.servers, record.firstId, world.old.asked.size], [SOURCE.servers, 11, 0])
+  match(old.secretProblem ?? '', /lacks the label/)
+})
+
+const ask = (stage: string, ...accept: string[]) => spec({ migrateFrom: { stage, accept } })
+const migration =
+  (change: (before: ObservedMigration) => Partial<ObservedMigration>): Edit =>
+  observed => ({
+    ...observed,
+    migration: { ...observed.migration!, ...change(observed.migration!) },
+  })
+const oldMember = (id: number, change: (before: OldMember) => Partial<OldMember>) =>
+  migration(({ members }) => ({
+    members: edited(
+      members,
+      members.findIndex(each => each.id === id),
+      change,
+    ),
+  }))
+const oldDown = (id: number) => oldMember(id, () => ({ isReady: false, answer: undefined }))
+const workload = (change: Partial<OldWorkload>) =>
+  migration(before => ({ workload: { ...(before.workload as OldWorkload), ...change } }))
+const listing = (ids: readonly number[], more: Labels = {}) =>
+  workload({
+    variables: new Map(
+      Object.entries({ ZOO_SERVERS: ids.map(id => `host:2888:3888::${id}`).join(' '), ...more }),
+    ),
+  })
+const shadow = (change: Partial<ShadowAnswer>) =>
+  answer(0, {
+    shadow: {
+      calledBy: [1, 2, 3, 4],
+      hasComparedDigests: true,
+      digestMismatches: 0,
+      treeBytes: 1,
+      ...change,
+    },
+  })
+const CLIENT_LEFT = oldMember(2, before => ({ answer: { ...before.answer!, connections: 1 } }))
+const readyFor =
+  (seconds: number): Edit =>
+  observed =>
+    pod(1, { changedMs: observed.nowMs - seconds * 1000 })(observed)
+const BLOCKED = 'refused MigrationBlocked'
+
+test('votes move only when the stage asks for it and nothing is in the way', () => {
+  assertCases(observed => brief(planOf(APPLIED(observed)).step), [], {
+    Check: ['settled', CHECK],
+    'a start with Switch': [BLOCKED, CHECK, ask('Switch')],
+    'a start with Finish': [BLOCKED, CHECK, ask('Finish')],
+    'an ensemble that exists': [BLOCKED, ask('Shadow')],
+    Shadow: ['settled', SHADOW],
+    Switch: ['markInitialized data-zk-0', SHADOW, ask('Switch')],
+    'a successor with a new address': ['wait NotSettled', LAST_OLD_VOTER, readyFor(59)],
+    'a minute later': ['3 becomes observer', LAST_OLD_VOTER, readyFor(60)],
+    'an obstacle': [BLOCKED, SHADOW, ask('Switch'), shadow({ digestMismatches: 1 })],
+    'an old member is down': ['wait MemberSyncing', SHADOW, ask('Switch'), oldDown(4)],
+    'no migrateFrom': ['refused MigrationHeld', SHADOW, spec({ migrateFrom: null })],
+    'a stop': ['wait Stopping', SWITCH, spec({ stopped: true })],
+    'after Switch': ['settled', SWITCH],
+    Finish: ['1 leaves, 2 leaves, 3 leaves, 4 leaves', SWITCH, ask('Finish')],
+    'Finish with a client left': [BLOCKED, SWITCH, ask('Finish'), CLIENT_LEFT],
+    'back to a member that is down': ['wait MemberSyncing', SWITCH, ask('Shadow'), oldDown(1)],
+    'back without it': ['2 becomes participant', SWITCH, ask('Shadow', 'MemberDown'), oldDown(1)],
+    'back without any': [
+      BLOCKED,
+      SWITCH,
+      ask('Shadow', 'MemberDown'),
+      ...[1, 2, 3, 4].map(oldDown),
+    ],
+  })
+})
+
+test('an acceptance covers only the member that was meant', () => {
+  assertCases(observed => [...goneMembers(observed, observed.migration!)], [SWITCH, oldDown(2)], {
+    none: [[]],
+    'the only one': [[2], ask('Switch', 'MemberDown')],
+    'one of two': [[], ask('Switch', 'MemberDown'), oldDown(3)],
+    'by id': [[3], ask('Switch', 'MemberDown:3', 'MemberDown:1'), oldDown(3)],
+  })
+})
+
+test('obstacles to Switch', () => {
+  assertCases(
+    observed =>
+      obstaclesOf(observed, observed.migration!)
+        .filter(each => each.blocks === 'Switch')
+        .map(each => each.name)
+        .join(),
+    [SHADOW],
+    {
+      none: [''],
+      'another tree': ['DigestsDiffered', shadow({ digestMismatches: 1 })],
+      'before a restart': [
+        'DigestsDiffered',
+        status({ migration: { stage: 'Shadow', digests: 'Differed' } }),
+      ],
+      accepted: ['', shadow({ digestMismatches: 1 }), ask('Switch', 'DigestsDiffered')],
+      'an old member has not called': ['PodsUnreachable', shadow({ calledBy: [1, 2, 4] })],
+      'a pod tests no route': ['PodsUnreachable', answer(1, { shadow: undefined })],
+      'a pod does not follow': ['NotFollowing', answer(1, { isServing: false })],
+      'little memory': ['Memory', answer(1, { memoryProblem: 'full' })],
+      'old members are a quorum of their list': ['StaticServers', listing([1, 2, 3, 11, 12])],
+      'no list': ['StaticServers', listing([])],
+      'rolling updates': ['StaticServers', workload({ isOnDelete: false })],
+      'an unknown chart': ['StaticServers', workload({ layout: 'other' })],
+      machines: ['', migration(() => ({ workload: 'machines' }))],
+      'a missing SASL user': [
+        'ClientSasl',
+        listing([1, 2, 3, 11, 12, 13], { ZOO_SERVER_USERS: 'app,solr' }),
+        seen({ logins: { isForeign: false, applied: '', problem: undefined, userNames: ['app'] } }),
+      ],
+    },
+  )
+})
+
+test('the status offers the command for the next safe step', () => {
+  const service = (goesWithRelease: boolean) =>
+    workload({ services: [{ entry: { name: 'former', port: 2182 }, goesWithRelease }] })
+  const now = (...edits: Edit[]) => {
+    const observed = all(...edits)(HEALTHY)
+    return migrationStatus(observed, inputOf(observed), SETTLED)
+  }
+  const next = (...edits: Edit[]) => now(...edits)?.next?.command ?? ''
+  match(next(CHECK), /^kubectl -n apps patch zkcluster zk .*"Shadow"/)
+  match(
+    next(CHECK, workload({ isIsolated: true })),
+    /^kubectl -n old apply .*"apps".*2888.*3888.*zk-system.*2181/,
+  )
+  match(next(SHADOW), /"Switch"/)
+  equal(next(SHADOW, shadow({ digestMismatches: 1 })), '')
+  match(
+    next(SHADOW, listing([1, 2, 3])),
+    /helm upgrade -n old 'it'\\''s' .*--version 13.8.8 --reuse-values .*OnDelete.*3888::3 \S+:observer::4 zk-0\S+::11 /,
+  )
+  const follower = NEW_TEMPLATE(HEALTHY).migration!.members.find(
+    each => each.answer?.role === 'follower',
+  )!
+  match(
+    next(
+      NEW_TEMPLATE,
+      migration(({ members }) => ({ members: members.slice(0, 3) })),
+    ),
+    new RegExp(`delete pod zk-${follower.id - 1}$`),
+  )
+  equal(next(NEW_TEMPLATE), '', 'the fourth old member has no ready pod')
+  match(next(SWITCH, service(true)), /resource-policy":"keep"/)
+  match(next(SWITCH, service(false)), /"name":"former","port":2182.*patch service former/)
+  match(next(SWITCH), /"Finish"/)
+  equal(next(SWITCH, ask('Check')), '', 'the new members still have the votes')
+  match(next(SHADOW, ask('Check')), /delete zkcluster.zk pvc.data-zk-0/)
+  equal(next(SHADOW, ask('Check'), ...[1, 2, 3].map(oldDown)), '', 'they may have the only copy')
+  match(now(SWITCH)?.afterFinish?.command ?? '', /'CHART: zookeeper' && helm uninstall -n old/)
+  match(
+    now(SWITCH, workload({ layout: 'pravega' }))?.afterFinish?.command ?? '',
+    /"Retain".* && .*delete zookeepercluster/,
+  )
+  equal(now(SWITCH, service(false))?.afterFinish?.command, undefined)
+})
+
+test('the NetworkPolicy admits exactly the old members and migrateFrom.peers', () => {
+  const input = inputOf(SHADOW(HEALTHY))
+  const record = input.facts.migration!
+  const hosts = [
+    '10.1.2.3',
+    '[fd00::1]',
+    'zk-0.zk-headless.old.svc.local',
+    'zk-0.zk-headless.apps.svc.local',
+  ]
+  const startList = hosts.map((host, i) => serverLine(i + 1, host, 'participant')).join('\n')
+  const block = (cidr: string) => ({ ipBlock: { cidr } })
+  const source = { ...record.source, peers: [block('10.9.0.0/16')] }
+  const facts = { ...input.facts, startList, migration: { ...record, source } }
+  const [rule] = listAt(networkPolicy({ ...input, facts }), 'spec', 'ingress')
+  deepEqual(listAt(rule, 'from').slice(1), [
+    block('10.1.2.3/32'),
+    block('fd00::1/128'),
+    {
+      namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'old' } },
+      podSelector: { matchLabels: { 'statefulset.kubernetes.io/pod-name': 'zk-0' } },
+    },
+    block('10.9.0.0/16'),
+  ])
+})

@@ -1,0 +1,222 @@
+/** What new pods get while the spec and the running members differ. */
+
+import { test } from 'node:test'
+import type { MemberTls } from '../api/member-tls.ts'
+import type { ZkObserversStatus } from '../api/types.ts'
+import type { Facts } from '../desired/settings.ts'
+import { testPool } from '../desired/testing/input.ts'
+import type { Observed, PodSetup } from '../ports/observed.ts'
+import { memberStage } from './auth.ts'
+import { configRefused } from './held-values.ts'
+import { memberTlsOf } from './member-tls.ts'
+import {
+  all,
+  assertCases,
+  BRAND_NEW,
+  claim,
+  down,
+  type Edit,
+  HEALTHY,
+  inputOf,
+  NO_MEMBERS,
+  NOTHING,
+  noPod,
+  pod,
+  pool,
+  secret,
+  seen,
+  set,
+  spec,
+  status,
+  stepOf,
+} from './testing/cases.ts'
+import { awaitSecrets, clientTlsOf } from './tls-secrets.ts'
+
+const facts = (observed: Observed) => inputOf(observed).facts
+const running = (setup: Partial<PodSetup>) => all(set(setup), pod('all', setup))
+const KEYS = ['tls.key', 'tls.crt', 'ca.crt']
+const KEYTAB = { secretName: 'keytab', krb5Conf: '' }
+const LOGINS = { isForeign: false, applied: undefined, problem: undefined, userNames: [] }
+const NO_SECRETS = seen({ secrets: new Map(), logins: undefined })
+
+type Stage = MemberTls['stage']
+const tlsAt = (stage: Stage) => ({ memberTls: { stage, secretName: 'peers' } })
+const kerberosAt = (stage: Stage) => ({
+  kerberos: { ...KEYTAB, members: { stage, principal: 'zk' } },
+})
+const tlsFrom = (secretName: string) => spec({ tls: { members: { secretName } } })
+const KERBEROS = spec({ kerberos: { ...KEYTAB, members: { principal: 'zk' } } })
+const PASSWORDS = spec({ auth: { members: {} } })
+const SECRETS = all(secret('peers', ...KEYS), secret('keytab', 'keytab'), seen({ logins: LOGINS }))
+
+for (const [name, wanted, at, stageOf] of [
+  ['TLS', tlsFrom('peers'), tlsAt, (each: Facts) => each.memberTls?.stage],
+  ['Kerberos', KERBEROS, kerberosAt, (each: Facts) => each.kerberos?.members?.stage],
+  ['passwords', PASSWORDS, (auth: Stage) => ({ auth }), (each: Facts) => memberStage(each.auth)],
+] as const) {
+  test(`members switch ${name} on and off one stage at a time`, () => {
+    assertCases(observed => stageOf(facts(observed)), [SECRETS], {
+      'the first round': ['accepted', wanted],
+      'the second': ['spoken', wanted, running(at('accepted'))],
+      'the third': ['required', wanted, running(at('spoken'))],
+      'the end': ['required', wanted, running(at('required'))],
+      'a voter lags': ['spoken', wanted, running(at('spoken')), pod(2, at('accepted'))],
+      'an observer lags': ['accepted', wanted, running(at('accepted')), pool(1)],
+      'an empty pool lags': ['spoken', wanted, running(at('accepted')), pool(0)],
+      'a voter is down': ['accepted', wanted, running(at('accepted')), down(2)],
+      'a rolled-back template': [
+        'required',
+        wanted,
+        pod('all', at('required')),
+        pod(0, at('accepted')),
+      ],
+      'the first round back': ['spoken', running(at('required'))],
+      'a voter lags on the way back': ['spoken', running(at('spoken')), pod(2, at('required'))],
+      'the last round back': [NOTHING, running(at('accepted'))],
+      'a new ensemble': ['required', wanted, BRAND_NEW],
+      'a single voter': [
+        'required',
+        wanted,
+        spec({ voters: 1 }),
+        set({ replicas: 1 }),
+        noPod(2),
+        noPod(1),
+      ],
+      'three voters that will be one': ['accepted', wanted, spec({ voters: 1 })],
+      'a Secret that is not there yet': [NOTHING, wanted, NO_SECRETS],
+      'a deleted Secret': ['required', wanted, running(at('required')), NO_SECRETS],
+    })
+  })
+}
+
+test('members leave TLS with their old Secret before they use another', () => {
+  assertCases(
+    observed => memberTlsOf(observed),
+    [SECRETS, running(tlsAt('required')), tlsFrom('next')],
+    {
+      'a complete Secret': [tlsAt('spoken').memberTls, secret('next', ...KEYS)],
+      'one without a CA': [tlsAt('required').memberTls, secret('next', 'tls.key', 'tls.crt')],
+    },
+  )
+})
+
+test('members stop using one login before they use another', () => {
+  assertCases(observed => [facts(observed).auth, facts(observed).kerberos], [SECRETS], {
+    'from passwords to Kerberos': [['spoken', NOTHING], running({ auth: 'required' }), KERBEROS],
+    'from Kerberos to passwords': [
+      ['clients', kerberosAt('spoken').kerberos],
+      running(kerberosAt('required')),
+      PASSWORDS,
+    ],
+    'another principal': [
+      [NOTHING, kerberosAt('spoken').kerberos],
+      running(kerberosAt('required')),
+      KERBEROS,
+      secret('next', 'keytab'),
+      spec({ kerberos: { secretName: 'next', members: { principal: 'other' } } }),
+    ],
+  })
+})
+
+const clients = (clientAuth: string) =>
+  spec({ tls: { clients: { secretName: 'server', clientAuth } } })
+test('client TLS waits for the keys that it needs', () => {
+  assertCases(
+    observed => clientTlsOf(observed)?.clientAuth,
+    [secret('server', 'tls.key', 'tls.crt')],
+    {
+      'no CA is needed': ['none', clients('none')],
+      'the CA is missing': [NOTHING, clients('want')],
+      'the CA is there': ['need', clients('need'), secret('server', ...KEYS)],
+    },
+  )
+})
+
+test('a new ensemble waits for its Secrets', () => {
+  assertCases(stepOf(awaitSecrets), [BRAND_NEW], {
+    clients: ['wait SecretMissing', clients('need')],
+    members: ['wait SecretMissing', tlsFrom('peers')],
+    Kerberos: ['wait SecretMissing', KERBEROS],
+  })
+})
+
+const WITH_AUTH = all(SECRETS, spec({ auth: {} }))
+test('spec.config is checked together with the keys of spec.auth', () => {
+  assertCases(stepOf(configRefused), [WITH_AUTH], {
+    'no keys': [NOTHING],
+    'an invalid value': ['refused ConfigInvalid', spec({ config: { snapCount: 'many' } })],
+    'a key that needs the SASL provider': [
+      NOTHING,
+      spec({ config: { 'enforce.auth.enabled': 'true', 'enforce.auth.schemes': 'sasl' } }),
+    ],
+    'a key that auth.required completes': [
+      NOTHING,
+      spec({ auth: { required: true }, config: { 'enforce.auth.enabled': 'true' } }),
+    ],
+  })
+})
+
+test('a downgrade is held once all voters are newer', () => {
+  assertCases(
+    observed => facts(observed).heldImage,
+    [running({ image: 'zk:2.0.0' }), spec({ image: 'zk:1.0.0' })],
+    {
+      'all are newer': ['zk:2.0.0'],
+      'one is not': [NOTHING, pod(1, { image: 'zk:1.0.0' })],
+      'two newer images': ['zk:1.5.0', pod(1, { image: 'zk:1.5.0' })],
+      'no pods': ['zk:2.0.0', seen({ pods: [] })],
+      allowed: [NOTHING, spec({ update: { allowDowngrade: true } })],
+      'an upgrade': [NOTHING, spec({ image: 'zk:3.0.0' })],
+    },
+  )
+})
+
+test('empty disks may vote only in a new ensemble', () => {
+  assertCases(observed => facts(observed).firstStartUntil, [BRAND_NEW], {
+    new: [HEALTHY.nowMs / 1000 + 600],
+    'the status knows the ensemble': [NOTHING, status({ initialized: true })],
+    'the set knows it': [NOTHING, set({})],
+    'the claims know it': [NOTHING, seen({ claims: HEALTHY.claims })],
+    'one kept disk': [
+      NOTHING,
+      seen({ claims: HEALTHY.claims }),
+      claim('all', { initialized: undefined }),
+      claim(1, { initialized: 'earlier' }),
+    ],
+    'a restore': [NOTHING, spec({ storage: { data: { restoreFrom: 'snapshot' } } })],
+  })
+})
+
+test('a copy never contacts the original or its old members', () => {
+  assertCases(observed => facts(observed).startList, [NO_MEMBERS], {
+    copied: [
+      'server.1=zk-0.zk-headless.apps.svc.cluster.local:2888:3888',
+      seen({
+        startList:
+          'server.1=zk-0.zk-headless.prod.svc.cluster.local:2888:3888\nserver.9=old:2888:3888',
+      }),
+    ],
+  })
+})
+
+test('only disks from before this ZkCluster are inherited', () => {
+  assertCases(observed => [...facts(observed).inherited.keys()], [], {
+    'its own': [[]],
+    'found at the start': [[1, 2, 3], NO_MEMBERS],
+    recorded: [[2], seen({ inherited: new Set([HEALTHY.claims[1]!.uid]) })],
+  })
+})
+
+const newPool =
+  (state: ZkObserversStatus): Edit =>
+  observed => ({
+    ...observed,
+    pools: [{ ...testPool('a', {}, 0).resource, status: state }, ...observed.pools],
+  })
+test('pools never share ids', () => {
+  assertCases(observed => inputOf(observed).pools.map(each => each.firstId), [pool(1)], {
+    'a new pool': [[40, 20], newPool({})],
+    'a pool that lost its set': [[80, 20], newPool({ firstId: 80 })],
+    'its block was taken meanwhile': [[40, 20], newPool({ firstId: 20 })],
+  })
+})

@@ -1,0 +1,281 @@
+/** Pools: their size and restarts, the moves of their clients, and the room that they take. */
+
+import { test } from 'node:test'
+import type { DrainStatus } from '../api/types.ts'
+import type { MemberLoad } from '../ports/ensemble-api.ts'
+import type { Observed } from '../ports/observed.ts'
+import { autoscalingStatus } from './autoscale.ts'
+import { drainOf } from './drain-observers.ts'
+import { autoscale, dynamicObservers, pools } from './observers.ts'
+import { rebalancings } from './rebalance.ts'
+import { roll } from './roll.ts'
+import { roomStatus } from './room.ts'
+import {
+  ago,
+  all,
+  answer,
+  assertCases,
+  config,
+  down,
+  type Edit,
+  HEALTHY,
+  load,
+  msAgo,
+  NO_CPU,
+  NOTHING,
+  noPod,
+  PAUSED,
+  planOf,
+  pod,
+  pool,
+  seen,
+  set,
+  spec,
+  status,
+  stepOf,
+} from './testing/cases.ts'
+
+const DYNAMIC = { membership: 'Dynamic' }
+const IDLE = all(load('all', {}), answer('all', { connections: 0 }))
+const MI = 2 ** 20
+const noRoom = (place: number) =>
+  all(down(place), pod(place, { problem: NO_CPU, node: undefined, address: undefined }))
+const leaderAt = (utilizationPercent: number, treeBytes: number) =>
+  load(0, { utilizationPercent, treeBytes })
+const run = (replicas: number) => `run ${replicas} of p-observers`
+const ROOM = { voter: 'zk-2', situation: '', since: ago(0), time: ago(0) }
+
+test('a busy leader gets only a few new observers at a time', () => {
+  assertCases(stepOf(pools), [pool(1, { replicas: 9 }), IDLE], {
+    'an idle leader': [run(9), leaderAt(49, 32 * MI)],
+    'a busy leader': [run(3), leaderAt(50, 32 * MI)],
+    'a large tree': [run(2), leaderAt(50, 900 * MI)],
+    'one is starting': [run(2), leaderAt(50, 32 * MI), down(3)],
+    'a silent leader': [run(2), down(0), load(1, { treeBytes: 900 * MI })],
+    'a voter needs room': [run(0), status({ room: { ...ROOM, limits: [] } })],
+  })
+})
+
+test('observers stop after they have lost their clients and their entries', () => {
+  assertCases(stepOf(pools), [pool(3, { replicas: 1 }), IDLE], {
+    unused: [run(1)],
+    'with a client': [run(2), answer(4, { connections: 1 })],
+    listed: [run(3), config([1, 2, 3], [22])],
+    'no leader': [run(3), seen({ committed: undefined })],
+  })
+})
+
+test('the configuration lists the dynamic observers that serve', () => {
+  assertCases(stepOf(dynamicObservers), [], {
+    'one of two serves': ['20 becomes observer', pool(2, DYNAMIC), down(4)],
+    pinned: [NOTHING, pool(1, { membership: 'Pinned' })],
+    unwanted: ['21 leaves', pool(1, DYNAMIC), config([1, 2, 3], [20, 21])],
+    'not restarted as pinned yet': [
+      NOTHING,
+      pool(1, { membership: 'Pinned' }),
+      config([1, 2, 3], [20]),
+      pod(3, { revision: 'old' }),
+    ],
+    'a voter is down': [NOTHING, pool(1, DYNAMIC), down(1)],
+  })
+})
+
+const rolling = (maxUnavailable: string) =>
+  all(pool(4, { maxUnavailable }), pod('all', { revision: 'old' }))
+const renewed = (place: number, seconds: number = 0) =>
+  all(down(place, seconds), pod(place, { revision: HEALTHY.pods[0]!.revision }))
+const footprint = (cpu: number) => ({
+  footprint: { nodeChoice: '', amounts: new Map([['requests.cpu', cpu]]) },
+})
+const CROWDED = all(renewed(6), noRoom(6), pod('all', footprint(1)))
+test('observers restart first, within maxUnavailable', () => {
+  assertCases(stepOf(roll), [rolling('1')], {
+    'the first': ['restart p-observers-0'],
+    'a broken one first': ['restart p-observers-2', down(5)],
+    'one is starting': ['wait ObserverStarting', renewed(3)],
+    'one is stopping': ['wait ObserverStarting', pod(3, { isTerminating: true })],
+    'one is missing': ['wait ObserverStarting', noPod(3)],
+    'one of two': ['restart p-observers-1', rolling('50%'), renewed(3)],
+    'two of two': ['wait ObserverStarting', rolling('50%'), renewed(3), renewed(4)],
+    'one has failed': ['refused ObserverNotReady', rolling('50%'), renewed(3, 9000)],
+    'no room, and the same size': [
+      'restart p-observers-0',
+      CROWDED,
+      set(footprint(1), 'p-observers'),
+    ],
+    'no room for larger pods': ['restart zk-1', CROWDED, set(footprint(2), 'p-observers')],
+  })
+})
+
+const leaving = (connections: number, drain?: Partial<DrainStatus>) =>
+  all(
+    pool(
+      2,
+      { replicas: 1 },
+      drain && { drain: { replicas: 1, roundsLeft: 4, since: ago(44), time: ago(4), ...drain } },
+    ),
+    IDLE,
+    answer('all', { connections }),
+  )
+const UNREADY = pod(4, { isReady: false })
+function drainRound(observed: Observed): string | undefined {
+  const found = drainOf(observed, observed.pools[0]!)
+  return found?.sheds
+    ?.map(each => `${each.percentage}% of ${each.pod}, ${found.status.roundsLeft} left`)
+    .join()
+}
+test('an observer leaves its Services, and then sheds its clients in rounds', () => {
+  assertCases(drainRound, [], {
+    'few clients': ['0% of p-observers-1, 3 left', leaving(25)],
+    more: ['0% of p-observers-1, 8 left', leaving(900)],
+    'very many': ['0% of p-observers-1, 10 left', leaving(5000)],
+    'still in the Service': ['0% of p-observers-1, 4 left', leaving(90, {})],
+    'for too long': ['25% of p-observers-1, 3 left', leaving(90, { since: ago(45) })],
+    'out of the Service': ['25% of p-observers-1, 3 left', leaving(90, {}), UNREADY],
+    'between rounds': [NOTHING, leaving(90, { time: ago(3) }), UNREADY],
+    'the last round': ['100% of p-observers-1, 0 left', leaving(90, { roundsLeft: 1 }), UNREADY],
+    'after it': [NOTHING, leaving(90, { roundsLeft: 0 })],
+    'an earlier drain': [
+      '0% of p-observers-1, 8 left',
+      leaving(90, { replicas: 2, roundsLeft: 0 }),
+    ],
+    paused: [NOTHING, leaving(90), PAUSED],
+  })
+})
+
+const AUTOSCALED = pool(
+  2,
+  { autoscaling: { minReplicas: 0, maxReplicas: 9, targetUtilizationPercent: 60 } },
+  { autoscaling: { wantedReplicas: 2, connections: 0, highSince: ago(9000), lowSince: ago(9000) } },
+)
+const busy = (more: Partial<MemberLoad> = {}) => load('all', { utilizationPercent: 95, ...more })
+const EXEMPT = spec({ rebalanceClients: true, rebalanceExempt: 'EphemeralOwners' })
+function scaling(observed: Observed): unknown {
+  const found = autoscalingStatus(observed, observed.pools[0]!)
+  return found?.lastStep?.to ?? found?.reason
+}
+test('a shared pool follows the load of all members, when that can help', () => {
+  assertCases(scaling, [AUTOSCALED, IDLE, answer('all', { connections: 100 })], {
+    'five saturated members': [7, busy()],
+    'only the voters are saturated': [7, busy(), load(3, {}), load(4, {})],
+    paused: ['Inactive', busy(), PAUSED],
+    stopped: ['Inactive', busy(), spec({ stopped: true })],
+    'an observer is starting': ['Settling', busy(), down(4)],
+    'an observer has no room': ['NoRoom', busy(), noRoom(4)],
+    'a voter needs room': ['Settling', busy(), status({ room: { ...ROOM, limits: [] } })],
+    'clients are moving': [
+      'Settling',
+      busy(),
+      status({
+        rebalance: [{ service: 'zk', podsHash: '', state: 'Moving', message: '', time: ago(0) }],
+      }),
+    ],
+    'an observer has few clients': ['ClientsNotMoving', busy(), answer(4, { connections: 49 })],
+    'mostly exempt clients': ['ClientsExempt', busy({ ownerRequestPercent: 76 }), EXEMPT],
+    'fewer of them': [7, busy({ ownerRequestPercent: 75 }), EXEMPT],
+    idle: [1],
+    'idle with a silent voter': ['Settling', down(1)],
+    'slow disks': ['SlowDisk', load('all', { utilizationPercent: 45, flushMs: 501 })],
+    'slow flushes for lack of CPU': [
+      'Steady',
+      load('all', { utilizationPercent: 45, flushMs: 501, cpuPressurePercent: 50 }),
+    ],
+    'no reports': ['MembersTooOld', answer('all', { load: undefined })],
+  })
+})
+
+const recorded = (generation: number) =>
+  pool(
+    2,
+    { autoscaling: { maxReplicas: 9 } },
+    {
+      autoscaling: {
+        wantedReplicas: 5,
+        connections: 0,
+        lastStep: { time: ago(0), from: 2, to: 5, generation, message: '' },
+      },
+    },
+  )
+test('a recorded step is carried out once', () => {
+  assertCases(stepOf(autoscale), [], {
+    due: ['scale p to 5', recorded(1)],
+    'from an earlier generation': [NOTHING, recorded(0)],
+  })
+})
+
+const rebalancing = (observed: Observed) => rebalancings(observed, planOf(observed))?.[0]
+const begun =
+  (seconds: number, state: string = 'Waiting'): Edit =>
+  observed =>
+    status({ rebalance: [{ ...rebalancing(observed)!.status, state, time: ago(seconds) }] })(
+      observed,
+    )
+test('a settled ensemble rebalances once after its pods have changed', () => {
+  assertCases(
+    observed => rebalancing(observed)?.sheds?.map(each => [each.pod, each.exemptsOwners]),
+    [spec({ rebalanceClients: true }), IDLE, answer(1, { connections: 300 }), begun(4)],
+    {
+      due: [[['zk-1', false]]],
+      'with exempt owners': [[['zk-1', true]], EXEMPT],
+      'all clients are exempt': [NOTHING, EXEMPT, load(1, { ephemeralOwners: 300 })],
+      'a member cannot exempt them': [NOTHING, EXEMPT, answer(2, { load: undefined })],
+      'switched off': [NOTHING, spec({ rebalanceClients: false })],
+      'too early': [NOTHING, begun(3)],
+      ended: [NOTHING, begun(9000, 'Balanced')],
+      'a container has restarted': [NOTHING, pod(2, { changedMs: msAgo(100) })],
+      'during a rollout': [NOTHING, pod(2, { revision: 'old' })],
+      paused: [NOTHING, PAUSED],
+    },
+  )
+})
+
+/** Records the next `status.room`, and lets time pass. */
+const after =
+  (seconds: number): Edit =>
+  observed =>
+    all(
+      status({ room: roomStatus(observed)! }),
+      seen({ nowMs: observed.nowMs + seconds * 1000 }),
+    )(observed)
+const ARCHIVER = {
+  pods: [{ name: 'a', uid: 'a', node: 'n' }],
+  image: 'zk',
+  address: undefined,
+  answer: undefined,
+  problem: undefined,
+}
+const OBSERVERS_GONE = all(after(15), noPod(5), after(15), noPod(4))
+test('autoscaled observers, and then the archiver, make room for a voter', () => {
+  assertCases(
+    observed => roomStatus(observed)?.limits?.map(each => each.replicas),
+    [
+      pool(3, { autoscaling: { minReplicas: 1, maxReplicas: 9 } }),
+      seen({ backups: { requests: [], archiver: ARCHIVER } }),
+      spec({ placement: { separateNodes: 'Preferred' } }),
+      pod('all', { node: 'n' }),
+      noRoom(2),
+    ],
+    {
+      'the last observer': [[2, 1]],
+      'a waiting observer goes before a running one': [[2, 1], noRoom(5)],
+      'a pause': [[2, 1], after(14), noPod(5)],
+      'a pod that is slow to stop': [[2, 1], after(59)],
+      'the next observer': [[1, 1], after(15), noPod(5)],
+      'minReplicas stay': [[1, 0], OBSERVERS_GONE],
+      'a failed attempt ends': [NOTHING, OBSERVERS_GONE, after(60)],
+      'no early retry': [NOTHING, OBSERVERS_GONE, after(60), after(299)],
+      'a retry': [[3, 0], OBSERVERS_GONE, after(60), after(300)],
+      'the voter has a node': [NOTHING, after(1), pod(2, { node: 'n' })],
+      'another problem': [
+        NOTHING,
+        pod(2, { problem: 'Unschedulable: 3 node(s) had untolerated taint' }),
+      ],
+      'a quota': [[2, 1], pod(2, { problem: 'pods "zk-2" is forbidden: exceeded quota' })],
+      'a node that the voter cannot use': [
+        NOTHING,
+        spec({ placement: { separateNodes: 'Required' } }),
+      ],
+      paused: [NOTHING, PAUSED],
+    },
+  )
+})
