@@ -1,5 +1,5 @@
 /** Certificates for tests: a CA and the certificates that it signs. */
-import { createPrivateKey, generateKeyPairSync, sign } from 'node:crypto'
+import { createPrivateKey, generatePrimeSync, sign } from 'node:crypto'
 import forge from 'node-forge'
 
 export interface Certificate {
@@ -89,15 +89,41 @@ function keysOf({ renews, bits }: Subject): forge.pki.rsa.KeyPair {
   return { privateKey, publicKey: forge.pki.setRsaPublicKey(privateKey.n, privateKey.e) }
 }
 
-/** Uses Node.js, which generates keys a hundred times faster than node-forge. */
-function makeKeys(modulusLength: number = 2048): forge.pki.rsa.KeyPair {
-  const { privateKey, publicKey } = generateKeyPairSync('rsa', {
-    modulusLength,
-    privateKeyEncoding: { type: 'pkcs1', format: 'pem' },
-    publicKeyEncoding: { type: 'spki', format: 'pem' },
-  })
-  return {
-    privateKey: forge.pki.privateKeyFromPem(privateKey),
-    publicKey: forge.pki.publicKeyFromPem(publicKey),
+const EXPONENT = 65_537n
+
+const primePairs = new Map<number, Iterator<readonly [bigint, bigint], never>>()
+
+/**
+ * Finding primes takes most of the time of a TLS test, so keys share them: ten primes make 45
+ * different keys. Such keys are easy to break, and must protect nothing outside a test.
+ */
+function* pairsOfPrimes(bits: number): Generator<readonly [bigint, bigint], never> {
+  const primes: bigint[] = []
+  for (;;) {
+    // OpenSSL sets the two highest bits, so a product has exactly twice the length.
+    const prime = generatePrimeSync(bits, { bigint: true })
+    if (prime % EXPONENT === 1n) continue
+    for (const earlier of primes) yield [earlier, prime]
+    primes.push(prime)
   }
+}
+
+function makeKeys(bits: number = 2048): forge.pki.rsa.KeyPair {
+  const pairs = primePairs.get(bits) ?? pairsOfPrimes(bits / 2)
+  primePairs.set(bits, pairs)
+  const [p, q] = pairs.next().value
+  const d = inverse(EXPONENT, (p - 1n) * (q - 1n))
+  const big = (value: bigint) => new forge.jsbn.BigInteger(value.toString(16), 16)
+  const [n, e, dP, dQ] = [big(p * q), big(EXPONENT), big(d % (p - 1n)), big(d % (q - 1n))]
+  const { setPrivateKey, setPublicKey } = forge.pki.rsa
+  return {
+    privateKey: setPrivateKey(n, e, big(d), big(p), big(q), dP, dQ, big(inverse(q, p))),
+    publicKey: setPublicKey(n, e),
+  }
+}
+
+/** The modular inverse, by Euclid's algorithm. */
+function inverse(value: bigint, modulus: bigint): bigint {
+  const rest = value % modulus
+  return rest === 1n ? 1n : modulus - (inverse(modulus, rest) * modulus - 1n) / rest
 }
