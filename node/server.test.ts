@@ -1,50 +1,26 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { NO_AUDIT } from '../lib/base/audit.ts'
 import { isCollected } from '../lib/base/io/testing/garbage.ts'
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
-import type { Config } from './config/config.ts'
 import { parseZooCfg } from './config/zoo-cfg.ts'
-import { systemClock, systemRandom, systemTimers } from './io/clock.ts'
-import { zlibCompression } from './io/disk/gzip.ts'
-import { systemHash } from './io/hash.ts'
-import { systemInfo } from './io/process/system-info.ts'
-import type { Network } from './member/ports.ts'
+import { openServer } from './io/testing/server.ts'
 import { TestClient } from './pipeline/testing/client.ts'
 import { NO_LOG, type TestMember, testConfig } from './pipeline/testing/member.ts'
-import { Server } from './server.ts'
+import type { Server } from './server.ts'
 import { MemoryDisk } from './storage/memory-disk.ts'
 import { newDatabase } from './storage/testing/world.ts'
 import { Field } from './tree/columns.ts'
 import type { Database } from './tree/database.ts'
-
-function open(config: Config, disk: MemoryDisk, network?: Network, log = NO_LOG): Promise<Server> {
-  return Server.open(config, {
-    disk,
-    compression: zlibCompression,
-    clock: systemClock,
-    timers: systemTimers,
-    random: systemRandom,
-    hash: systemHash,
-    log,
-    audit: NO_AUDIT,
-    system: systemInfo('', () => undefined),
-    network: () => network ?? assert.fail('a standalone member has no network'),
-    configFiles: { writeNext: async () => undefined, activate: async () => undefined },
-    askOracle: async () => false,
-    onFatal: error => assert.fail(error),
-  })
-}
 
 /** Returns a member over a new database, and the one with which it started. */
 async function replaced(): Promise<{
   readonly server: Server
   readonly before: WeakRef<Database>
 }> {
-  const server = await open(testConfig(), new MemoryDisk())
+  const server = await openServer(testConfig())
   const before = new WeakRef(server.pipeline.database)
   const database = newDatabase()
   database.lastZxid = zxid(1n)
@@ -58,16 +34,6 @@ test('the tree of the start does not stay in memory when another one replaces it
   assert.equal(server.pipeline.database.lastZxid, 1n)
 })
 
-/** A network without other members. */
-const ALONE = {
-  start: async () => undefined,
-  listen: () => undefined,
-  reconfigure: () => undefined,
-  notify: () => undefined,
-  flush: () => undefined,
-  stop: async () => undefined,
-} as unknown as Network
-
 test('the only voter keeps serving reads when other programs fill its disk', async () => {
   const text = `dataDir=/data
 initLimit=5
@@ -79,7 +45,7 @@ server.1=127.0.0.1:1:2;3`
   const config = parseZooCfg({ text, path: undefined, systemProperties, readFile })
   const disk = new MemoryDisk()
   disk.capacityBytes = 32 << 20
-  const server = await open(config, disk, ALONE)
+  const server = await openServer(config, { disk })
   await server.serve()
   const until = async (isDone: () => boolean): Promise<void> => {
     for (let turns = 0; !isDone() && turns < 10_000; turns++) await setImmediate()
@@ -106,14 +72,14 @@ server.1=127.0.0.1:1:2;3`
 for (const isLost of [true, false]) {
   test(`a start ${isLost ? 'names and stores lost' : 'says nothing of intact'} ACLs`, async t => {
     const disk = new MemoryDisk()
-    const earlier = await open(testConfig(), disk)
+    const earlier = await openServer(testConfig(), { disk })
     const { tree } = earlier.pipeline.database
     if (isLost) tree.columns.set(tree.find('/zookeeper/quota'), Field.aclId, 99)
     await earlier.snapshots.take()
     await earlier.stop()
     const warnings: unknown[] = []
     const warn = (_event: string, facts?: object) => void warnings.push(...Object.values(facts!))
-    const server = await open(testConfig(), disk, undefined, { ...NO_LOG, warn })
+    const server = await openServer(testConfig(), { disk, log: { ...NO_LOG, warn } })
     t.after(() => server.stop())
     await server.serve()
     assert.equal(warnings.includes('1 znode (/zookeeper/quota)'), isLost)

@@ -2,12 +2,20 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { Timers } from '../../lib/base/ports.ts'
 import { parseMembership } from '../../lib/wire/config-string.ts'
+import { CreateMode } from '../../lib/wire/opcodes.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
+import { loseRole } from '../pipeline/role-change.ts'
 import { TestEnsemble } from '../pipeline/testing/ensemble.ts'
+import { type Keys, TestMember } from '../pipeline/testing/member.ts'
 import type { Role } from '../zab/effects.ts'
 import type { Peer } from '../zab/peer.ts'
 import { ClientService } from './client-service.ts'
 import type { Leases } from './leases.ts'
+
+const after: Timers['after'] = (ms, callback) => {
+  const timer = setTimeout(callback, ms)
+  return { cancel: () => clearTimeout(timer) }
+}
 
 /** A serving member, and a session that a client has opened on the leader. */
 function serving(t: TestContext, first: 'following' | 'leading' = 'following') {
@@ -20,10 +28,6 @@ function serving(t: TestContext, first: 'following' | 'leading' = 'following') {
   const committedConfig = parseMembership('server.1=127.0.0.1:1:2:participant', true)
   const state = { role: first as Role, committedConfig }
   const leases = { endMs: Number.POSITIVE_INFINITY, isLeaderSilent: false }
-  const after: Timers['after'] = (ms, callback) => {
-    const timer = setTimeout(callback, ms)
-    return { cancel: () => clearTimeout(timer) }
-  }
   const service = new ClientService(
     member.pipeline,
     { describe: () => state } as unknown as Peer,
@@ -100,5 +104,95 @@ for (const role of ['following', 'leading'] as const) {
     leases.isLeaderSilent = role === 'following'
     become('looking')
     assert.ok(!connect().isOpen)
+  })
+}
+
+/** A leader with two clients, of which one holds a lock. A tick lasts two seconds. */
+function leading(t: TestContext, config: Keys = {}, mustEndSessions = false) {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const member = new TestMember({ config, serverId: 1 })
+  const [owner, reader] = [member.connect(10_000), member.connect(10_000)]
+  owner.create('/lock', null, CreateMode.ephemeral)
+  member.settle()
+  const committedConfig = member.pipeline.config.quorum!.membership
+  const state = { role: 'looking', phase: 'looking', lastLogged: 3n, committedConfig }
+  const { nowMs } = member.clock
+  const leases = { endMs: nowMs + 1000, serviceEndMs: nowMs + 9000, isGranted: false }
+  const service = new ClientService(
+    member.pipeline,
+    { describe: () => state, nextZxid: 4n, mustEndSessions } as unknown as Peer,
+    leases as unknown as Leases,
+    { timers: { after } as Timers, onServe: () => {}, onLooking: () => {} },
+  )
+  loseRole(member.pipeline, 'an election')
+  service.serve({ do: 'serve', role: 'leading', epoch: 0, isHistoryWhole: true })
+  const pass = (ms: number) => {
+    for (let left = ms; left > 0; left -= 100) {
+      member.clock.nowMs += 100
+      t.mock.timers.tick(100)
+    }
+    return [owner.isOpen, reader.isOpen]
+  }
+  return { leases, member, pass, service, state }
+}
+
+test('without a lease, the holder of a lock is disconnected first, and then every client', t => {
+  const { leases, pass, service } = leading(t)
+  assert.deepEqual(pass(5900), [true, true])
+  assert.deepEqual(pass(100), [false, true], 'half a session timeout after the lease')
+  assert.deepEqual([pass(3400), service.isWithoutLease], [[false, true], false])
+  assert.deepEqual([pass(100), service.isWithoutLease], [[false, false], true])
+  Object.assign(leases, { endMs: 60_000, serviceEndMs: 60_000 })
+  service.onLeaseChange()
+  assert.equal(service.isWithoutLease, false)
+})
+
+test('clients wait a second for an election', t => {
+  const { pass, service } = leading(t)
+  service.become('looking', 'test')
+  assert.deepEqual([...pass(900), ...pass(100)], [true, true, false, false])
+})
+
+test('clients wait four seconds for a member that synchronises', t => {
+  const { pass, service } = leading(t)
+  service.become('looking', 'test')
+  service.become('following', 'test')
+  assert.deepEqual([...pass(3900), ...pass(100)], [true, true, false, false])
+})
+
+test('with leaderServes=no, a new leader sends its clients away', t => {
+  const { member, pass } = leading(t, { leaderServes: 'no' })
+  assert.deepEqual([pass(0), member.pipeline.isServing], [[false, false], false])
+})
+
+test('the leader of a recovery that may have dropped writes ends all sessions', t => {
+  const { member } = leading(t, {}, true)
+  member.settle()
+  assert.deepEqual([member.database.sessions.size, member.database.tree.ephemerals.count], [0, 0])
+})
+
+const READ_ONLY: readonly [name: string, isEnabled: boolean, state: object, serves: boolean][] = [
+  ['with intact data', true, {}, true],
+  ['whose peers have lost their data', true, { question: { kind: 'data is lost' } }, true],
+  ['without readonlymode.enabled', false, {}, false],
+  ['without data', true, { lastLogged: -1n }, false],
+  ['with a hole in its log', true, { hasHole: true }, false],
+  ['with a conflicting history', true, { question: { kind: 'histories conflict' } }, false],
+  ['that is still reloading', true, { phase: 'settling' }, false],
+]
+
+for (const [name, isEnabled, changes, serves] of READ_ONLY) {
+  test(`a member ${name} ${serves ? 'serves' : 'does not serve'} read-only`, t => {
+    const { member, pass, service, state } = leading(t, { 'readonlymode.enabled': isEnabled })
+    const { pipeline } = member
+    const servesAfter = (ms: number) => {
+      pass(ms)
+      return pipeline.isServing && pipeline.role
+    }
+    Object.assign(state, changes)
+    service.become('looking', 'test')
+    assert.deepEqual([servesAfter(1900), servesAfter(100)], [false, serves && 'readOnly'])
+    service.become('following', 'test')
+    assert.equal(pipeline.isServing, false)
   })
 }

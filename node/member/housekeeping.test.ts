@@ -233,3 +233,28 @@ test('a connection without a session is closed after its timeout, and others sta
   await scene.pass(tickTimeMs)
   assert.deepEqual([silent.isOpen, connected.isOpen], [false, true])
 })
+
+for (const hours of [0, 1]) {
+  test(`a full disk ${hours > 0 ? 'causes a purge' : 'deletes nothing if purging is off'}`, async () => {
+    const scene = new Scene({ 'autopurge.purgeInterval': hours })
+    await scene.pass(1000)
+    for (let i = 1; i <= 5; i++) scene.disk.poke(`/data/version-2/snapshot.${i}`, VALID)
+    scene.freeBytes = 0
+    await scene.pass(5000)
+    assert.equal(
+      scene.disk.paths.filter(path => path.includes('snapshot.')).length,
+      hours > 0 ? 3 : 5,
+    )
+  })
+}
+
+test('a purge runs at its interval, also without a new snapshot', async () => {
+  const scene = new Scene({ 'autopurge.purgeInterval': '10s', 'autopurge.snapRetainCount': 4 })
+  const count = () => scene.disk.paths.filter(path => path.includes('snapshot.')).length
+  await scene.pass(1000)
+  for (let i = 1; i <= 6; i++) scene.disk.poke(`/data/version-2/snapshot.${i}`, VALID)
+  await scene.pass(8500)
+  assert.equal(count(), 6)
+  await scene.pass(3000)
+  assert.equal(count(), 4)
+})

@@ -1,11 +1,13 @@
-import { equal } from 'node:assert/strict'
+import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseMembership } from '../../lib/wire/config-string.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
+import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
+import type { EnsembleState } from './write-checks.ts'
 
 const { badArguments, marshallingError, noAuth } = ErrorCode
 const MEMBERS = 'server.1=a:1:2:participant;3\nserver.2=b:1:2:participant;3\nversion=0'
@@ -22,9 +24,9 @@ const TABLE = [
   ['a=b', badArguments, badArguments],
 ] as const
 
-function clientOf(standaloneEnabled: boolean): TestClient {
+function clientOf(standaloneEnabled: boolean, changes: Partial<EnsembleState> = {}): TestClient {
   const committed = parseMembership(MEMBERS, false)
-  const state = { committed, lastSeen: committed, synced: new Set([1, 2]) }
+  const state = { committed, lastSeen: committed, synced: new Set([1, 2]), ...changes }
   const nothing = (): void => {}
   const calls = {
     forward: nothing,
@@ -64,4 +66,77 @@ test('a joiner may be named by its id alone, as the help of zkCli.sh says', () =
   equal(reconfig(client, { joiningServers: '3=c:1:2' }), badArguments)
   equal(reconfig(client, { joiningServers: '3' }), badArguments)
   equal(reconfig(client, { joiningServers: 'c=c:1:2;3' }), marshallingError)
+})
+
+const line = (id: number, role = 'participant') => `server.${id}=h${id}:1:2:${role};0.0.0.0:3`
+const THREE = parseMembership([line(1), line(2), line(3), 'version=7'].join('\n'), false)
+const GROUPED = parseMembership(`${MEMBERS}\ngroup.1=1:2`, false)
+const ALL = { synced: new Set([1, 2, 3, 4]) }
+const { badVersion, newConfigNoQuorum, reconfigInProgress } = ErrorCode
+
+type Change = readonly [
+  Partial<proto.ReconfigRequest>,
+  result: number | string[],
+  Partial<EnsembleState>?,
+]
+
+/** Unless a row says otherwise, member 3 is down. */
+const CHANGES: Record<string, Change> = {
+  'removes the voter that is down': [{ leavingServers: '3' }, [line(1), line(2)]],
+  'keeps a voter that the quorum needs': [{ leavingServers: '2' }, newConfigNoQuorum],
+  'adds no absent voter that costs the quorum': [{ joiningServers: line(4) }, newConfigNoQuorum],
+  'replaces a voter': [
+    { joiningServers: line(4), leavingServers: '2' },
+    [line(1), line(3), line(4)],
+    ALL,
+  ],
+  'removes before it adds': [
+    { joiningServers: line(3, 'observer'), leavingServers: '3' },
+    [line(1), line(2), line(3, 'observer')],
+  ],
+  'takes a whole new list': [{ newMembers: `${line(1)}\n${line(4)}` }, [line(1), line(4)], ALL],
+  'accepts the present version': [{ leavingServers: '3', curConfigId: 7n }, [line(1), line(2)]],
+  'refuses version 0': [{ leavingServers: '3', curConfigId: 0n }, badVersion],
+  'refuses a later version': [{ leavingServers: '3', curConfigId: 8n }, badVersion],
+  'is refused during another one': [
+    { leavingServers: '3' },
+    reconfigInProgress,
+    { lastSeen: { ...THREE, version: 8n } },
+  ],
+  'counts no observer as the second voter': [
+    { joiningServers: line(2, 'observer'), leavingServers: '3' },
+    badArguments,
+  ],
+  'refuses a joiner with a used address': [
+    { joiningServers: 'server.4=h1:1:2;3' },
+    badArguments,
+    ALL,
+  ],
+  'refuses a list that uses an address twice': [
+    { newMembers: `${line(1)}\nserver.2=h1:1:2;3` },
+    badArguments,
+  ],
+  'does not edit groups': [
+    { joiningServers: line(4) },
+    badArguments,
+    { committed: GROUPED, lastSeen: GROUPED },
+  ],
+}
+
+for (const [name, [request, result, state]] of Object.entries(CHANGES)) {
+  test(`a reconfig ${name}`, () => {
+    const client = clientOf(true, { committed: THREE, lastSeen: THREE, ...state })
+    client.connection.addId({ scheme: 'super', id: '' })
+    equal(reconfig(client, request), typeof result === 'number' ? result : ErrorCode.ok)
+    if (typeof result === 'number') return
+    const { tree, lastZxid } = client.member.database
+    const text = Buffer.from(tree.data(tree.find(CONFIG_PATH))!).toString()
+    deepEqual(text.split('\n'), [...result, `version=${lastZxid.toString(16)}`])
+  })
+}
+
+test('a reconfig may leave one voter if standalone mode is off', () => {
+  const client = clientOf(false)
+  client.connection.addId({ scheme: 'super', id: '' })
+  equal(reconfig(client, { leavingServers: '2' }), ErrorCode.ok)
 })

@@ -6,6 +6,7 @@ import { dataDirs } from './file-names.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { purge } from './purge.ts'
 import { type RecoveryOptions, recover } from './recovery.ts'
+import { setAside } from './set-aside.ts'
 import { at, DIR, member } from './testing/members.ts'
 import { createTxn, newDatabase, recoveryOptions } from './testing/world.ts'
 import { truncate } from './truncate.ts'
@@ -54,4 +55,46 @@ for (const [name, work, files, last] of CASES) {
 
 test('a purge removes old files from both directories', async () => {
   deepEqual(await purge(await killedMember(), dirs, 3), [snapshot(1), log(1)])
+})
+
+test('data that was set aside on two volumes survives a power loss', async () => {
+  const disk = await killedMember()
+  const options = recoveryOptions(disk, { dirs })
+  disk.poke(`${dirs.snapshots}/currentEpoch`, Uint8Array.of(0x31))
+  const before = new Map(disk.paths.map(path => [path, disk.peek(path)]))
+  await setAside(options, 'a test')
+  disk.crash()
+  const [name] = await disk.listDirs('/data/set-aside')
+  for (const [path, bytes] of before) {
+    deepEqual(disk.peek(path.replace('version-2', `set-aside/${name}/version-2`)), bytes)
+  }
+})
+
+test('a log that differs in one byte is set aside again, and the first copy stays', async () => {
+  const disk = await killedMember()
+  const options = recoveryOptions(disk, { dirs })
+  await setAside(options, 'first')
+  disk.poke(log(1), Uint8Array.of(0xff), 900)
+  await setAside(options, 'second')
+  equal((await disk.listDirs('/log/set-aside')).length, 2)
+})
+
+test('the file initialize counts for one start, even if the power fails after it', async () => {
+  const disk = await killedMember()
+  const options = recoveryOptions(disk, { dirs })
+  disk.poke('/log/initialize', new Uint8Array())
+  equal((await recover(options)).isMarkedNew, true)
+  disk.crash()
+  equal((await recover(options)).isMarkedNew, false)
+})
+
+test('a start removes an interrupted snapshot, but not an interrupted epoch', async () => {
+  const disk = await killedMember()
+  const epoch = `${dirs.snapshots}/currentEpoch.tmp`
+  for (const path of [`${snapshot(9)}.tmp`, epoch]) disk.poke(path, Uint8Array.of(0x31))
+  await recover(recoveryOptions(disk, { dirs }))
+  deepEqual(
+    disk.paths.filter(path => path.endsWith('.tmp')),
+    [epoch],
+  )
 })

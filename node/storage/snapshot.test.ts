@@ -216,15 +216,18 @@ function byValue(shown: Record<string, unknown>): unknown {
   }))
 }
 
-test('chunks of any size give the same tree', { tags: ['slow'] }, async () => {
-  const bytes = bytesOf('snapshot.100000023')
-  for (let chunkBytes = 1; chunkBytes < 300; chunkBytes++) {
-    const database = newDatabase()
-    await readSnapshot(sourceOf(bytes, chunkBytes), database)
-    assert.equal(hex(database.tree.digest), '0x8fd088fb7', `chunks of ${chunkBytes}`)
-    assert.equal(database.sessions.size, 1)
-  }
-})
+for (const below of [10, 300]) {
+  const tags = below > 10 ? ['slow'] : []
+  test(`chunks of any size give the same tree (below ${below} bytes)`, { tags }, async () => {
+    const bytes = bytesOf('snapshot.100000023')
+    for (let chunkBytes = 1; chunkBytes < below; chunkBytes++) {
+      const database = newDatabase()
+      await readSnapshot(sourceOf(bytes, chunkBytes), database)
+      assert.equal(hex(database.tree.digest), '0x8fd088fb7', `chunks of ${chunkBytes}`)
+      assert.equal(database.sessions.size, 1)
+    }
+  })
+}
 
 test('any flipped bit and any truncation is detected', { tags: ['slow'] }, async () => {
   const bytes = bytesOf('snapshot.100000023')
@@ -439,45 +442,51 @@ test('a fuzzy snapshot and the log after it give the same tree', async () => {
   assert.ok(fuzzy > 20, `only ${fuzzy} snapshots saw changes while they were written`)
 })
 
-test('a consistent snapshot shows the tree at one moment, whatever changes meanwhile', {
-  tags: ['slow'],
-}, async () => {
-  let changed = 0
-  const change = fc.tuple(fc.nat(20), fc.nat(50), fc.nat(500))
-  const changes = fc.array(change, { minLength: 20, maxLength: 120 })
-  await fc.assert(
-    fc.asyncProperty(changes, fc.nat(60), async (steps, startAt) => {
-      const disk = new MemoryDisk()
-      const live = newDatabase()
-      let counter = 0
-      const apply = ([choice, where, size]: readonly [number, number, number]): void => {
-        const body = randomBody(choice, where, size, counter + 1)
-        if (possible(live, body)) live.apply(txnOf(zxid(BigInt(++counter)), prepared(live, body)))
-      }
-      for (const step of steps.slice(0, startAt)) apply(step)
-      const { digest, nodeCount } = live.tree
-      const acls = aclsOf(live)
-      const write = startSnapshot({ ...snapshotOptions(disk, live, 300), isStill: true })
-      for (const step of steps.slice(startAt)) {
-        apply(step)
-        await Promise.resolve()
-        await Promise.resolve()
-      }
-      const file = await write.done
-      const stream = snapshotSource(disk, wholeGzip, file)
-      const copy = newDatabase()
-      const trailer = await readSnapshot(stream, copy)
-      assert.equal(hex(copy.tree.digest), hex(digest))
-      assert.equal(copy.tree.nodeCount, nodeCount)
-      assert.deepEqual(aclsOf(copy), acls)
-      assert.equal(trailer.lastZxid, write.zxid)
-      if (write.zxid > 0n) assert.equal(trailer.digest?.treeDigest, digest)
-      if (live.tree.digest !== digest) changed++
-    }),
-    { numRuns: 200 },
-  )
-  assert.ok(changed > 50, `only ${changed} trees changed while they were written`)
-})
+for (const numRuns of [20, 200]) {
+  const tags = numRuns > 20 ? ['slow'] : []
+  test(`a consistent snapshot shows the tree at one moment, whatever changes meanwhile (runs: ${numRuns})`, {
+    tags,
+  }, async () => {
+    let changed = 0
+    const change = fc.tuple(fc.nat(20), fc.nat(50), fc.nat(500))
+    const changes = fc.array(change, { minLength: 20, maxLength: 120 })
+    await fc.assert(
+      fc.asyncProperty(changes, fc.nat(60), async (steps, startAt) => {
+        const disk = new MemoryDisk()
+        const live = newDatabase()
+        let counter = 0
+        const apply = ([choice, where, size]: readonly [number, number, number]): void => {
+          const body = randomBody(choice, where, size, counter + 1)
+          if (possible(live, body)) live.apply(txnOf(zxid(BigInt(++counter)), prepared(live, body)))
+        }
+        for (const step of steps.slice(0, startAt)) apply(step)
+        const { digest, nodeCount } = live.tree
+        const acls = aclsOf(live)
+        const write = startSnapshot({ ...snapshotOptions(disk, live, 300), isStill: true })
+        for (const step of steps.slice(startAt)) {
+          apply(step)
+          await Promise.resolve()
+          await Promise.resolve()
+        }
+        const file = await write.done
+        const stream = snapshotSource(disk, wholeGzip, file)
+        const copy = newDatabase()
+        const trailer = await readSnapshot(stream, copy)
+        assert.equal(hex(copy.tree.digest), hex(digest))
+        assert.equal(copy.tree.nodeCount, nodeCount)
+        assert.deepEqual(aclsOf(copy), acls)
+        assert.equal(trailer.lastZxid, write.zxid)
+        if (write.zxid > 0n) assert.equal(trailer.digest?.treeDigest, digest)
+        if (live.tree.digest !== digest) changed++
+      }),
+      { numRuns },
+    )
+    assert.ok(
+      changed > (numRuns > 20 ? 50 : 0),
+      `only ${changed} trees changed while they were written`,
+    )
+  })
+}
 
 /** Adds what the leader adds: how many children the parent will have had. */
 function prepared(database: Database, body: TxnBody): TxnBody {

@@ -87,38 +87,41 @@ test('a few survivors of many znodes pin no pages, and no record moves during a 
   assert.deepEqual(contentOf(tree), before)
 })
 
-test('a tree that is compacted between any changes equals one that is not', {
-  tags: ['slow'],
-}, () => {
-  fc.assert(
-    fc.property(fc.integer(), seed => {
-      const txns = new RandomTxns(new Model(), new TestRandom(seed))
-      const [plain, compacted] = [new Database(TREE_OPTIONS), new Database(TREE_OPTIONS)]
-      const { columns, slabs } = compacted.tree
-      // Records and blocks that no znode uses push the real ones apart.
-      const records: number[] = []
-      const blocks: number[] = []
-      let moved = 0
-      for (let i = 0; i < 600; i++) {
-        const txn = txns.next()
-        plain.apply(txn)
-        compacted.apply(txn)
-        if (i < 300) {
-          for (let n = 0; n < 200; n++) records.push(columns.allocate())
-          blocks.push(slabs.allocate(100_000))
-          continue
+for (const numRuns of [1, 8]) {
+  const tags = numRuns > 1 ? ['slow'] : []
+  test(`a tree that is compacted between any changes equals one that is not (runs: ${numRuns})`, {
+    tags,
+  }, () => {
+    fc.assert(
+      fc.property(fc.integer(), seed => {
+        const txns = new RandomTxns(new Model(), new TestRandom(seed))
+        const [plain, compacted] = [new Database(TREE_OPTIONS), new Database(TREE_OPTIONS)]
+        const { columns, slabs } = compacted.tree
+        // Records and blocks that no znode uses push the real ones apart.
+        const records: number[] = []
+        const blocks: number[] = []
+        let moved = 0
+        for (let i = 0; i < 600; i++) {
+          const txn = txns.next()
+          plain.apply(txn)
+          compacted.apply(txn)
+          if (i < 300) {
+            for (let n = 0; n < 200; n++) records.push(columns.allocate())
+            blocks.push(slabs.allocate(100_000))
+            continue
+          }
+          for (const id of records.splice(0)) columns.free(id)
+          for (const ref of blocks.splice(0)) slabs.free(ref, 100_000)
+          for (let n = 0; n < 4; n++) compacted.compact(() => moved++)
         }
-        for (const id of records.splice(0)) columns.free(id)
-        for (const ref of blocks.splice(0)) slabs.free(ref, 100_000)
-        for (let n = 0; n < 4; n++) compacted.compact(() => moved++)
-      }
-      compact(compacted)
-      assert.ok(moved > 10 && slabs.reservedBytes < 7 * MIB, 'the check found nothing to check')
-      assert.deepEqual(contentOf(compacted.tree), contentOf(plain.tree))
-    }),
-    { numRuns: 8, endOnFailure: true },
-  )
-})
+        compact(compacted)
+        assert.ok(moved > 10 && slabs.reservedBytes < 7 * MIB, 'the check found nothing to check')
+        assert.deepEqual(contentOf(compacted.tree), contentOf(plain.tree))
+      }),
+      { numRuns, endOnFailure: true },
+    )
+  })
+}
 
 test('a watch needs less than 150 bytes, and those that remain survive a compaction', {
   tags: ['slow'],

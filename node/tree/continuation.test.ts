@@ -48,19 +48,24 @@ function changes(epoch: number, ...paths: readonly string[]): readonly Txn[] {
   }))
 }
 
-test('no later state of a tree contradicts it', { tags: ['slow'] }, () => {
-  fc.assert(
-    fc.property(fc.integer(), fc.integer({ min: 0, max: 200 }), (seed, count) => {
-      const txns = history(seed, 200)
-      const [next, former] = [databaseOf(txns), databaseOf(txns.slice(0, count))]
-      const isKept = (name: string) => czxidOf(next, name) === czxidOf(former, name)
-      const names = former.tree.childNames(ROOT).filter(name => name !== 'zookeeper')
-      const isPersistent = (name: string) => former.tree.owner(former.tree.find(`/${name}`)) === 0n
-      const isReplaced = names.some(isPersistent) && !names.some(isKept)
-      assert.equal(isLater(next, former), isReplaced ? 'unrelated' : 'yes')
-    }),
-  )
-})
+for (const numRuns of [8, 100]) {
+  const tags = numRuns > 8 ? ['slow'] : []
+  test(`no later state of a tree contradicts it (runs: ${numRuns})`, { tags }, () => {
+    fc.assert(
+      fc.property(fc.integer(), fc.integer({ min: 0, max: 200 }), (seed, count) => {
+        const txns = history(seed, 200)
+        const [next, former] = [databaseOf(txns), databaseOf(txns.slice(0, count))]
+        const isKept = (name: string) => czxidOf(next, name) === czxidOf(former, name)
+        const names = former.tree.childNames(ROOT).filter(name => name !== 'zookeeper')
+        const isPersistent = (name: string) =>
+          former.tree.owner(former.tree.find(`/${name}`)) === 0n
+        const isReplaced = names.some(isPersistent) && !names.some(isKept)
+        assert.equal(isLater(next, former), isReplaced ? 'unrelated' : 'yes')
+      }),
+      { numRuns },
+    )
+  })
+}
 
 test('a tree of other transactions is none, and an empty tree has no past', () => {
   const [one, other] = [databaseOf(history(1, 100)), databaseOf(history(2, 100))]

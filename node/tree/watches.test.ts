@@ -160,57 +160,64 @@ function assertTables(watches: Watches, naive: NaiveWatches, clients: readonly C
   }
 }
 
-test('watches fire as specified, for any registrations and changes', { tags: ['slow'] }, () => {
-  let fired = 0
-  fc.assert(
-    fc.property(fc.integer(), seed => {
-      const random = new TestRandom(seed)
-      const watches = new Watches(7)
-      const naive = new NaiveWatches()
-      let counted = 0
-      watches.onFired((_type, notified) => (counted += notified))
-      const clients = [new Client('x', true), new Client('y', false), new Client('z', true)]
-      let told = 0
-      for (let i = 1; i <= 200; i++) {
-        const table = random.pick(['data', 'child'] as const)
-        const path = random.pick(PATHS)
-        const client = random.pick(clients)
-        const mode = random.pick([1, 1, 2, table === 'data' ? 4 : 1])
-        switch (random.int(8)) {
-          case 0:
-            watches[table].remove(path, client, mode)
-            naive.remove(table, path, client, mode)
-            break
-          case 1:
-            if (!random.oneIn(4)) break
-            Array.from(watches.removeWatcher(client))
-            naive.list = naive.list.filter(one => one.client !== client)
-            break
-          case 2:
-          case 3:
-          case 4:
-            watches[table].add(path, client, mode)
-            naive.add({ table, path, client, mode })
-            break
-          default: {
-            const expected = change(random, watches, naive, BigInt(i))
-            for (const one of clients) {
-              const own = expected.filter(([to]) => to === one).map(([, event]) => `${event} ${i}`)
-              assert.deepEqual(one.events, own)
-              one.events = []
+for (const numRuns of [6, 60]) {
+  const tags = numRuns > 6 ? ['slow'] : []
+  test(`watches fire as specified, for any registrations and changes (runs: ${numRuns})`, {
+    tags,
+  }, () => {
+    let fired = 0
+    fc.assert(
+      fc.property(fc.integer(), seed => {
+        const random = new TestRandom(seed)
+        const watches = new Watches(7)
+        const naive = new NaiveWatches()
+        let counted = 0
+        watches.onFired((_type, notified) => (counted += notified))
+        const clients = [new Client('x', true), new Client('y', false), new Client('z', true)]
+        let told = 0
+        for (let i = 1; i <= 200; i++) {
+          const table = random.pick(['data', 'child'] as const)
+          const path = random.pick(PATHS)
+          const client = random.pick(clients)
+          const mode = random.pick([1, 1, 2, table === 'data' ? 4 : 1])
+          switch (random.int(8)) {
+            case 0:
+              watches[table].remove(path, client, mode)
+              naive.remove(table, path, client, mode)
+              break
+            case 1:
+              if (!random.oneIn(4)) break
+              Array.from(watches.removeWatcher(client))
+              naive.list = naive.list.filter(one => one.client !== client)
+              break
+            case 2:
+            case 3:
+            case 4:
+              watches[table].add(path, client, mode)
+              naive.add({ table, path, client, mode })
+              break
+            default: {
+              const expected = change(random, watches, naive, BigInt(i))
+              for (const one of clients) {
+                const own = expected
+                  .filter(([to]) => to === one)
+                  .map(([, event]) => `${event} ${i}`)
+                assert.deepEqual(one.events, own)
+                one.events = []
+              }
+              told += expected.length
             }
-            told += expected.length
           }
+          assertTables(watches, naive, clients)
         }
-        assertTables(watches, naive, clients)
-      }
-      assert.equal(counted, told)
-      fired += told
-    }),
-    { numRuns: 60, endOnFailure: true },
-  )
-  assert.ok(fired > 2000, 'the check found nothing to check')
-})
+        assert.equal(counted, told)
+        fired += told
+      }),
+      { numRuns, endOnFailure: true },
+    )
+    assert.ok(fired > (numRuns > 6 ? 2000 : 60), 'the check found nothing to check')
+  })
+}
 
 test('a deletion notifies a connection once, though both its watches are consumed', () => {
   const watches = new Watches(7)

@@ -103,3 +103,38 @@ test('the first configuration follows zoo.cfg, which may change while the member
     match(readFileSync(cfg, 'utf8'), /^dataDir=.*\n.*\ninitLimit=5\n/, 'in any encoding')
   })
 })
+
+test('a commit keeps a newer proposal, and removes an older one', async () => {
+  for (const step of [1n, -1n]) {
+    await withMember(async ({ conf, data }, start) => {
+      const files = configFilesOf(start(), SILENT)
+      await files.writeNext({ ...RECONFIGURED, version: RECONFIGURED.version + step })
+      await files.activate(RECONFIGURED)
+      equal(readFileSync(join(data, 'membership'), 'utf8'), printMembership(RECONFIGURED))
+      equal(readdirSync(data).includes('membership.next'), step > 0n)
+      equal(readdirSync(conf).includes('zoo.cfg.dynamic.next'), step > 0n)
+    })
+  }
+})
+
+test('the voters of each recovery are kept, and the backup stays the original zoo.cfg', async () => {
+  await withMember(async ({ conf, data }, start) => {
+    const original = readFileSync(join(conf, 'zoo.cfg'), 'utf8')
+    const files = configFilesOf(start(), SILENT)
+    for (const rest of ['server.2=b:1:2;3\nversion=200000000', 'version=300000000']) {
+      const recovered = parseMembership(`${SERVER}\n${rest}`, false)
+      await files.activate(recovered)
+      equal(readFileSync(join(data, 'membership'), 'utf8'), printMembership(recovered))
+    }
+    equal(readFileSync(join(conf, 'zoo.cfg.bak'), 'utf8'), original)
+  })
+})
+
+test('without reconfigEnabled, no file is written', async () => {
+  await withMember(async ({ conf, data }, start) => {
+    const files = configFilesOf(start('reconfigEnabled=false'), SILENT)
+    await files.writeNext(RECONFIGURED)
+    await files.activate(RECONFIGURED)
+    deepEqual([readdirSync(conf), readdirSync(data)], [['zoo.cfg'], []])
+  })
+})

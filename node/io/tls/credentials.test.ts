@@ -172,3 +172,17 @@ test('files are read again after their owner or mode was corrected', {
     await credentials.reload()
   }
 })
+
+for (const reloadCertFiles of [true, false]) {
+  test(`with reloading ${reloadCertFiles ? 'on' : 'off'}, a change of the trust store alone is ${reloadCertFiles ? 'loaded' : 'ignored'}`, async t => {
+    t.mock.timers.enable({ apis: ['setInterval'] })
+    const log: Log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
+    const trustStore = storeFile('replaced.pem', authority.certificate)
+    const config = { ...TLS_CONFIG, trustStore, reloadCertFiles }
+    const credentials = await TlsCredentials.load(config, 'ssl.', systemTimers, log)
+    storeFile('replaced.pem', next.certificate)
+    t.mock.timers.tick(5000)
+    await new Promise(setImmediate)
+    assert.equal(credentials.authorities[0]?.subject, reloadCertFiles ? 'CN=next' : 'CN=authority')
+  })
+}

@@ -76,6 +76,7 @@ test('the reported certificate is the one that expires first', async () => {
       `ssl.quorum.keyStore.location=${store('others', others)}`,
     ])
     const { certificate } = await loadMemberTls(config, systemTimers, SILENT)
+    assert.equal(Math.round((certificate('members')!.untilMs - Date.now()) / DAY_MS), others)
     const { fromMs = 0, untilMs = 0 } = certificate() ?? {}
     assert.equal(Math.round((untilMs - Date.now()) / DAY_MS), 5)
     assert.equal(Math.round((Date.now() - fromMs) / DAY_MS), 1)

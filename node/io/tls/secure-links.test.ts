@@ -69,6 +69,14 @@ function presenting(name: string, { key, certificate }: Certificate): Side {
 const elsewhere = AUTHORITY.issue({ name: 'elsewhere', hosts: ['elsewhere.invalid'] })
 const foreign = new Authority('other').issue({ name: 'foreign', ...LOCALHOST, renews: elsewhere })
 const [MISNAMED, FOREIGN] = [presenting('misnamed', elsewhere), presenting('foreign', foreign)]
+const signedWith = (digest: 'md5' | 'sha1'): Side => ({
+  ...presenting(digest, AUTHORITY.issue({ name: digest, digest, ...LOCALHOST, renews: elsewhere })),
+  allowWeakCertificates: true,
+})
+const EXPIRED = presenting(
+  'expired',
+  AUTHORITY.issue({ name: 'expired', days: -0.5, ...LOCALHOST }),
+)
 const PLAIN = { enabled: false, portUnification: true }
 
 const LINKS: readonly [name: string, caller: Side, listener: Side, works: boolean][] = [
@@ -76,6 +84,21 @@ const LINKS: readonly [name: string, caller: Side, listener: Side, works: boolea
   ['from plaintext to a TLS port', PLAIN, {}, false],
   ['from plaintext to a unified port', PLAIN, { portUnification: true }, true],
   ['from TLS to a member that still calls in plaintext', {}, PLAIN, true],
+  ['from an expired certificate', EXPIRED, {}, false],
+  ['to an expired certificate', {}, EXPIRED, false],
+  ['to a SHA-1 signature', {}, signedWith('sha1'), false],
+  [
+    'to a SHA-1 signature where weak ones are allowed',
+    { allowWeakCertificates: true },
+    signedWith('sha1'),
+    true,
+  ],
+  [
+    'to an MD5 signature where weak ones are allowed',
+    { allowWeakCertificates: true },
+    signedWith('md5'),
+    false,
+  ],
   ['from a certificate of another CA', FOREIGN, {}, false],
   ['to a certificate of another CA', {}, FOREIGN, false],
   ['to another CA without hostname verification', { hostnameVerification: false }, FOREIGN, false],
