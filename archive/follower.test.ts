@@ -120,3 +120,12 @@ test('a zkcluster leader may hold the last transaction in another form', () => {
   meet(Feature.headerChecksum, headerOf(withoutDigest))()
   throws(meet(Feature.headerChecksum, headerOf(entry(5, 2))), OTHER)
 })
+
+test('a proposal is archived only with its commit', () => {
+  const { send, seen } = link(TIP, 0)
+  for (const n of [5, 6, 7]) send(PacketType.proposal, z(n), entry(n))
+  for (const n of [5, 6]) send(PacketType.commit, z(n))
+  deepEqual(seen, ['asks after', z(4), z(6)])
+  send(PacketType.informAndActivate, z(7), Uint8Array.of(...new Uint8Array(8), ...entry(7)))
+  deepEqual(seen.at(-1), z(7))
+})

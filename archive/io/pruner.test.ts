@@ -1,46 +1,21 @@
 import { deepEqual, equal, match } from 'node:assert/strict'
-import { Readable } from 'node:stream'
-import { buffer } from 'node:stream/consumers'
 import { test } from 'node:test'
 import type { Log } from '../../lib/base/ports.ts'
 import { zxid } from '../../lib/wire/ids.ts'
 import { type Copy, dataOf, keyOf, timelineName } from '../names.ts'
 import { newDatabase } from '../replay.ts'
-import type { Chunks, Listed, Store } from '../store.ts'
+import type { Store } from '../store.ts'
 import { writeCopy, writeHeader } from './objects.ts'
 import { Pruner } from './pruner.ts'
 import { readCatalog } from './read-catalog.ts'
 import { RemoteClock } from './remote-clock.ts'
+import { MemoryStore } from './testing/backup.ts'
 
 const SILENT: Log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
 const DAY_MS = 86_400_000
 const NOW_MS = Date.now()
 const [EARLIER, OWN] = [timelineName(0, 1), timelineName(0, 2)]
 const daysAgo = (days: number) => NOW_MS - days * DAY_MS
-
-class MemoryStore implements Store {
-  readonly location = 'memory'
-  readonly #objects = new Map<string, Listed & { content: Buffer }>()
-  nowMs = 0
-
-  async list(prefix: string) {
-    return [...this.#objects.values()].filter(({ key }) => key.startsWith(prefix))
-  }
-
-  async *read(key: string) {
-    yield this.#objects.get(key)!.content
-  }
-
-  async write(key: string, chunks: Chunks) {
-    const content = await buffer(Readable.from(chunks))
-    const listed = { key, bytes: content.length, writtenMs: this.nowMs, isCold: false }
-    this.#objects.set(key, { ...listed, content })
-  }
-
-  async remove(key: string) {
-    this.#objects.delete(key)
-  }
-}
 
 function copyOf(days: number, timeline: string = OWN): Copy {
   return { kind: 'copy', timeline, zxid: zxid(1n), timeMs: daysAgo(days) }

@@ -1,5 +1,13 @@
 /** A bucket as companies run it: behind a proxy, with a private authority, STS and a policy. */
-import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict'
+import {
+  deepEqual,
+  doesNotMatch,
+  equal,
+  match,
+  ok,
+  partialDeepStrictEqual,
+  rejects,
+} from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
@@ -8,10 +16,12 @@ import { type AddressInfo, connect, type Server, type Socket } from 'node:net'
 import { devNull, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream'
-import { after, beforeEach, test } from 'node:test'
+import { buffer } from 'node:stream/consumers'
+import { after, beforeEach, type TestContext, test } from 'node:test'
+import { S3Client } from '@aws-sdk/client-s3'
 import { Authority, LOCALHOST } from '../../tools/certificates.ts'
 import { openStore } from './open-store.ts'
-import type { Environment } from './s3-settings.ts'
+import { configOf, type Environment, encryptionOf } from './s3-settings.ts'
 
 const SSE = 'x-amz-server-side-encryption'
 const sockets = new Set<Socket>()
@@ -125,4 +135,97 @@ test('refusals name their cause, and no password', async () => {
 test('deleting a missing object is no error', async () => {
   await (await open()).remove('object')
   equal(seen.at(-1), 'DELETE - by proxy')
+})
+
+type Input = Readonly<Record<string, unknown>>
+
+/** Answers in place of the SDK. Returns the commands that it gets. */
+function answering(t: TestContext, answer: (input: Input) => object): readonly Input[] {
+  const sent: Input[] = []
+  t.mock.method(S3Client.prototype, 'send', async (command: { input: Input }) => {
+    sent.push({ ...command.input, name: command.constructor.name })
+    return answer(command.input)
+  })
+  return sent
+}
+
+test('a listing has all pages, with keys that are relative to the archive', async t => {
+  const first = [{ Key: 'zk/p/' }, { Key: 'zk/p/b', Size: 1, LastModified: new Date(2) }]
+  const second = ['GLACIER', 'DEEP_ARCHIVE', 'GLACIER_IR'].map(StorageClass => ({
+    Key: 'zk/p/c',
+    StorageClass,
+  }))
+  const pages = [
+    { Contents: first, IsTruncated: true, NextContinuationToken: 'next' },
+    { Contents: second },
+  ]
+  const sent = answering(t, () => pages.shift()!)
+  const [plain, ...others] = await (await open()).list('p/', 'p/a')
+  deepEqual(plain, { key: 'p/b', bytes: 1, writtenMs: 2, isCold: false })
+  deepEqual(
+    others.map(each => each.isCold),
+    [true, true, false],
+  )
+  partialDeepStrictEqual(sent[1], {
+    Bucket: 'backups',
+    Prefix: 'zk/p/',
+    StartAfter: 'zk/p/a',
+    ContinuationToken: 'next',
+  })
+})
+
+test('the parts of an upload add up to the object, and a failed upload is aborted', async t => {
+  const sent = answering(t, input => {
+    if ('MultipartUpload' in input) throw new Error('refused')
+    return { UploadId: 'id', ETag: input['PartNumber'] }
+  })
+  const chunks = [Buffer.alloc(5 << 20, 1), Buffer.alloc((3 << 20) + 1, 2)]
+  await rejects((await open()).write('object', chunks), { kind: 'store' })
+  const parts = sent.map(each => each['Body']).filter(each => each instanceof Uint8Array)
+  equal(Buffer.concat(parts).equals(Buffer.concat(chunks)), true)
+  partialDeepStrictEqual(sent.slice(-2), [
+    { Key: 'zk/object', MultipartUpload: { Parts: [1, 2].map(n => ({ PartNumber: n, ETag: n })) } },
+    { name: 'AbortMultipartUploadCommand', UploadId: 'id' },
+  ])
+})
+
+test('a missing or cold object is damage, but a refusal is a failure of the store', async t => {
+  const error = new Error('no')
+  answering(t, () => Promise.reject(error))
+  const store = await open()
+  for (const [name, kind] of Object.entries({
+    NoSuchKey: 'damaged',
+    InvalidObjectState: 'damaged',
+    AccessDenied: 'store',
+  })) {
+    error.name = name
+    await rejects(buffer(store.read('object')), { kind })
+  }
+  await rejects(store.remove('object'), /AccessDenied/)
+})
+
+test('the variables choose endpoint, region and encryption', () => {
+  const cases: [Environment, object][] = [
+    [{ AWS_ENDPOINT_URL: 'all' }, { endpoint: 'all', forcePathStyle: true, region: 'us-east-1' }],
+    [{ AWS_ENDPOINT_URL: 'all', AWS_ENDPOINT_URL_S3: 's3' }, { endpoint: 's3' }],
+    [{ AWS_ENDPOINT_URL: 'all', ZK_S3_VIRTUAL_HOSTS: 'true' }, { forcePathStyle: false }],
+    [{ AWS_DEFAULT_REGION: 'default' }, { region: 'default' }],
+    [{ AWS_DEFAULT_REGION: 'default', AWS_REGION: 'own' }, { region: 'own' }],
+    [{ ZK_S3_ENCRYPTION: 'AES256' }, { ServerSideEncryption: 'AES256' }],
+    [{ ZK_S3_KMS_KEY_ID: 'k' }, { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: 'k' }],
+  ]
+  for (const [env, expected] of cases)
+    partialDeepStrictEqual({ ...configOf(env), ...encryptionOf(env) }, expected)
+})
+
+test('the keys of a mounted Secret are read again for each request', async () => {
+  const { credentials } = configOf({ ZK_S3_KEYS: folder })
+  ok(typeof credentials === 'function')
+  for (const age of ['old', 'new']) {
+    for (const [i, name] of ['ACCESS_KEY_ID', 'SECRET_ACCESS_KEY', 'SESSION_TOKEN'].entries())
+      writeFileSync(join(folder, `AWS_${name}`), `${age}${i}\n`)
+    const { expiration, ...keys } = await credentials()
+    deepEqual(keys, { accessKeyId: `${age}0`, secretAccessKey: `${age}1`, sessionToken: `${age}2` })
+    ok(Number(expiration) <= Date.now())
+  }
 })

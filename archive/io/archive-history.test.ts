@@ -1,0 +1,164 @@
+/** What an archive restores, and which damage its readers and its checks notice. */
+import { deepEqual, equal, match, rejects } from 'node:assert/strict'
+import { test } from 'node:test'
+import { gunzipSync, gzipSync } from 'node:zlib'
+import { RecordingLog } from '../../node/storage/testing/world.ts'
+import { dataOf, keyOf, type Named } from '../names.ts'
+import { NEWEST, type Target } from '../target.ts'
+import { creations, minute, z } from '../testing/ledger.ts'
+import { ArchiveHistory } from './archive-history.ts'
+import { Health } from './health.ts'
+import { readCopy, writeCopy } from './objects.ts'
+import { readCatalog } from './read-catalog.ts'
+import {
+  backUp,
+  copyAt,
+  MemoryStore,
+  segmentAfter,
+  TIMELINE,
+  writeSegment,
+} from './testing/backup.ts'
+
+const OURS = creations('/n')
+const OTHER = creations('/other')
+const SNAPSHOT = dataOf(copyAt(5))
+const LAST = segmentAfter(7)
+
+async function archive(ledger = OURS) {
+  const store = await backUp(new MemoryStore(), ledger)
+  const warnings: string[] = []
+  const history = new ArchiveHistory(store, {}, line => void warnings.push(line))
+  const health = new Health({ store, log: new RecordingLog() }, TIMELINE)
+  const examine = async () => await health.examine(await readCatalog(store), z(9))
+  return { store, warnings, history, health, examine }
+}
+
+type Damage = (store: MemoryStore) => unknown
+
+const lose =
+  (named: Named): Damage =>
+  store =>
+    store.remove(keyOf(named))
+const rewrite =
+  (named: Named, change: (bytes: Buffer) => Uint8Array): Damage =>
+  store => {
+    store.nowMs++
+    return store.write(keyOf(named), [change(store.objects.get(keyOf(named))!.content)])
+  }
+const replaced = (bytes: Buffer, text: string, by: string) =>
+  Buffer.from(bytes.toString('latin1').replace(text, by), 'latin1')
+const edit = (text: string, by: string) =>
+  rewrite(LAST, bytes => gzipSync(replaced(gunzipSync(bytes), text, by)))
+/** Changes the time in the gzip header, which only our own checksum covers. */
+const touchSnapshot = rewrite(SNAPSHOT, bytes => bytes.fill(1, 4, 5))
+
+test('each moment gives exactly the state that the ensemble had', async () => {
+  const { history } = await archive()
+  for (const n of [1, 2, 4, 5, 8]) {
+    const targets: Target[] = [
+      { kind: 'zxid', zxid: z(n) },
+      { kind: 'before', zxid: z(n + 1) },
+      { kind: 'time', timeMs: minute(n) },
+      { kind: 'time', timeMs: minute(n + 1) - 1 },
+    ]
+    for (const target of targets) {
+      const { database, timeMs } = await history.stateAt(target)
+      deepEqual(
+        [database.lastZxid, database.tree.digest, timeMs],
+        [z(n), OURS.treeAt(n).tree.digest, minute(n)],
+      )
+    }
+  }
+  deepEqual(await history.end(), { zxid: z(9), untilMs: minute(9) })
+  for (const timeMs of [minute(1) - 1, minute(9) + 1])
+    await rejects(history.stateAt({ kind: 'time', timeMs }), /outside the window/)
+})
+
+test('overlapping segments show each transaction once', async () => {
+  const { history, store } = await archive()
+  await writeSegment(store, OURS, 6)
+  for (const [since, expected] of [
+    [0, [1, 2, 3, 4, 5, 6, 7, 8, 9]],
+    [7, [5, 6, 7, 8, 9]],
+  ] as const) {
+    const seen: bigint[] = []
+    await history.read(
+      { begin: after => seen.push(after), take: txn => seen.push(txn.zxid) },
+      minute(since),
+    )
+    deepEqual(seen, expected.map(z))
+  }
+})
+
+test("a time is refused if the leader's clock went back after it", async () => {
+  const { history } = await archive(creations('/n', n => minute(n === 7 ? 99 : n)))
+  await rejects(history.stateAt({ kind: 'time', timeMs: minute(9) }), /clock went back/)
+})
+
+test('a damaged segment fails the restore, unless it is beyond the target', async () => {
+  const cases: [Damage, RegExp][] = [
+    [edit('/n9', '/x9'), /has the SHA-256/],
+    [edit('"format":1', '"format":2'), /a newer zkcluster/],
+    [edit(TIMELINE, 'another'), /belongs elsewhere/],
+    [store => writeSegment(store, OTHER, 7), /another history/],
+    [store => writeSegment(store, OTHER, 5), /as the leader had/],
+    [lose(segmentAfter(5)), /objects are lost/],
+  ]
+  for (const [damage, message] of cases) {
+    const { history, store } = await archive()
+    await damage(store)
+    await rejects(history.stateAt(NEWEST), { kind: 'damaged', message })
+    await history.stateAt({ kind: 'zxid', zxid: z(4) })
+  }
+})
+
+test('an older copy stands in for a damaged one, with a warning', async () => {
+  const otherDigest = rewrite(copyAt(5), bytes => replaced(bytes, '"digest":"0x', '"digest":"0x1'))
+  for (const damage of [lose(SNAPSHOT), touchSnapshot, otherDigest]) {
+    const { history, store, warnings } = await archive()
+    await damage(store)
+    await rejects(readCopy(store, copyAt(5)), { kind: 'damaged' })
+    equal((await history.stateAt(NEWEST)).database.lastZxid, z(9))
+    match(warnings.join(), /an older full copy was used/)
+  }
+})
+
+test('the next check notices damage of a chain that was sound', async () => {
+  const cases: [Damage, RegExp][] = [
+    [lose(LAST), /objects up to 0x100000009 are missing/],
+    [lose(segmentAfter(5)), /transactions after .* are missing/],
+    [lose(SNAPSHOT), /is missing/],
+    [touchSnapshot, /SHA-256/],
+    [edit('/n9', '/x9'), /SHA-256/],
+    [rewrite(SNAPSHOT, bytes => bytes.subarray(0, 5)), /has 5 bytes/],
+    [store => Object.assign(store.objects.get(keyOf(LAST))!, { isCold: true }), /cold storage/],
+  ]
+  for (const [damage, message] of cases) {
+    const { store, health, examine } = await archive()
+    await examine()
+    deepEqual(health.findings?.soundMs, [minute(1), minute(5)])
+    equal(await health.isUnchanged(z(9)), true)
+    await damage(store)
+    equal(await health.isUnchanged(z(9)), false)
+    await rejects(examine(), message)
+    equal(health.findings, undefined)
+  }
+})
+
+test('a brief check notices a changed owner record', async () => {
+  const { store, health, examine } = await archive()
+  await examine()
+  await rewrite({ kind: 'owner', timeline: TIMELINE }, bytes => bytes)(store)
+  equal(await health.isUnchanged(z(9)), false)
+})
+
+test('the newest chain is restored, and so is the one that leads to its copy', async () => {
+  const { store, health, examine } = await archive()
+  await writeSegment(store, OTHER, 7)
+  await rejects(examine(), /another history/)
+  await writeSegment(store, OURS, 7)
+  await writeCopy(store, copyAt(9), OTHER.treeAt(9))
+  await examine()
+  match(health.findings?.olderDamage ?? '', /as the chain before it gives/)
+  deepEqual(health.findings?.soundMs, [minute(9)])
+})

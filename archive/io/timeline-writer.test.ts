@@ -1,0 +1,247 @@
+/** Who may write to an archive, and what reaches the store. */
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { syncBuiltinESMExports } from 'node:module'
+import { type TestContext, test } from 'node:test'
+import timers from 'node:timers/promises'
+import { epochTimeMs } from '../../lib/wire/ids.ts'
+import { RecordingLog } from '../../node/storage/testing/world.ts'
+import { ArchiveError } from '../errors.ts'
+import { keyOf, timelineName } from '../names.ts'
+import { type Claimant, hasOutlived, isElsewhere, seemsWrittenBy } from '../ownership.ts'
+import { newDatabase } from '../replay.ts'
+import { lostBeginning } from '../retention.ts'
+import { creations, minute, z } from '../testing/ledger.ts'
+import { admit, type Candidate, claim } from './admission.ts'
+import { writeChecked } from './objects.ts'
+import { Outbox } from './outbox.ts'
+import { readCatalog } from './read-catalog.ts'
+import {
+  backUp,
+  copyAt,
+  HEADER,
+  MemoryStore,
+  segmentAfter,
+  TIMELINE,
+  writeSegment,
+} from './testing/backup.ts'
+import { TimelineWriter } from './timeline-writer.ts'
+
+const OURS = creations('/n')
+const treeAt = (n: number, ledger = OURS) => ({ database: ledger.treeAt(n), timeMs: minute(n) })
+const timelineOf = async (store: MemoryStore) => (await readCatalog(store)).timelines[0]!
+
+/** Runs `meanwhile` in place of each pause. */
+function skipPauses(t: TestContext, meanwhile: (ms: number) => unknown = () => {}): void {
+  const { mock } = t.mock.method(timers, 'setTimeout', async (ms: number) => await meanwhile(ms))
+  syncBuiltinESMExports()
+  t.after(() => {
+    mock.restore()
+    syncBuiltinESMExports()
+  })
+}
+
+function begin(isAdmitted = true) {
+  const store = new MemoryStore()
+  const outbox = new Outbox(new RecordingLog(), new AbortController().signal)
+  const writer = TimelineWriter.begin({ store, outbox }, TIMELINE, '0xa', treeAt(1), async () =>
+    isAdmitted ? HEADER : undefined,
+  )
+  const add = (...numbers: number[]) => {
+    for (const n of numbers) writer.add(z(n), OURS.entry(n))
+  }
+  const stored = async (kind: string) => {
+    await outbox.drained()
+    return (await timelineOf(store)).objects.filter(each => each.kind === kind)
+  }
+  return { store, outbox, writer, add, stored }
+}
+
+test('only what a leader with a quorum has sent is stored, on each link', async () => {
+  const { writer, add, stored } = begin()
+  for (const after of [1, 3]) {
+    add(after + 1)
+    writer.seal()
+    writer.endLink()
+    deepEqual([writer.tip.zxid, writer.reached, writer.heldBytes], [z(after), z(after), 0])
+    add(after + 1, after + 2)
+    writer.commit()
+    writer.endLink()
+  }
+  add(6, 7)
+  writer.seal()
+  add(8, 9)
+  writer.seal()
+  deepEqual(await stored('segment'), [segmentAfter(1), segmentAfter(3)])
+  writer.commit()
+  equal(writer.storedZxid, z(5))
+  deepEqual(
+    await stored('segment'),
+    [1, 3, 5, 7].map(n => segmentAfter(n)),
+  )
+  equal(writer.storedZxid, z(9))
+})
+
+test('a writer that was not admitted stores nothing', async () => {
+  const { store, outbox, writer, add } = begin(false)
+  writer.commit()
+  add(2)
+  writer.endLink()
+  await outbox.drained()
+  equal(store.objects.size, 0)
+})
+
+test('a restart continues after the last transaction, and only the newest mark stays', async () => {
+  const { store, outbox, writer, add, stored } = begin()
+  writer.commit()
+  add(2, 3)
+  writer.seal()
+  writer.mark(minute(4))
+  await outbox.drained()
+  const resume = async () =>
+    await TimelineWriter.resume({ store, outbox }, await timelineOf(store), HEADER)
+  const next = (await resume())!
+  const tip = { zxid: z(3), last: { entry: OURS.entry(3), after: z(2) }, ensemble: '0xa' }
+  deepEqual([writer.tip, next.tip], [tip, tip])
+  for (const n of [5, 6, 6]) next.mark(minute(n))
+  deepEqual(await stored('mark'), [
+    { kind: 'mark', timeline: TIMELINE, zxid: z(3), timeMs: minute(6) },
+  ])
+  deepEqual(next.stored, {
+    header: HEADER,
+    zxid: z(3),
+    untilMs: minute(6),
+    transactionMs: minute(3),
+  })
+  await store.remove(keyOf(segmentAfter(1)))
+  equal(await resume(), undefined)
+})
+
+test('a segment that the store has forgotten is written again, before the next one', async t => {
+  const { store, outbox, writer, add, stored } = begin()
+  const seen: unknown[] = []
+  skipPauses(t, () => seen.push(writer.storedZxid, outbox.bytes > 0, outbox.failure !== undefined))
+  await outbox.drained()
+  t.mock.method(store, 'write', async () => {}, { times: 1 })
+  writer.commit()
+  for (const n of [2, 4]) {
+    add(n, n + 1)
+    writer.seal()
+  }
+  deepEqual(await stored('segment'), [segmentAfter(1), segmentAfter(3)])
+  deepEqual(seen, [z(1), true, true])
+  deepEqual([outbox.bytes, outbox.failure, outbox.isEmpty], [0, undefined, true])
+})
+
+test('other bytes are a failure of the store, and a fault of the program ends all writes', async t => {
+  const { store, outbox } = begin(false)
+  await store.write('key', [Buffer.from('old')])
+  const write = t.mock.method(store, 'write', async () => {})
+  await rejects(writeChecked(store, 'key', Buffer.from('new')), ArchiveError)
+  outbox.add(0, () => Promise.reject(new TypeError('a bug')))
+  outbox.add(0, () => store.write('next', []))
+  await outbox.drained()
+  deepEqual([outbox.fault.aborted, write.mock.callCount()], [true, 1])
+})
+
+const SAME: Candidate = {
+  name: timelineName(minute(20), 2),
+  ensemble: '0xa',
+  members: 'zk:2888',
+  epoch: 1,
+  tree: treeAt(9),
+  contradicts: undefined,
+  foundNone: false,
+  former: undefined,
+}
+const RESTORED = { ensemble: '0xb', epoch: 20_000, tree: treeAt(4) }
+const STRANGER = {
+  ensemble: '0xc',
+  tree: treeAt(
+    9,
+    creations('/n', n => minute(n) + 1),
+  ),
+}
+
+async function verdict(store: MemoryStore, candidate: Partial<Candidate>, claimant: Claimant = {}) {
+  const result = await admit(
+    { store, intervalMs: 1000, owner: HEADER.owner, ...claimant },
+    { ...SAME, ...candidate },
+  )
+  if ('refusal' in result) return `${result.isPermanent ? 'never' : 'not now'}: ${result.refusal}`
+  const { cause, generation, replaces = [], follows = {} } = result.placement
+  return `${cause} ${generation}, follows ${Object.keys(follows).length}, replaces ${replaces.length}`
+}
+
+test('an archive admits its own ensemble and what descends from it', async t => {
+  skipPauses(t)
+  match(await verdict(new MemoryStore(), STRANGER), /^first 0/)
+  const store = await backUp(new MemoryStore(), OURS)
+  const successor = /^other-history 1, follows 1, replaces 0/
+  const cases: [string, Partial<Candidate>, RegExp, Claimant?][] = [
+    ['the same ensemble', {}, /^gap 1, follows 1, replaces 0/],
+    ['Apache with the same data', { ensemble: undefined }, /^gap/],
+    ['it went back', { tree: treeAt(8) }, successor],
+    ['it has other transactions', { contradicts: TIMELINE }, successor],
+    ['its disks have moved', { members: 'other:2888' }, successor],
+    ['it was restored', RESTORED, successor],
+    ['a second archiver was faster', { foundNone: true }, /^not now/],
+    ['the same zxids at other times', STRANGER, /^never: .*does not have/],
+    ['an empty one', { ...RESTORED, tree: { database: newDatabase(), timeMs: 0 } }, /^never/],
+    ['another owner', {}, /^never: .*OWNER is test\/zk/, { owner: 'test/zk' }],
+    ['no owner', {}, /^never: .*OWNER is not set/, { owner: undefined }],
+    ['a take-over', STRANGER, /follows 0, replaces 1/, { takeOver: TIMELINE }],
+    ['a new name', {}, /follows 1, replaces 1/, { takeOver: TIMELINE, owner: 'new/zk' }],
+    ['a take-over of another timeline', STRANGER, /^never/, { takeOver: SAME.name }],
+  ]
+  for (const [name, candidate, expected, claimant] of cases)
+    match(await verdict(store, candidate, claimant), expected, name)
+})
+
+test('a copy of an ensemble is refused while the original is archived', async t => {
+  const store = await backUp(new MemoryStore(), OURS)
+  let next = 2
+  // An idle archiver writes at every second interval.
+  skipPauses(t, ms => ms > 2000 && writeSegment(store, OURS, (next += 2)))
+  match(await verdict(store, RESTORED), /^not now: .*still writes/)
+  match(await verdict(store, { members: 'clone:2888' }), /^never: .*still writes/)
+})
+
+test('of two claims that began with the same listing, the second fails', async () => {
+  const store = await backUp(new MemoryStore(), OURS)
+  const catalog = await readCatalog(store)
+  const header = { ...HEADER, firstZxid: '0x1' }
+  equal(await claim(store, catalog, timelineName(0, 2), header), true)
+  equal(await claim(store, catalog, timelineName(0, 3), header), false)
+  equal((await readCatalog(store)).unfinished.length, 2)
+})
+
+test('epochs, addresses and times tell an ensemble from its copies', async () => {
+  const timeline = await timelineOf(await backUp(new MemoryStore(), OURS))
+  const isWriter = (epoch: number) =>
+    seemsWrittenBy(timeline, { ...SAME, ensemble: undefined, epoch })
+  deepEqual([0, 1, 100, 101].map(isWriter), [false, true, true, false])
+  const pair = { ...timeline, header: { ...HEADER, members: 'a:1,b:1' } }
+  deepEqual(
+    ['b:1,c:1', 'b:11,c:1'].map(each => isElsewhere(pair, each)),
+    [false, true],
+  )
+  const outlives = (byMs: number) => {
+    const untilMs = epochTimeMs(RESTORED.epoch) + byMs
+    return hasOutlived(
+      { ...timeline, untilMs, writtenMs: untilMs + 9000 },
+      { ...SAME, ...RESTORED },
+      untilMs,
+    )
+  }
+  deepEqual([5000, 5001].map(outlives), [false, true])
+})
+
+test('a deleted copy is a loss until it would have expired', async () => {
+  const store = await backUp(new MemoryStore(), OURS)
+  const lossAt = async (n: number) =>
+    lostBeginning(await timelineOf(store), { ...HEADER, retentionMs: 600_000 }, minute(n))
+  equal(await lossAt(10), undefined)
+  await store.remove(keyOf(copyAt(1)))
+  ok(await lossAt(14))
+  equal(await lossAt(15), undefined)
+})
