@@ -3,7 +3,13 @@ import { test } from 'node:test'
 import { DAY_MS } from '../../lib/base/amounts.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
 import { judge } from '../status.ts'
-import { checkCertificate, checkEnsemble, checkMembers, type Examined } from './members.ts'
+import {
+  checkCertificate,
+  checkEnsemble,
+  checkMembers,
+  type Examined,
+  serversOf,
+} from './members.ts'
 import { type Finding, reportText } from './report.ts'
 import { ZnodeChecks } from './znodes.ts'
 
@@ -147,4 +153,53 @@ test('a shortage that the member reports is one problem, which names the holder'
   const memory = { admin: 'zk1:8080', reason: '9 connections have lowered the limit of the tree' }
   assert.equal(ofMember(outlook, {}, judge([{ ...SERVING, memory }])), '')
   assert.match(ofMember(outlook), /most watches \(0x7\)/)
+})
+
+test('each risky setting or count of a member is one finding', () => {
+  const sound: Examined = {
+    status: judge([SERVING]).members[0]!,
+    admin: '',
+    monitor: {},
+    properties: {},
+    outlook: {},
+    isPurging: undefined,
+    certificate: undefined,
+  }
+  const files = (open: number) => ({
+    monitor: { open_file_descriptor_count: open, max_file_descriptor_count: 100 },
+  })
+  const many = { session: '0x7', count: 100_000 }
+  const cases: [Partial<Examined>, string][] = [
+    [files(84), ''],
+    [files(85), 'descriptors'],
+    [{ isPurging: false }, 'purging'],
+    [{ properties: { 'zookeeper.forceSync': 'no' } }, 'force-sync'],
+    [{ outlook: { most_ephemerals: many } }, 'ephemerals'],
+    [{ outlook: { most_watches: many } }, 'watches'],
+    [{ monitor: { memory_clients_bytes: 9, memory_clients_max_bytes: 10 } }, 'memory'],
+    [{ certificate: { fromMs: 0, untilMs: NOW_MS } }, 'certificate'],
+  ]
+  for (const [changes, expected] of cases) {
+    assert.equal(
+      checkMembers([{ ...sound, ...changes }], NOW_MS)
+        .findings.map(each => each.check)
+        .join(),
+      expected,
+    )
+  }
+  const strict = {
+    ...sound,
+    properties: { 'jute.maxbuffer': '500', 'zookeeper.enforceQuota': 'true' },
+  }
+  assert.deepEqual(serversOf([sound, strict], undefined), {
+    maxBufferBytes: 500,
+    enforcesQuota: false,
+    areOurs: true,
+  })
+})
+
+test('no quorum and a split are problems', () => {
+  const sound = judge([SERVING])
+  assert.match(brief(checkEnsemble({ ...sound, hasQuorum: false }).findings), /^problem: No quorum/)
+  assert.match(brief(checkEnsemble({ ...sound, split: 'Split' }).findings), /^problem: Split/)
 })

@@ -1,6 +1,6 @@
 /** `zk archive`: runs the archiver until a signal ends it. */
 
-import { Archiver } from '../../../archive/io/archiver.ts'
+import { Archiver, type ArchiverOptions } from '../../../archive/io/archiver.ts'
 import { parseSchedule, type Schedule } from '../../../archive/io/maintenance.ts'
 import { type Members, membersAt, membersOf } from '../../../archive/io/members.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
@@ -24,20 +24,7 @@ const INTERVAL_MS = { min: 100, max: 3_600_000 } as const
 export async function archive({ words, values }: CommandArgs, world: ToolWorld): Promise<Result> {
   if (world.isShell) throw new CommandError('archive runs until it is stopped', 'run `zk archive`')
   const [location = '', where = ''] = words
-  const option = (name: keyof typeof DEFAULTS): string => values.get(name) ?? DEFAULTS[name]
-  const intervalMs = durationOf('--interval', option('interval'))
-  if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max) {
-    throw new CommandError(`--interval is ${option('interval')}`, 'expected 0.1s to 1h')
-  }
-  const settings = {
-    owner: archiveOwner(),
-    takeOver: timelineOf(values.get('take-over')),
-    checkMs: CHECK_MS,
-    intervalMs,
-    schedule: scheduleOf(option('schedule')),
-    retentionMs: durationOf('--retention', option('retention')),
-    bufferBytes: integerOf('--buffer', option('buffer'), 0, 1 << 20) * 2 ** 20,
-  }
+  const settings = archiverSettingsOf(values)
   const write = lineWriter(standardOutput(), () => {})
   const isTerminal = process.stdout.isTTY && !world.wantsJson
   const log = new LineLog({
@@ -66,6 +53,26 @@ export async function archive({ words, values }: CommandArgs, world: ToolWorld):
   if (!isComplete) log.error('the store lacks the last transactions')
   // Requests to a store that hangs would keep the process alive.
   return process.exit(isComplete ? 0 : 1)
+}
+
+/** Throws CommandError. */
+export function archiverSettingsOf(
+  values: CommandArgs['values'],
+): Omit<ArchiverOptions, 'store' | 'ensemble' | 'onMembers' | 'log'> {
+  const option = (name: keyof typeof DEFAULTS): string => values.get(name) ?? DEFAULTS[name]
+  const intervalMs = durationOf('--interval', option('interval'))
+  if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max) {
+    throw new CommandError(`--interval is ${option('interval')}`, 'expected 0.1s to 1h')
+  }
+  return {
+    owner: archiveOwner(),
+    takeOver: timelineOf(values.get('take-over')),
+    checkMs: CHECK_MS,
+    intervalMs,
+    schedule: scheduleOf(option('schedule')),
+    retentionMs: durationOf('--retention', option('retention')),
+    bufferBytes: integerOf('--buffer', option('buffer'), 0, 1 << 20) * 2 ** 20,
+  }
 }
 
 async function membersIn(where: string, log: Log): Promise<Members> {

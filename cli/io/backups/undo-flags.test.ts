@@ -1,9 +1,9 @@
 /** Each flag of `zk undo` permits one kind of change, and no other. */
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { Stage } from '../../../archive/io/testing/stage.ts'
 import { hex } from '../../../lib/wire/ids.ts'
-import { typed } from '../testing/run.ts'
+import { commandsAt, DECLINES, meanwhile, typed } from '../testing/run.ts'
 
 const CASES: readonly [flags: string, data: string, children: readonly string[]][] = [
   ['', 'new', ['deleted', 'newer']],
@@ -43,4 +43,87 @@ test('undo changes only what its flags permit, and only in its subtree', async (
     equal((await client.getData(tops[i]!)).text, data, flags)
     deepEqual((await client.getChildren(tops[i]!)).children.toSorted(), children, flags)
   }
+})
+
+test('undo keeps what other clients own or have written, and asks when in doubt', async t => {
+  await using stage = new Stage()
+  const served = await stage.serve()
+  const { client: zk, ensemble } = served
+  const running = stage.archive(served, { intervalMs: 200, checkMs: 60_000 })
+  await running.reaches(0n)
+  const { run, refused } = commandsAt(ensemble.connectString)
+  const create = (path: string, data = 'old') => zk.create(path, data, { parents: true })
+  const offer = async (queue: string, data = 'old') =>
+    (await zk.create(`${queue}/`, data, { sequential: true, parents: true })).path
+  const textOf = async (path: string) => (await zk.getData(path)).text
+  for (const path of ['/gone/a/b', '/prune', '/race/a', '/again/a', '/root/a/b']) await create(path)
+  await zk.create('/gone/live', '', { mode: 'ephemeral' })
+  for (const queue of ['/q1', '/q2']) {
+    for (let taken = 0; taken < 2; taken++) await zk.delete(await offer(queue))
+    await offer(queue)
+  }
+  const entry = await offer('/reused')
+  const { stat } = await create(`${entry}/child`)
+  for (const path of ['/gone', '/race/a', '/q1', '/q2', '/reused', '/again', '/root/a'])
+    await zk.delete(path, { recursive: true })
+  await zk.delete((await create('/again/a')).path)
+  await running.reaches(zk.lastZxid)
+  const undo = `undo --from ${stage.folder}`
+  const back = `${undo} --at ${hex(stat.czxid)}`
+
+  await t.test('without a moment, it goes back to before the first delete', async () => {
+    await refused(`${undo} /gone`, /Nothing was changed/, DECLINES)
+    equal(await zk.exists('/gone'), undefined)
+    doesNotMatch(await run(`${undo} --yes /gone`, DECLINES), /ANOTHER/)
+    deepEqual([await textOf('/gone/a/b'), await zk.exists('/gone/live')], ['old', undefined])
+    await refused(`${back} /gone/live`, /was an ephemeral/)
+    await refused(`${undo} /prune`, /shows no deletion/)
+    await refused(`${undo} /again`, /again since then/)
+  })
+  await running.stop()
+  await t.test('a history that is behind may lack the last deletion', async () => {
+    await zk.delete('/gone', { recursive: true })
+    await refused(`${undo} --wait 0s /gone`, /may lack the last deletion/)
+  })
+  await t.test('a chroot applies to the past too, and missing parents return', async () => {
+    await commandsAt(`${ensemble.connectString}/root`).run(`${back} /a/b`)
+    equal(await textOf('/root/a/b'), 'old')
+  })
+  await t.test('--prune spares live sessions, and writes after the plan', async () => {
+    await create('/prune/new')
+    await zk.create('/prune/used/live', '', { mode: 'ephemeral', parents: true })
+    await refused(`${back} --prune /prune`, /Nothing was changed/, DECLINES)
+    await refused(
+      `${back} --prune /prune`,
+      /Another client/,
+      meanwhile(() => zk.setData('/prune/new', '')),
+    )
+    await run(`${back} --prune /prune`)
+    deepEqual((await zk.getChildren('/prune')).children, ['used'])
+  })
+  await t.test('a new znode with an old name gets neither the data nor the children', async () => {
+    match(
+      await run(
+        `${back} /race`,
+        meanwhile(() => create('/race/a', 'new')),
+      ),
+      /0 created.*1 left out/,
+    )
+    await offer('/reused', 'new')
+    await run(`${back} /reused`)
+    deepEqual(
+      [await textOf('/race/a'), await textOf(entry), await zk.exists(`${entry}/child`)],
+      ['new', 'new', undefined],
+    )
+  })
+  await t.test('a queue keeps its order, unless the user gives that up', async () => {
+    await refused(`${back} --yes --counters 1 /q1`, /Nothing was changed.*break the order/)
+    await run(`${back} --counters 2 /q1`)
+    await run(`${back} --counters 1 --restart-counters /q2`)
+    deepEqual([await offer('/q1'), await offer('/q2')], ['/q1/0000000003', '/q2/0000000001'])
+  })
+  await t.test('the history of another ensemble causes a warning', async () => {
+    const other = commandsAt((await stage.serve()).ensemble.connectString)
+    match(await other.run(`${back} --dry-run /gone`), /ANOTHER ensemble/)
+  })
 })

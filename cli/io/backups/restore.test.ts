@@ -1,0 +1,212 @@
+/** The commands that read an archive without an ensemble. */
+import { deepEqual, equal, match, ok, throws } from 'node:assert/strict'
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import type { Restored } from '../../../archive/io/data-directory.ts'
+import { FolderStore } from '../../../archive/io/folder-store.ts'
+import { readSnapshotObject } from '../../../archive/io/snapshot-object.ts'
+import {
+  backUp,
+  copyAt,
+  segmentAfter,
+  TIMELINE,
+  writeSegment,
+} from '../../../archive/io/testing/backup.ts'
+import { dataOf, keyOf } from '../../../archive/names.ts'
+import { SegmentLog } from '../../../archive/segment-log.ts'
+import { snapshotBytes } from '../../../archive/snapshot-bytes.ts'
+import { timeText } from '../../../archive/target.ts'
+import { create, creations, Ledger, minute, z } from '../../../archive/testing/ledger.ts'
+import { hex, makeZxid } from '../../../lib/wire/ids.ts'
+import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { logName, snapshotName } from '../../../node/storage/file-names.ts'
+import { commandsAt } from '../testing/run.ts'
+import { archiverSettingsOf } from './archive-command.ts'
+
+const LEDGER = new Ledger([
+  { type: OpCode.createSession, timeoutMs: 4000 },
+  create('/lock', true),
+  ...['/app', '/app/a', '/apple', '/app/b'].map(path => create(path)),
+  { type: OpCode.delete, path: '/app/a' },
+  ...['/x', '/y'].map(path => create(path)),
+])
+const root = mkdtempSync(join(tmpdir(), 'zkcluster-restore-'))
+const fresh = () => mkdtempSync(join(root, 'folder-'))
+const { location: archive } = await backUp(new FolderStore(fresh()), LEDGER)
+const { run, refused } = commandsAt('')
+after(() => rmSync(root, { recursive: true }))
+
+async function restore(words: string, dataDir = fresh()) {
+  const restored = JSON.parse(await run(`restore --json ${words} ${dataDir}`)) as Restored
+  const snapshot = `version-2/${snapshotName(makeZxid(restored.epoch, 0), 'plain')}`
+  const { database } = await readSnapshotObject(new FolderStore(dataDir), snapshot, () => {})
+  return { ...restored, database, dataDir, snapshot }
+}
+
+test('restore writes the moment that its options name', async () => {
+  const cases = {
+    '--or-empty': 9,
+    [`--at ${hex(z(4))}`]: 4,
+    [`--before ${hex(z(4))}`]: 3,
+    [`--to ${timeText(minute(7))}`]: 7,
+    [`--before ${timeText(minute(7))}`]: 6,
+    [`--snapshot ${keyOf(dataOf(copyAt(5)))}`]: 5,
+  }
+  for (const [option, n] of Object.entries(cases)) {
+    const { zxid, database } = await restore(`${option} --keep-sessions ${archive}`)
+    deepEqual([zxid, database.tree.digest], [hex(z(n)), LEDGER.treeAt(n).tree.digest], option)
+  }
+})
+
+test('a restored directory has a new epoch, no sessions, and private files', async () => {
+  const report = join(root, 'report')
+  const { database, dataDir, epoch, snapshot } = await restore(
+    `--myid 3 --report ${report} ${archive}`,
+  )
+  deepEqual([database.tree.find('/lock'), [...database.sessions.keys()]], [-1, []])
+  // The original ensemble may have had many elections after the backup.
+  ok(epoch > 10_000)
+  const names = ['myid', 'version-2/acceptedEpoch', 'version-2/currentEpoch']
+  deepEqual(
+    names.map(name => Number(readFileSync(join(dataDir, name), 'utf8'))),
+    [3, epoch, epoch],
+  )
+  match(readFileSync(report, 'utf8'), /"closedSessions":1/)
+  for (const file of [join(dataDir, snapshot), join(archive, keyOf(segmentAfter(1)))])
+    equal(statSync(file).mode & 0o007, 0)
+})
+
+test('existing data stays, and --if-missing accepts only that of a restore', async () => {
+  const { dataDir, snapshot } = await restore(`--at ${hex(z(4))} ${archive}`)
+  await refused(`restore ${archive} ${dataDir}`, /holds data already/)
+  await refused(`restore ${archive} ${dataDir}/version-2`, /is no data directory/)
+  equal((await restore(`--if-missing ${archive}`, dataDir)).zxid, hex(z(4)))
+  renameSync(join(dataDir, snapshot), join(dataDir, 'version-2', 'snapshot.1'))
+  await refused(`restore --if-missing ${archive} ${dataDir}`, /no restore has written/)
+})
+
+test('only an archive that is really empty gives an empty tree, and only on request', async () => {
+  const [empty, foreign] = [fresh(), fresh()]
+  mkdirSync(join(foreign, 'timelines'))
+  writeFileSync(join(foreign, 'timelines', 'unknown'), '')
+  equal((await restore(`--or-empty ${empty}`)).zxid, '0x0')
+  const cases = {
+    [empty]: /holds no backup/,
+    [`--or-empty --at 1h ${empty}`]: /holds no backup/,
+    [`--or-empty --timeline ${TIMELINE} ${empty}`]: /holds no backup/,
+    [`--or-empty ${foreign}`]: /holds no backup/,
+    [`--or-empty ${archive}/timelines`]: /part of an archive/,
+    [`--timeline other ${archive}`]: /has no timeline other/,
+    [`--at 1h --before 2h ${archive}`]: /cannot be combined/,
+    [`--at 1h --snapshot name ${archive}`]: /only one moment/,
+  }
+  for (const [words, reason] of Object.entries(cases))
+    await refused(`restore ${words} ${root}/never`, reason)
+  equal(existsSync(`${root}/never`), false)
+  await refused(`backups ${root}/unmounted`, /no such folder/)
+})
+
+test("a member's files are read with the logs of --logs", async () => {
+  const [data, logs] = [fresh(), fresh()]
+  const log = new SegmentLog(z(0))
+  for (const n of [1, 2, 3, 4, 5, 6]) log.add(z(n), LEDGER.entry(n))
+  await new FolderStore(logs).write(`version-2/${logName(z(1))}`, [log.bytes])
+  for (const n of [2, 5])
+    await new FolderStore(data).write(
+      `version-2/${snapshotName(z(n), 'plain')}`,
+      snapshotBytes(LEDGER.treeAt(n)),
+    )
+  await refused(`restore ${data} ${fresh()}`, /no transaction log/)
+  for (const [moment, n] of [
+    [4.5, 4],
+    [5, 5],
+    [8, 6],
+  ] as const) {
+    equal(
+      (await restore(`--at ${timeText(minute(moment))} --logs ${logs} ${data}`)).zxid,
+      hex(z(n)),
+    )
+  }
+})
+
+test('backups fails for an archive that is too old, of another owner, or damaged', async t => {
+  const store = await backUp(new FolderStore(fresh()), LEDGER)
+  const backups = `backups ${store.location}`
+  const days = Math.round((Date.now() - minute(9)) / 86_400_000)
+  await run(`${backups} --verify --max-age ${days + 1}d`)
+  await refused(`${backups} --max-age ${days - 1}d`, /TOO OLD/)
+  await writeSegment(store, creations('/other'), 1)
+  await run(backups)
+  await refused(`${backups} --verify`, /DAMAGED .*digest/)
+  t.after(() => delete process.env['ZK_ARCHIVE_OWNER'])
+  process.env['ZK_ARCHIVE_OWNER'] = 'test/zk'
+  await refused(backups, /belongs to prod\/zk, not to test\/zk/)
+})
+
+test('blame, get and export read the chosen past, below the chroot', async () => {
+  // These commands open no connection.
+  const app = commandsAt('zk.invalid:1/app')
+  const cases = {
+    '': [3, 4, 6, 7],
+    '--exact': [3],
+    [`--since ${hex(z(4))} --to ${hex(z(6))}`]: [4, 6],
+    [`--since ${timeText(minute(4))} --before ${hex(z(6))}`]: [4],
+  }
+  for (const [options, expected] of Object.entries(cases)) {
+    const out = await app.run(`blame --json --from ${archive} ${options} /`)
+    deepEqual(
+      out.match(/(?<="zxid":")\w+/g),
+      expected.map(n => hex(z(n))),
+      options,
+    )
+  }
+  const at = (n: number) => `--from ${archive} --at ${hex(z(n))}`
+  match(await app.run(`get ${at(6)} -s /`), /numChildren = 2/)
+  await app.refused(`get ${at(7)} /a`, /does not exist: \/app\/a/)
+  deepEqual(
+    new Set((await app.run(`export ${at(5)} /`)).match(/(?<=")\/[\w/]*/g)),
+    new Set(['/', '/a']),
+  )
+})
+
+test('archive has the documented defaults, and passes each option on', () => {
+  const read = (options: Record<string, string>) => {
+    const { intervalMs, retentionMs, bufferBytes, takeOver, schedule } = archiverSettingsOf(
+      new Map(Object.entries(options)),
+    )
+    return [
+      intervalMs,
+      retentionMs,
+      bufferBytes,
+      takeOver,
+      schedule(Date.UTC(2030, 0)) - Date.UTC(2030, 0),
+    ]
+  }
+  deepEqual(read({}), [5000, 7 * 86_400_000, 64 << 20, undefined, 86_400_000])
+  const options = { interval: '0.1s', retention: '2h', buffer: '3', schedule: '4 * * * *' }
+  deepEqual(read({ ...options, 'take-over': TIMELINE }), [
+    100,
+    7_200_000,
+    3 << 20,
+    TIMELINE,
+    240_000,
+  ])
+  for (const wrong of [
+    { interval: '99ms' },
+    { interval: '61m' },
+    { retention: '0s' },
+    { 'take-over': 'yes' },
+  ])
+    throws(() => read(wrong), /--[a-z-]+ is /)
+})
