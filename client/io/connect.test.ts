@@ -7,6 +7,7 @@ import { createServer } from 'node:tls'
 import { Authority, LOCALHOST } from '../../tools/certificates.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { serversOf } from './balance.ts'
+import { Choice } from './choice.ts'
 import { type ConnectOptions, connect } from './index.ts'
 import { fails } from './testing/stage.ts'
 
@@ -80,4 +81,14 @@ void test('the servers of a configuration', () => {
     { host: 'zk-3', port: 2281 },
   ])
   assert.deepEqual(serversOf('', given, false), [])
+})
+
+void test('a client returns to the given servers if those of the configuration fail', async () => {
+  const at = (port: number) => [{ host: '127.0.0.1', port }]
+  const choice = new Choice(at(1), { choose: all => all }, { turn: 0, seed: 0 }, () => undefined)
+  choice.found(at(2))
+  for (const port of [2, 1, 2]) {
+    assert.equal((await choice.inOrder())[0]?.port, port)
+    choice.allFailed()
+  }
 })
