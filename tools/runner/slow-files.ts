@@ -13,7 +13,6 @@ export const SLOW_FILES: readonly string[] = [
   'cli/io/backups/undo',
   'cli/io/members/cluster',
   'cli/io/members/member-reports',
-  'cli/io/members/server-trust',
   'cli/io/shell',
   'client/io/outage',
   'client/io/refusals',
@@ -30,15 +29,6 @@ export const SLOW_FILES: readonly string[] = [
   'test/interop/behaviours/restart',
   'test/interop/behaviours/time',
 
-  // They generate many RSA keys.
-  'node/io/tls/certificate-path',
-  'node/io/tls/credentials',
-  'node/io/tls/member-tls',
-  'node/io/tls/same-names',
-  'node/io/tls/shown-certificate',
-  'node/io/tls/stores',
-  'operator/io/kubeconfig',
-
   // They reach the real size limits of a member.
   'cli/io/large-trees',
   'node/pipeline/memory/large-reads',
@@ -46,11 +36,9 @@ export const SLOW_FILES: readonly string[] = [
 
   // They simulate long histories.
   'archive/io/simulation',
-  'operator/controller/adopt-from',
   'operator/controller/adopted',
   'operator/controller/certificates',
   'operator/controller/chaos',
-  'operator/controller/copies',
   'operator/controller/edits',
   'operator/controller/kerberos',
   'operator/controller/member-tls',
