@@ -285,14 +285,15 @@ void describe('the command line', () => {
   })
 
   void test('migrate --check names an obstacle and its remedy', async () => {
-    const alone = await typed(at(), ['migrate --check'])
+    const check = `migrate --check --admin-port ${server?.adminPort}`
+    const alone = await typed(at(), [check])
     assert.match(
       alone.out,
       /^Standalone, before Shadow: .*\n {2}Restart it with standaloneEnabled=false/,
     )
     assert.equal(alone.exitCode, 1)
     const [free = 0] = await freePorts(1)
-    assert.match((await typed(`127.0.0.1:${free}`, ['migrate --check'])).out, /^NoAnswer, /)
+    assert.match((await typed(`127.0.0.1:${free}`, [check])).out, /^NoAnswer, /)
     assert.match((await typed(at(), ['migrate'])).err, /expected --check/)
   })
 
@@ -365,7 +366,9 @@ void describe('the command line', () => {
       assert.match(out, /:\d+ stays out because of its disk: the data is of ensemble B/)
       assert.match(out, /No quorum: 1 of 2 voters serve; writes need 1 more/)
       assert.equal(exitCode, 1)
-      const alone = await typed(at(), ['status'], { isJson: true })
+      const alone = await typed(at(), [`status --admin-port ${server?.adminPort}`], {
+        isJson: true,
+      })
       const { hasQuorum } = JSON.parse(alone.out) as { hasQuorum: boolean }
       assert.deepEqual([hasQuorum, alone.exitCode], [true, 0])
     } finally {
