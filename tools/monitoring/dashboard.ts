@@ -13,8 +13,10 @@ interface Tile {
   readonly description: string
   /** The colour of the lowest values, and each further colour with the value at which it begins. */
   readonly colours: readonly [string, ...(readonly [string, number])[]]
-  /** The text and its colour if the query has no result. */
-  readonly missing?: readonly [string, string]
+  /** The text if the query has no result. */
+  readonly missing?: string
+  /** The text for the value of `LEADERLESS`. */
+  readonly leaderless?: string
   readonly showsName?: boolean
 }
 
@@ -58,25 +60,34 @@ function highest(title: string, expr: string, unit: string, tile: Tile): Panel {
 
 const QUORUM_MARGIN = `synced_followers{${CLUSTER}} - floor(quorum_size{${CLUSTER}} / 2)`
 
+/**
+ * -1 for each cluster without a leader, which would otherwise vanish from a tile that shows several
+ * clusters. During a migration, the leader may be an Apache server that isn't scraped.
+ */
+const LEADERLESS =
+  `-group by (namespace, zk_cluster) (up{${CLUSTER}}) unless on (namespace, zk_cluster) ` +
+  `(leader_uptime{${CLUSTER}} or zkcluster_has_leader{${CLUSTER}} == 1)`
+const LEADER = `leader_uptime{${CLUSTER}} or label_join(${LEADERLESS}, "instance", " ", "zk_cluster", "namespace")`
+
 const HEALTH: readonly Panel[] = [
-  highest('Quorum margin', QUORUM_MARGIN, 'short', {
+  highest('Quorum margin', `${QUORUM_MARGIN} or (${LEADERLESS})`, 'short', {
     description: 'How many more voters can fail before the ensemble stops.',
     colours: ['red', ['orange', 0], ['green', 1]],
-    missing: ['No quorum', 'red'],
+    leaderless: 'No quorum',
   }),
   {
-    ...panel('Leader', `leader_uptime{${CLUSTER}}`, POD, 'ms'),
+    ...panel('Leader', LEADER, POD, 'ms'),
     tile: {
       description: 'The leader, and how long it has been leading.',
-      colours: ['orange', ['green', 300_000]],
-      missing: ['No leader', 'red'],
+      colours: ['red', ['orange', 0], ['green', 300_000]],
+      leaderless: 'No leader',
       showsName: true,
     },
   },
   highest('Write latency', `updatelatency{${CLUSTER},quantile="0.99"}`, 'ms', {
     description: 'The 99th percentile on the slowest member.',
     colours: ['green', ['orange', 100], ['red', 1000]],
-    missing: ['No writes', 'text'],
+    missing: 'No writes',
   }),
   highest('Utilization', `zkcluster_utilization{${CLUSTER}}`, 'percentunit', {
     description: 'How much of its available CPU the busiest member uses.',
@@ -101,7 +112,7 @@ const HEALTH: readonly Panel[] = [
     tile: {
       description: 'The age of the newest state that can be restored.',
       colours: ['green', ['orange', 600], ['red', 3600]],
-      missing: ['No backup', 'text'],
+      missing: 'No backup',
     },
   },
 ]
@@ -325,11 +336,16 @@ function renderPanel(panel: Panel, id: number, gridPos: object): object {
 /** With a range, a tile would go on showing the last value of a leader that is gone. */
 const INSTANT = { instant: true, range: false } as const
 
-function renderTile({ description, colours, missing, showsName }: Tile, unit: string): object {
+function renderTile(tile: Tile, unit: string): object {
+  const { description, colours, missing = 'No data', leaderless, showsName } = tile
   const [lowest, ...others] = colours
   const steps = [[lowest, null], ...others].map(([color, value]) => ({ color, value }))
-  const [text, color] = missing ?? ['No data', 'text']
-  const mappings = [{ type: 'special', options: { match: 'null+nan', result: { text, color } } }]
+  const mappings = [
+    { type: 'special', options: { match: 'null+nan', result: { text: missing, color: 'text' } } },
+    ...(leaderless === undefined
+      ? []
+      : [{ type: 'value', options: { '-1': { text: leaderless } } }]),
+  ]
   const thresholds = { mode: 'absolute', steps }
   return {
     type: 'stat',
@@ -338,7 +354,7 @@ function renderTile({ description, colours, missing, showsName }: Tile, unit: st
       defaults: {
         unit,
         decimals: 0,
-        noValue: text,
+        noValue: missing,
         color: { mode: 'thresholds' },
         thresholds,
         mappings,

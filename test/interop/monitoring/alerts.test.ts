@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { test } from 'node:test'
 import { freePorts } from '../../../tools/free-ports.ts'
+import { ROWS } from '../../../tools/monitoring/dashboard.ts'
 import { APACHE, OUR_OBSERVER, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { http } from '../harness/http.ts'
 import { poll } from '../harness/wait.ts'
@@ -48,6 +49,33 @@ async function passes(group: object): Promise<void> {
     rmSync(folder, { recursive: true })
   }
 }
+
+test('the health row shows an ensemble without a leader beside healthy ones', async () => {
+  const ensembles = {
+    healthy: { up: 1, leader_uptime: 5000, quorum_size: 3, synced_followers: 2 },
+    migrating: { up: 1, zkcluster_has_leader: 1 },
+    electing: { up: 1, zkcluster_has_leader: 0 },
+    down: { up: 0 },
+  }
+  const input_series = Object.entries(ensembles).flatMap(([cluster, metrics]) =>
+    Object.entries(metrics).map(([name, value]) => ({
+      series: `${name}{zk_cluster="${cluster}"}`,
+      values: String(value),
+    })),
+  )
+  const expectTile = (title: string, healthy: number) => {
+    const tile = ROWS[0]?.panels.find(each => each.title === title)
+    return {
+      expr: `sum by (zk_cluster) (${tile?.expr.replaceAll(/\$\w+/g, '.*')})`,
+      exp_samples: Object.entries({ healthy, electing: -1, down: -1 }).map(([cluster, value]) => ({
+        labels: `{zk_cluster="${cluster}"}`,
+        value,
+      })),
+    }
+  }
+  const promql_expr_test = [expectTile('Quorum margin', 1), expectTile('Leader', 5000)]
+  await passes({ input_series, promql_expr_test })
+})
 
 /** A member's present samples, repeated for 20 minutes, with the labels of a static scrape job. */
 async function seriesOf(port: number) {
