@@ -106,7 +106,7 @@ export function serverLine(id: number, host: string, role: 'participant' | 'obse
   return `server.${id}=${host}:${PORTS.quorum}:${PORTS.election}:${role};${PORTS.client}`
 }
 
-/** Ids of the present voters, ascending, whatever the spec asks for. */
+/** Ids of the present voters, ascending. The spec may ask for more or fewer. */
 export function presentVoters({ startList }: Pick<Facts, 'startList'>): readonly PeerId[] {
   return votersOf(parseMembership(startList, true))
     .map(member => member.id)

@@ -63,7 +63,7 @@ export class MemberClient implements EnsembleApi {
       // A part of the answer would be a membership without some members.
       return answerOf(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
     } catch {
-      // The state of a member that does not answer is unknown, whatever the reason.
+      // The state of a member that does not answer is unknown.
       return undefined
     }
   }

@@ -150,7 +150,7 @@ export const awaitCertificates: Rule = ({ observed }) =>
     awaitedMembers(observed).filter(pod => pod.isVoter && pod.answer?.certificates),
   )
 
-/** The cluster isn't Ready before the old CA has lost its power. */
+/** The cluster isn't Ready until all members have stopped trusting the old CA. */
 export const reportCertificates: Rule = ({ observed }) => {
   const isReplacing = (observed.certificates?.members?.trusted.length ?? 0) > 1
   return waitFor(

@@ -223,7 +223,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   Degraded: (observed, { step, desired, gate }) => {
     const split = splitDecision(observed)
     if (split !== undefined) return yes('TwoEnsembles', split)
-    // Report a missing Secret at once, whatever else is in progress.
+    // Report a missing Secret at once, even during another change.
     const secret = voterSetOf(observed) && secretProblem(observed, desired)
     if (secret !== undefined) return yes('SecretMissing', secret)
     if (step.step === 'refused' && step.reason !== 'Paused') return yes(step.reason, step.message)

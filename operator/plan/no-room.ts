@@ -31,7 +31,7 @@ export function waitingForRoom(observed: Observed, set: string): readonly string
   return all.filter(name => isWaiting(name) || refused.includes(name))
 }
 
-/** The number of observers that the user asks for, whatever the load is. */
+/** The number of observers that the user wants even without load. */
 export function fixedReplicas({ spec }: ZkObservers): number {
   return Math.min(spec.replicas, spec.autoscaling?.minReplicas ?? spec.replicas)
 }

@@ -39,7 +39,7 @@ export interface GrowingClaim extends ClaimRef {
 /** Why a member is restarted: the reason of the event. */
 type RestartReason = 'Unready' | 'Changed' | 'VolumeGrown' | 'Moved'
 
-/** A change of a Secret of managed TLS. Whatever it doesn't mention stays as it is. */
+/** A change of a Secret of managed TLS. Omitted fields keep their current values. */
 export interface CertificateChange {
   /** Without a version, the Secret must not exist yet. */
   readonly secret: { readonly name: string; readonly resourceVersion?: string }

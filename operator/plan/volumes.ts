@@ -255,7 +255,7 @@ function blocksMount({ resizePendingSinceMs, growthError }: ObservedClaim): bool
   return isRefused && !growthError.includes('code = FailedPrecondition')
 }
 
-/** Claims of a pod whose file systems grow at its next restart, whatever the reason for it. */
+/** Claims of a pod whose file systems grow at its next restart. */
 export function growingClaims(observed: Observed, pod: ObservedPod): readonly ObservedClaim[] {
   if (!pod.isVoter) return []
   return claimsOf(observed, pod.ordinal).filter(
