@@ -64,12 +64,13 @@ test('a Service of another tool is taken over only with the label, and then kept
   world.edit({ extraServices: [{ name: 'old' }, { name: 'old-hs' }, { name: 'zk' }] })
   deepEqual(await selectors(), [theirs, theirs])
   equal(world.condition('Ready')['reason'], 'NameTaken')
+  const members = { ...ours, 'zkcluster.dev/serves': 'cluster' }
   for (const each of [service, headless]) each.metadata.labels = ours
-  deepEqual(await selectors(), [ours, theirs])
+  deepEqual(await selectors(), [members, theirs])
   kube.editSpec(service, { selector: theirs })
-  deepEqual(await selectors(), [ours, theirs])
+  deepEqual(await selectors(), [members, theirs])
   kube.delete(service)
-  deepEqual(await selectors(), [ours, theirs])
+  deepEqual(await selectors(), [members, theirs])
   world.edit({ extraServices: null })
   deepEqual(await selectors(), [{}, theirs])
   assertHealthy(world)

@@ -92,7 +92,7 @@ test('a pool that replaces another one takes its place in the configuration', as
 test("a dedicated pool gets no clients from the cluster's Service", async () => {
   const world = await settled({ observers: { replicas: 1 } })
   const selector = (): object => objectAt(world.kube.find('Service', 'zk'), 'spec', 'selector')
-  deepEqual(selector(), { 'zkcluster.dev/cluster': 'zk' })
+  deepEqual(selector(), { 'zkcluster.dev/cluster': 'zk', 'zkcluster.dev/serves': 'cluster' })
   addPool(world, 'team', { replicas: 1, dedicated: true })
   ok(await world.settle())
   const served = world.kube.all('Pod').filter(({ metadata: { labels = {} } }) => {

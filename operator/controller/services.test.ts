@@ -150,3 +150,24 @@ test('the dashboard has a Service while the spec asks for one', async () => {
   ok(await world.settle())
   equal(world.kube.find('Service', 'zk-dashboard'), undefined)
 })
+
+// kubectl port-forward picks any pod that a Service selects, even one without the Service's port.
+test('only the headless Service selects the archiver', async () => {
+  const { kube } = await settled({
+    tls: { members: {} },
+    backup: { destination: { url: 's3://backups/zk' } },
+    dashboard: { secretName: 'page' },
+    extraServices: [{ name: 'extra' }],
+    observers: { autoscaling: { minReplicas: 0, maxReplicas: 1 } },
+  })
+  const services = ['zk', 'zk-headless', 'zk-dashboard', 'zk-observers', 'extra']
+  const selecting = (workload: unknown): readonly string[] => {
+    const labels = objectAt(workload, 'spec', 'template', 'metadata', 'labels')
+    return services.filter(name => {
+      const selector = objectAt(kube.find('Service', name), 'spec', 'selector')
+      return Object.entries(selector).every(([key, value]) => labels[key] === value)
+    })
+  }
+  deepEqual(selecting(kube.find('Deployment', 'zk-archiver')), ['zk-headless'])
+  deepEqual(selecting(kube.find('StatefulSet', 'zk')), services)
+})

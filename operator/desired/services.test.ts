@@ -1,8 +1,8 @@
-import { deepEqual, notDeepEqual, partialDeepStrictEqual } from 'node:assert/strict'
+import { deepEqual, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject, Manifest } from '../api/manifest.ts'
 import { SERVICE } from '../api/service-fields.ts'
-import { clusterSelector, poolSelector } from './labels.ts'
+import { clusterSelector, poolSelector, SERVES_ALL } from './labels.ts'
 import { clientService, extraServices, headlessService, poolService } from './services.ts'
 import { testCluster, testInput, testPool } from './testing/input.ts'
 
@@ -20,6 +20,7 @@ function servicesOf(clusterSpec: JsonObject, poolSpec: JsonObject = {}) {
   }
 }
 
+const SERVING = { ...clusterSelector('zk'), ...SERVES_ALL }
 const selectorOf = (service: Manifest) => (service['spec'] as JsonObject)['selector']
 
 test('every setting reaches the Service of a cluster, and that of a pool', () => {
@@ -55,14 +56,14 @@ test('the headless Service and extra Services get their settings', () => {
   ])
 })
 
-test("the cluster's Service selects all members only if no pool is dedicated", () => {
-  deepEqual(selectorOf(servicesOf({}).client), clusterSelector('zk'))
-  notDeepEqual(selectorOf(servicesOf({}, { dedicated: true }).client), clusterSelector('zk'))
+test("the cluster's Service keeps its selector when a pool is dedicated", () => {
+  deepEqual(selectorOf(servicesOf({}).client), SERVING)
+  deepEqual(selectorOf(servicesOf({}, { dedicated: true }).client), SERVING)
 })
 
 test('the Service of a pool that may be empty also leads to the voters', () => {
   const withMinimum = (minReplicas: number) =>
     selectorOf(servicesOf({}, { autoscaling: { minReplicas, maxReplicas: 3 } }).pool)
-  deepEqual(withMinimum(0), clusterSelector('zk'))
+  deepEqual(withMinimum(0), SERVING)
   deepEqual(withMinimum(1), poolSelector('zk', 'p'))
 })

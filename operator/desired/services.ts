@@ -39,10 +39,12 @@ export function clientService(input: DesiredInput): Manifest {
   return serviceFor(input, names.client(meta.name), spec.clientService, servingPods(input))
 }
 
-/** All members, except observers of dedicated pools. */
-function servingPods({ cluster, pools }: DesiredInput): Labels {
-  const isShared = pools.every(pool => !pool.resource.spec.dedicated)
-  return { ...clusterSelector(cluster.meta.name), ...(isShared ? {} : SERVES_ALL) }
+/**
+ * All members, except observers of dedicated pools. The label of the cluster isn't enough, because
+ * the archiver has it too when members use TLS.
+ */
+export function servingPods({ cluster }: DesiredInput): Labels {
+  return { ...clusterSelector(cluster.meta.name), ...SERVES_ALL }
 }
 
 /** The Services of pravega's operator, whose names its clients use. Bitnami's have our names. */

@@ -279,7 +279,7 @@ metadata:
     zkcluster.dev/cluster: zk
   annotations:
     c/d: e
-    zkcluster.dev/applied: zlwmid2iz7
+    zkcluster.dev/applied: 7ox73l1qnk
   ownerReferences:
     - apiVersion: zkcluster.dev/v1alpha1
       kind: ZkCluster
@@ -291,6 +291,7 @@ spec:
   type: ClusterIP
   selector:
     zkcluster.dev/cluster: zk
+    zkcluster.dev/serves: cluster
   publishNotReadyAddresses: true
   ports:
     - name: http
@@ -539,7 +540,7 @@ metadata:
     zkcluster.dev/cluster: zk
   annotations:
     a/b: c
-    zkcluster.dev/applied: rgfi93rqfq
+    zkcluster.dev/applied: j77imnl89z
   ownerReferences:
     - apiVersion: zkcluster.dev/v1alpha1
       kind: ZkCluster
@@ -551,6 +552,7 @@ spec:
   type: LoadBalancer
   selector:
     zkcluster.dev/cluster: zk
+    zkcluster.dev/serves: cluster
   ports:
     - name: client
       port: 2181

@@ -308,7 +308,7 @@ metadata:
     app.kubernetes.io/managed-by: zkcluster-operator
     zkcluster.dev/cluster: zk
   annotations:
-    zkcluster.dev/applied: zsau7b7rp6
+    zkcluster.dev/applied: xcgk43zmpr
   ownerReferences:
     - apiVersion: zkcluster.dev/v1alpha1
       kind: ZkCluster
@@ -320,6 +320,7 @@ spec:
   type: ClusterIP
   selector:
     zkcluster.dev/cluster: zk
+    zkcluster.dev/serves: cluster
   ports:
     - name: client
       port: 2181

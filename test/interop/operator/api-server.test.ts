@@ -85,7 +85,10 @@ void describe('Kubernetes 1.29', () => {
     const [, ...kept] = await parts()
     const cluster = testCluster({ extraServices: [{ name: 'old' }] })
     await apply(desire(testInput(cluster)).extraServices, '--field-manager=operator')
-    deepEqual(await parts(), [{ 'zkcluster.dev/cluster': 'zk' }, ...kept])
+    deepEqual(await parts(), [
+      { 'zkcluster.dev/cluster': 'zk', 'zkcluster.dev/serves': 'cluster' },
+      ...kept,
+    ])
   })
 
   void test("install.yaml and its operator set no user if the API is OpenShift's", async () => {
