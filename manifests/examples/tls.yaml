@@ -45,6 +45,8 @@ spec:
   commonName: zk-clients
   isCA: true
   duration: 87600h
+  # A renewed CA must keep its key, or old and new certificates would not trust each other.
+  privateKey: {rotationPolicy: Never}
   issuerRef:
     name: zk-self-signed
 ---
@@ -80,8 +82,8 @@ spec:
   secretName: zk-members-authority
   commonName: zk-members
   isCA: true
-  # Ten years. After a renewal, members that have not loaded the new authority refuse its certificates.
   duration: 87600h
+  privateKey: {rotationPolicy: Never}
   issuerRef:
     name: zk-self-signed
 ---
