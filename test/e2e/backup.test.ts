@@ -11,7 +11,7 @@ import { Authority } from '../../tools/certificates.ts'
 import { BUCKET, KEYS, type S3Server } from '../interop/backups/s3-server.ts'
 import { API, clustersIn, has, isArchiving, startStore } from './backups.ts'
 import { apply, kubectl } from './kube.ts'
-import { zkIn } from './members.ts'
+import { tlsStages, zkIn } from './members.ts'
 import { assertUnnoticed, installOperator, startLoad, stopLoad } from './scene.ts'
 
 const NAMESPACE = 'backed-up'
@@ -22,6 +22,14 @@ const inMember = (pod: string, ...words: readonly string[]): Promise<string> =>
   zkIn(NAMESPACE, pod, ...words)
 const inArchiver = (...words: readonly string[]): Promise<string> =>
   kubectl(...HERE, 'exec', 'deploy/zk-archiver', '--', 'node', '/app/bin/zk', ...words)
+
+const secret = (name: string, stringData: object): Promise<void> =>
+  apply({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name, namespace: NAMESPACE },
+    stringData,
+  })
 
 /** The digests that a member has recorded, at every 128th zxid. */
 async function digestsOf(pod: string): Promise<readonly { zxid: string; digest: string }[]> {
@@ -49,23 +57,8 @@ void describe('continuous backups', () => {
   async function applyAll(): Promise<void> {
     const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' }
     await apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: NAMESPACE, labels } })
-    const secret = (name: string, stringData: object): Promise<void> =>
-      apply({
-        apiVersion: 'v1',
-        kind: 'Secret',
-        metadata: { name, namespace: NAMESPACE },
-        stringData,
-      })
-    const authority = new Authority('members')
-    const hosts = [`*.zk-headless.${NAMESPACE}.svc.cluster.local`]
-    const { key, certificate } = authority.issue({ name: 'member', hosts })
-    await secret('members', {
-      'tls.key': key,
-      'tls.crt': certificate,
-      'ca.crt': authority.certificate,
-    })
     await secret('keys', KEYS)
-    const tls = { members: { secretName: 'members' } }
+    const tls = { members: {} }
     const update = { minReadySeconds: 1 }
     await create('zk', { tls, update, backup: { destination, intervalSeconds: 1 }, restore: {} })
   }
@@ -127,6 +120,7 @@ void describe('continuous backups', () => {
     await awaitStatus('zk', status => status.initialized === true)
     assert.equal((await inMember('zk-0', 'get', '/app/config')).trim(), 'precious')
     const status = await awaitStatus('zk', isArchiving)
+    assert.deepEqual(await tlsStages('zk', NAMESPACE), Array(3).fill('required'))
     assert.equal(status.restore?.timeline, backup?.timeline)
     assert.notEqual(status.backup?.timeline, backup?.timeline)
     assert.match(await inArchiver('backups', '--verify'), /Every chain gives the right digests/)
@@ -146,13 +140,22 @@ void describe('continuous backups', () => {
     assert.deepEqual([status.restore?.zxid, status.restore?.digest], [zxid, digest])
   })
 
-  void test('give an idle moment, also with a log volume, and go to a claim', async () => {
+  void test('give an idle moment, also with a log volume and a custom CA, and go to a claim', async () => {
+    const authority = new Authority('members')
+    const hosts = [`*.idle-headless.${NAMESPACE}.svc.cluster.local`]
+    const { key, certificate } = authority.issue({ name: 'member', hosts })
+    await secret('members', {
+      'tls.key': key,
+      'tls.crt': certificate,
+      'ca.crt': authority.certificate,
+    })
+    const tls = { members: { secretName: 'members' } }
     const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } }
     const metadata = { name: 'archive', namespace: NAMESPACE }
     await apply({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec: claim })
     const backup = { destination: { claimName: 'archive', path: 'idle' } }
     const restore = { source: destination, at: idleTime }
-    await create('idle', { voters: 1, storage: { log: {} }, restore, backup })
+    await create('idle', { voters: 1, storage: { log: {} }, tls, restore, backup })
     await awaitStatus('idle', isArchiving)
     assert.equal((await inMember('idle-0', 'get', '/app/config')).trim(), 'precious')
     assert.ok(((await takeCopy('in-claim', 'idle')).znodes ?? 0) > 4)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { poll } from '../interop/harness/wait.ts'
-import { type Cluster, IMAGES, isReady, kubectl, pods, read } from './kube.ts'
+import { type Cluster, IMAGES, isReady, kubectl, type Pod, pods, read } from './kube.ts'
 import { members, NAME, VOTERS } from './scene.ts'
 
 export const STEP_MS = 60_000
@@ -42,6 +42,16 @@ export async function restartAll(): Promise<void> {
 /** Names of the voters whose pod is ready. */
 export async function readyVoters(): Promise<readonly string[]> {
   return (await pods(VOTERS)).filter(isReady).map(pod => pod.metadata.name)
+}
+
+/** How far each voter is on its way to TLS between members. Voters without TLS are left out. */
+export async function tlsStages(
+  cluster: string = NAME,
+  namespace: string = 'default',
+): Promise<readonly string[]> {
+  const selector = `zkcluster.dev/cluster=${cluster},zkcluster.dev/role=voter`
+  const { items } = await read<{ items: readonly Pod[] }>('pods', '-n', namespace, '-l', selector)
+  return items.flatMap(pod => pod.metadata.annotations?.['zkcluster.dev/member-tls'] ?? [])
 }
 
 interface Events {

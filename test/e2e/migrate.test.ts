@@ -22,7 +22,7 @@ import {
   withChart,
 } from './apache.ts'
 import { apply, command, kubectl, type Pod, read, whileCordoned } from './kube.ts'
-import { awaitCondition, eventMessages, removeEnsemble, zkIn } from './members.ts'
+import { awaitCondition, eventMessages, removeEnsemble, tlsStages, zkIn } from './members.ts'
 import {
   assertUnnoticed,
   createEnsemble,
@@ -480,8 +480,16 @@ void describe('live migration', () => {
     await typeUntil(/delete zkcluster/)
     assert.equal(await roles('default', 'old-0'), OLD_VOTERS)
     assert.doesNotMatch(await kubectl('get', 'statefulset/old', 'service/old', '-o=yaml'), /demo-/)
-    await createEnsemble({ migrateFrom: { servers, superUserSecret: `${NAME}-old-super-user` } })
+    await createEnsemble({
+      migrateFrom: { servers, superUserSecret: `${NAME}-old-super-user` },
+      tls: { members: {} },
+      update: { minReadySeconds: 1 },
+    })
     await typeUntil(/helm uninstall/)
+    await phases.run('managed TLS begins after the migration', async () => {
+      await ready(3)
+      assert.deepEqual(await tlsStages(), Array(3).fill('required'))
+    })
     assert.equal(await address(), first)
     assert.doesNotMatch(await kubectl('get', 'secrets,networkpolicies'), /-old-super-user|old-from/)
     assert.match(await zkIn('default', `${NAME}-0`, '-server', servers, 'ls', '/'), /zookeeper/)
