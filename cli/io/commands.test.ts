@@ -221,6 +221,12 @@ test('each letter of setquota and delquota means one limit', async () => {
   match(await run('listquota /q'), /count=10,bytes=20=;byteHardLimit=40;countHardLimit=-1/)
 })
 
+test('setquota replaces a limit that is already set', async () => {
+  await create('/raised')
+  for (const limit of ['-n 10', '-b 20', '-n 30']) await run(`setquota ${limit} /raised`)
+  match(await run('listquota /raised'), /count=30,bytes=20=/)
+})
+
 test('find needs all its conditions, and tree stops at its depth', async () => {
   await create('/f/x/a1', '/f/x/b1', '/f/y/a2')
   equal(await run('find --name a* --data x /f'), '/f/x/a1\n')

@@ -96,6 +96,13 @@ test('an address lies in a network when the first bits agree, bit by bit', () =>
   assert.ok(isInNetwork('fe80:0:0:0:0:0:0:7', 'fe80::/10'))
 })
 
+test('an address without a prefix length matches only itself', () => {
+  for (const start of ['192.0.2.', '2001:db8::']) {
+    assert.ok(isInNetwork(`${start}2`, `${start}2`), start)
+    assert.ok(!isInNetwork(`${start}3`, `${start}2`), start)
+  }
+})
+
 test('addresses are written as Java writes them', () => {
   assert.equal(javaAddress('127.0.0.1'), '127.0.0.1')
   assert.equal(javaAddress('::1'), '0:0:0:0:0:0:0:1')

@@ -3,9 +3,10 @@ import { test } from 'node:test'
 import { makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { PacketType } from '../../lib/wire/records/quorum.ts'
 import { Core, packet } from './core.ts'
-import { Follower } from './follower.ts'
+import { activateConfig, Follower } from './follower.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
-import { membership } from './testing/configs.ts'
+import { membership, reconfigTxn } from './testing/configs.ts'
+import { emptyState } from './testing/state.ts'
 
 const LINK = 1
 
@@ -39,5 +40,21 @@ test('a COMMIT of what was never proposed ends the link, and nothing is delivere
     stream.onPacket(packet(PacketType.commit, makeZxid(1, 4)), LINK, true)
     assert.equal(core.history.delivered, 0n)
     assert.ok(core.isLeaving)
+  }
+})
+
+test('after a reconfig, a learner reconnects only if its role or its leader has changed', () => {
+  const [voting, observing] = [membership(4, 0), membership(3, 1)]
+  for (const [change, before, after, designated, next] of [
+    ['another member joins', voting, membership(5, 0), 1, undefined],
+    ['another member leads', voting, membership(5, 0), 2, 2],
+    ['promoted', observing, voting, 1, 1],
+    ['demoted', voting, observing, 1, 1],
+  ] as const) {
+    const options = { ...DEFAULT_ZAB_OPTIONS, me: 4, isReconfigEnabled: true }
+    const core = new Core(options, emptyState(1), before, before)
+    core.voting.resetVote({ ...core.voting.vote, leader: 1n })
+    activateConfig(core, reconfigTxn({ ...after, version: makeZxid(1, 1) }), designated)
+    assert.equal(core.takeDeparture()?.next, next, change)
   }
 })

@@ -118,6 +118,23 @@ test('an expired lease goes to the other operator, after the first one has stopp
   }
 })
 
+test('a late answer to a renewal does not extend the lease', async () => {
+  const timers = new ManualTimers()
+  timers.lease('a')
+  await timers.renew('a')
+  await timers.renew('a')
+  const patch = timers.kube.patch.bind(timers.kube)
+  timers.kube.patch = async (...args) => {
+    await patch(...args)
+    timers.pass(5000)
+  }
+  await timers.renew('a')
+  timers.pass(5999)
+  deepEqual(timers.changes, ['a gained'])
+  timers.pass(1)
+  deepEqual(timers.changes, ['a gained', 'a lost'])
+})
+
 test('the lease survives a single failed call', async () => {
   const timers = new ManualTimers()
   timers.lease('a')

@@ -6,7 +6,7 @@ import { testCluster } from '../desired/testing/input.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { gate, type OpenGate } from './gate.ts'
 import { grow, join } from './grow.ts'
-import { cleanUpRemovedVoter, shrink, shrinkDead } from './shrink.ts'
+import { cleanUpRemovedVoter, removeDemoted, shrink, shrinkDead } from './shrink.ts'
 import { observedWhenSettled, worldOf } from './testing/observed.ts'
 
 const healthy = await observedWhenSettled()
@@ -89,4 +89,14 @@ test("a removed voter's disk is marked, and is deleted after its pod unless it i
   equal(stepOf(gone, 'Retain'), undefined)
   equal(stepOf({ ...gone, committed: open.committed }), undefined)
   equal(stepOf({ ...gone, claims: healthy.claims }), undefined)
+})
+
+test('a voter that a recovery has demoted leaves only if the spec no longer wants it', () => {
+  const demoted = open.committed.members.map((member, i) =>
+    i === 0 ? member : { ...member, role: 'observer' as const },
+  )
+  const recovered = { ...open, committed: { ...open.committed, members: demoted } }
+  const stepFor = (voters: number) => removeDemoted({ ...wanting(voters, 0), gate: recovered })
+  equal(stepFor(3), undefined)
+  equal(stepFor(1)?.message, 'removing former voters 2, 3')
 })

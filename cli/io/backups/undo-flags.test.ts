@@ -2,6 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { Stage } from '../../../archive/io/testing/stage.ts'
+import { digestAcl, OPEN } from '../../../client/io/index.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import { commandsAt, DECLINES, meanwhile, typed } from '../testing/run.ts'
 
@@ -57,6 +58,7 @@ test('undo keeps what other clients own or have written, and asks when in doubt'
     (await zk.create(`${queue}/`, data, { sequential: true, parents: true })).path
   const textOf = async (path: string) => (await zk.getData(path)).text
   for (const path of ['/gone/a/b', '/prune', '/race/a', '/again/a', '/root/a/b']) await create(path)
+  for (const name of ['data', 'acl', 'both']) await create(`/changed/${name}`)
   await zk.create('/gone/live', '', { mode: 'ephemeral' })
   for (const queue of ['/q1', '/q2']) {
     for (let taken = 0; taken < 2; taken++) await zk.delete(await offer(queue))
@@ -88,6 +90,15 @@ test('undo keeps what other clients own or have written, and asks when in doubt'
   await t.test('a chroot applies to the past too, and missing parents return', async () => {
     await commandsAt(`${ensemble.connectString}/root`).run(`${back} /a/b`)
     equal(await textOf('/root/a/b'), 'old')
+  })
+  await t.test('the plan includes changes of data, of the ACL, and of both', async () => {
+    const acl = [...OPEN, digestAcl('ada', 'secret')]
+    for (const name of ['data', 'both']) await zk.setData(`/changed/${name}`, 'new')
+    for (const name of ['acl', 'both']) await zk.setAcl(`/changed/${name}`, acl)
+    match(await run(`${back} /changed`), /3 later changes kept/)
+    await refused(`${back} --overwrite /changed/acl`, /Nothing was changed/, DECLINES)
+    match(await run(`${back} --overwrite /changed`), /3 changed/)
+    deepEqual((await zk.getAcl('/changed/acl')).acl, OPEN)
   })
   await t.test('--prune spares live sessions, and writes after the plan', async () => {
     await create('/prune/new')
