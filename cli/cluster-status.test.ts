@@ -58,3 +58,24 @@ test('a cluster without a status has no quorum', () => {
   assert.deepEqual([status.hasQuorum, status.members], [false, []])
   assert.match(clusterText(status), /0 of 0 conditions are good\.$/)
 })
+
+test('a lost quorum, a pause and a split of a cluster are shown', () => {
+  const conditions = [
+    condition('QuorumAvailable', 'False'),
+    condition('Paused', 'True'),
+    condition('UpgradeInProgress', 'True'),
+    condition('Degraded', 'Unknown'),
+  ]
+  const told = new Map([
+    ['zk-2', words('follower', '0x7')],
+    ['zk-1', { monitor: {}, zabState: { split: 'two' } }],
+    ['zk-0', words('leader', '0xa')],
+  ])
+  const members = REPORT.members.map(each => ({ ...each, lag: 9, zxid: '0x1' }))
+  const status = clusterStatus({ members, conditions }, told, null)
+  assert.equal(status.hasQuorum, false)
+  assert.match(
+    clusterText(status),
+    /zk-2 +follower +yes +no +3 +0x7 +4\n\nzk-1 says: two\n.*0 of 4/s,
+  )
+})

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { parentOf } from '../lib/wire/paths.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import { type DuOptions, measure, type Usage, usageText } from './du.ts'
+import { Footprints } from './footprint.ts'
 import { treeSurvey } from './survey.ts'
 
 /** The lengths of the values, by path. */
@@ -56,4 +57,27 @@ test('--depth lists the first levels, and --by znodes changes the order', async 
     { path: '/app', znodes: 1003, bytes: 20_024, memory: 152_412 },
     { path: '/blobs', znodes: 3, bytes: 80_024, memory: 84_380 },
   ])
+})
+
+test('each distinct ACL costs memory once, and the open one none', () => {
+  const footprints = new Footprints()
+  const open = { scheme: 'world', id: 'anyone', perms: 31 }
+  const ada = { ...open, scheme: 'sasl', id: 'ada' }
+  const acls = [
+    [open],
+    [ada],
+    [ada],
+    [{ ...ada, id: 'bob' }],
+    [{ ...ada, perms: 1 }],
+    [open, ada],
+    [{ ...open, perms: 1 }],
+  ]
+  assert.deepEqual(
+    acls.map(acl => footprints.of(0, 0, acl) > footprints.of(0, 0, [])),
+    [false, true, false, true, true, true, true],
+  )
+})
+
+test('--by bytes puts few large values before many small ones', async () => {
+  assert.match(usageText(await usageOf({ by: 'bytes' }), 'bytes'), /SUBTREE\n.* 80 % +\/blobs\n/)
 })

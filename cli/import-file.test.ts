@@ -115,3 +115,17 @@ test('errors in an edited export name the position', async () => {
 test('an empty ACL in the export of an earlier release grants nothing', async () => {
   assert.deepEqual(await summary(exported({ ...TOP, acl: [] })), ['/a 120 zkcluster:acl-lost:0'])
 })
+
+test('an import keeps a TTL, and refuses what it would otherwise misread', async () => {
+  assert.equal((await read(exported({ ...TOP, ttlMs: 70 })))[0]?.ttlMs, 70)
+  const cases = {
+    [exported({ ...TOP, mode: 'ephemeral' })]: /"mode"/,
+    [exported({ ...TOP, quota: { count: 1, bytes: 'x' } })]: /"quota"/,
+    [exported({ ...TOP, acl: [...ACL, { scheme: 'ip', perms: 'r' }] })]: /"acl"/,
+    [exported(TOP).replace(FORMAT, 'later')]: /not an export/,
+    '{"/a": {"content": ""}, "/ab": {"content": ""}}': /not below \/a/,
+    '{"/a": {}}': /expected "content"/,
+  }
+  for (const [text, reason] of Object.entries(cases))
+    await assert.rejects(read(text, '/to'), reason)
+})

@@ -31,3 +31,19 @@ test('a user who declines causes no round, and one who interrupts no further rou
   for (const { ports } of [declined, interrupted]) await rejects(rebalance(ports, false), /stopped/)
   deepEqual([declined.calls, interrupted.calls], [[], [1]])
 })
+
+test('clients are counted again after the question, and after each pause', async () => {
+  for (const [step, expected] of [
+    ['confirm', []],
+    ['pause', [1, 2]],
+  ] as const) {
+    let counts = [90, 90, 0]
+    const { ports, calls } = scene({
+      count: async () => counts.map((connections, i) => ({ id: i + 1, connections })),
+      [step]: async () => {
+        counts = [60, 60, 60]
+      },
+    })
+    deepEqual([(await rebalance(ports, false)).exitCode, calls], [0, expected])
+  }
+})

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { allVotersServe, judge, type MemberAnswer, statusText } from './status.ts'
+import { allVotersServe, judge, type MemberAnswer, statusText, UNLOCATED } from './status.ts'
 
 function srvr(mode: string, zxid: string): string {
   return `Zookeeper version: 3.9.6\nConnections: 2\nZxid: ${zxid}\nMode: ${mode}\nNode count: 5\n`
@@ -118,4 +118,37 @@ test('a rolling restart continues only when all voters are known to serve one en
   assert.ok(!allVotersServe(judge([...two, member(3, OUT)])))
   assert.ok(!allVotersServe(judge(two, { gap: 'the others are unknown' })))
   assert.ok(!allVotersServe(judge([...two, member(3, srvr('leader', '0x1'))])))
+})
+
+test('only voters that take part count for the quorum', () => {
+  const two = [member(1, srvr('follower', '0x1')), member(2, srvr('leader', '0x3'))]
+  const cases: [MemberAnswer[], hasQuorum: boolean, margin: number | undefined][] = [
+    [[member(3, OUT), member(4, OUT)], false, -1],
+    [[member(3, srvr('read-only', '0x1'))], true, 0],
+    [[member(3, srvr('observer', '0x1'))], true, 0],
+    [[member(3, 'srvr is not executed because it is not in the whitelist.\n')], true, 1],
+    [[member(3, '', { failure: UNLOCATED })], true, undefined],
+  ]
+  for (const [others, ...expected] of cases) {
+    const { hasQuorum, margin, members } = judge([...two, ...others])
+    assert.deepEqual([hasQuorum, margin, members[0]?.behind], [...expected, 2])
+  }
+  assert.match(
+    statusText(judge([...two, member(3, OUT), member(4, OUT)], { hasGroups: true })),
+    /^Quorum: 2 of 4 voters serve\.$/m,
+  )
+})
+
+test('two addresses without ids may be one server, and are no split', () => {
+  for (const mode of ['leader', 'standalone']) {
+    const both = [1, 2].map(id => member(id, srvr(mode, '0x1')))
+    assert.match(statusText(judge(both)), /split into two/)
+    assert.equal(judge(both.map(each => ({ ...each, id: undefined }))).split, undefined)
+  }
+})
+
+test('status says that members wait for a recovery only if all voters do', () => {
+  const waiting = member(1, OUT, { refusal: { admin: '', reason: 'foreign' } })
+  assert.match(statusText(judge([waiting, member(2, OUT, { isVoter: false })])), /waiting for you/)
+  assert.match(statusText(judge([waiting, member(2, OUT)])), /Start the members/)
 })

@@ -1,14 +1,19 @@
 /** Tests of text formats: words, names, ACLs, dumps. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { dataJson, permsText } from '../client/subtree/znode-json.ts'
 import { hexDump } from '../lib/base/hex-dump.ts'
 import { shownJson, shownName, shownText } from '../lib/base/shown.ts'
+import type { Stat } from '../lib/wire/records/data.ts'
 import { parseAcl } from './acl-text.ts'
 import { dataOf } from './data-text.ts'
+import { choiceOf, integerOf } from './given.ts'
+import { statText } from './stat-text.ts'
 import { matches } from './subtree-commands.ts'
 import { wordsOf } from './words.ts'
+import { resolvePath } from './working-path.ts'
 
 test('words are separated by blanks or enclosed in quotation marks', () => {
   assert.deepEqual(wordsOf('  set /a "two words"  '), ['set', '/a', 'two words'])
@@ -69,4 +74,47 @@ test('a star matches any text', () => {
     return matches(name, pattern)
   }
   assert.deepEqual([yes.filter(holds), no.filter(holds)], [yes, []])
+})
+
+test('a stat has the lines of zkCli.sh', () => {
+  const stat = {
+    czxid: 1n,
+    ctime: 2,
+    mzxid: 3n,
+    mtime: 4,
+    pzxid: 5n,
+    cversion: 6,
+    version: 7,
+    aversion: 8,
+    ephemeralOwner: -1n,
+    dataLength: 10,
+    numChildren: 11,
+  } as Stat
+  assert.equal(
+    statText(stat, ms => `at ${ms}`),
+    'cZxid = 0x1\nctime = at 2\nmZxid = 0x3\nmtime = at 4\npZxid = 0x5\ncversion = 6\n' +
+      'dataVersion = 7\naclVersion = 8\nephemeralOwner = 0xffffffffffffffff\ndataLength = 10\nnumChildren = 11',
+  )
+})
+
+test('numbers and choices are read strictly', () => {
+  assert.deepEqual(
+    ['-1', '10'].map(text => integerOf('-v', text, -1, 10)),
+    [-1, 10],
+  )
+  for (const text of ['', '-2', '11', '1.5', '1e1', '0x1'])
+    assert.throws(() => integerOf('-v', text, -1, 10), /-v is/)
+  assert.deepEqual(
+    [undefined, 'b'].map(text => choiceOf('--by', text, ['a', 'b'])),
+    ['a', 'b'],
+  )
+  assert.throws(() => choiceOf('--by', 'c', ['a']), /--by is c/)
+})
+
+test('an empty word never stands for the current znode, and scripts need full paths', () => {
+  assert.deepEqual(
+    ['', './b/', '../..', '/b/..'].map(word => resolvePath('/a', word)),
+    ['', '/a/b', '/', '/b/..'],
+  )
+  assert.equal(resolvePath(undefined, 'a'), 'a')
 })

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
 import { loadsOf, type Sample, topText } from './top.ts'
+import { rankingLines } from './top-ranking.ts'
 
 function srvr(mode: string, zxid: string, received: number): string {
   const counts = `Latency min/avg/max: 0/1.26/9\nReceived: ${received}\nSent: 1\nConnections: 4`
@@ -81,4 +82,50 @@ test('answers of the AdminServer are sufficient', () => {
     ['leader', 0, 2, 9],
   )
   assert.equal(out?.role, 'not serving')
+})
+
+test('each figure is in its column, and a reset counter gives no rate', () => {
+  assert.match(
+    topText(loadsOf(AFTER, BEFORE.toReversed())),
+    /leader +0 +4 +100 +0\.5 +1\.3 +5 +7\n/,
+  )
+  assert.equal(loadsOf(BEFORE, AFTER)[1]?.messagesPerSecond, null)
+  assert.equal(loadsOf(AFTER.toReversed(), [])[1]?.behind, 4)
+  assert.match(loadsOf([sample(9, 0, { isUnlisted: true })], [])[0]!.role, /^observer: /)
+})
+
+test('clients and paths share the rows, and a narrow terminal keeps the sorted figure', () => {
+  const row = {
+    requests: 10.6,
+    writes: 2.5,
+    bytes: 3,
+    watches: 4,
+    events: 5,
+    member: 2,
+    session: '0x7',
+    address: 'a:1',
+    path: '/\x1b',
+    below: false,
+  }
+  const top = {
+    isMeasured: true,
+    clients: [row, row],
+    paths: [row, row],
+    missing: [1, 3].map(member => ({ member, reason: 'old' })),
+  }
+  assert.deepEqual(
+    rankingLines(top, 'writes', 80, 8).map(line => line.replaceAll(/ +/g, ' ')),
+    [
+      '',
+      'REQUESTS/S WRITES/S v BYTES/S MEMBER SESSION CLIENT',
+      '11 2.5 3 B 2 0x7 a:1',
+      '',
+      'REQUESTS/S WRITES/S v BYTES/S PATH',
+      '11 2.5 3 B /\\x1b',
+      '',
+      'No clients and paths of member 1, 3: old',
+    ],
+  )
+  assert.match(rankingLines(top, 'writes', 100, 8).join(), /WATCHES.*EVENTS/)
+  assert.deepEqual(rankingLines(top, 'writes', 80, -1), [])
 })

@@ -82,3 +82,34 @@ test('the bar fits the terminal', () => {
   assert.equal(progressText('writing', 2500, 10_000, 20), whole.slice(0, 19))
   assert.match(progressText('reading', 0, 0, 80), /100 %, 0 of 0/)
 })
+
+test('large values are spread over several requests', async () => {
+  const server = new Server([])
+  const data = new Uint8Array(600_000)
+  await writeZnodes(
+    jobFor(server, []),
+    () => SOURCE().map(batch => batch.map(each => ({ ...each, data }))),
+    OPTIONS,
+  )
+  assert.equal(server.writes, 3)
+})
+
+test('nothing is written from a source that repeats a path, is out of order, or changes', async () => {
+  const cases: [string[][], RegExp][] = [
+    [[['/a', '/a']], /occurs twice/],
+    [[['/a/b', '/a']], /before its children/],
+    [[['/a'], ['/b']], /has changed/],
+  ]
+  for (const [passes, reason] of cases) {
+    const server = new Server([])
+    await assert.rejects(
+      writeZnodes(
+        jobFor(server, []),
+        () => [passes.shift()!.map(path => ({ path, data: null, acl: ACL }))],
+        OPTIONS,
+      ),
+      reason,
+    )
+    assert.equal(server.writes, 0)
+  }
+})

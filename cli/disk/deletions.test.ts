@@ -59,3 +59,16 @@ test('writes during the deletion and gaps after it are reported', async () => {
   const { writes, gaps } = await deletionsIn('0 +/t/a, 1 -/t/a, 2 +/t/b 2, 3 -/t/b, 4 -/t, gap')
   deepEqual([writes, gaps], [[{ zxid: z(3), path: '/t/b' }], [z(5)]])
 })
+
+test('only what followed the last deletion of the top counts as later', async () => {
+  const found = await deletionsIn('0 -/t, 700 -/t/a, 701 -/t, 702 -/t/b, 703 -/t/c')
+  deepEqual([found.before, [...found.deletedSince]], [[], ['/t/b', '/t/c']])
+  deepEqual(
+    found.since.map(({ count, path, firstMs, lastMs }) => [count, path, firstMs, lastMs]),
+    [[2, '/t/c', 702_000, 703_000]],
+  )
+  for (const steps of ['0 -/t, gap, 1 -/t', '0 -/t/a, 1 -/t/b 2, 2 -/t'])
+    deepEqual((await deletionsIn(steps)).before, [], steps)
+  deepEqual((await deletionsIn('0 -/t/a 2, 1 +/t/b 2, 2 -/t')).writes, [])
+  equal((await deletionsIn('0 -/t', 7 * 86_400_000)).ofTop?.first, z(1))
+})

@@ -65,3 +65,7 @@ test('bytes after the end that stay are damage', async () => {
   assert.deepEqual([ids, end.kind], [[1n], 'damaged'])
   assert.match(end.problem ?? '', /more data follows: \/log\.1 at byte \d+$/)
 })
+
+test('a log of several batches yields each entry once', async () => {
+  assert.deepEqual((await read(diskOf(logOf(1 << 20, 10, 10)))).ids, [1n, 2n, 3n])
+})

@@ -85,3 +85,27 @@ test('a path selects changes of its znode and those below', () => {
   assert.deepEqual(partAt(end, '/lock'), { type: 'closeSession', paths: ['/lock/1'] })
   assert.equal(partAt({ type: 'createSession' }, '/'), undefined)
 })
+
+test('a comparison passes over repeated and damaged entries, but not over two beginnings', async () => {
+  const damaged = { ...entry(9n), isDamaged: true }
+  assert.deepEqual(
+    (await compareLogs(log(entry(1n), entry(1n), damaged, entry(2n)), log(entry(1n), entry(2n))))
+      .runs,
+    [{ where: 'both', first: '0x1', last: '0x2', count: 2 }],
+  )
+  assert.equal(
+    (await compareLogs(log(entry(1n), entry(3n)), log(entry(2n), entry(3n)))).isConsistent,
+    false,
+  )
+  assert.equal((await compareLogs(log(entry(1n)), log())).isConsistent, false)
+})
+
+test('a damaged entry excuses only the gap after it, and an old entry causes none', () => {
+  const check = new LogCheck('log.1')
+  for (const id of [1n, 2n, 1n, 3n, 99n, 5n, 7n])
+    check.take({ ...entry(id), isDamaged: id === 99n })
+  assert.match(
+    check.report({ kind: 'end', offset: 9, problem: undefined }, 9).problems.join('\n'),
+    /^the checksum.*\n0x7 follows 0x5.*$/,
+  )
+})

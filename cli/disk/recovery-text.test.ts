@@ -1,8 +1,19 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { makeZxid } from '../../lib/wire/ids.ts'
+import type { DiskReport } from '../../lib/wire/disk-report.ts'
+import { makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { diskOf } from '../../node/zab/testing/disks.ts'
-import { backupText, lossesOf, type MemberDisk, noQuorumText, votersText } from './recovery-text.ts'
+import {
+  backupText,
+  clientsText,
+  consequencesKey,
+  diskJson,
+  disksText,
+  lossesOf,
+  type MemberDisk,
+  noQuorumText,
+  votersText,
+} from './recovery-text.ts'
 
 function chosen(member: number, epoch: number): MemberDisk {
   const recovery = { epoch, timeMs: 0, replaced: [], voters: [], observers: [] }
@@ -36,4 +47,67 @@ test('a plan says when its voters stop an ensemble that serves', () => {
     votersText([1, 2, 3], [1], reached, [{ ...chosen(1, 7), state: 'leads' }]).join()
   assert.match(plan([1]), /stops serving all clients/)
   assert.doesNotMatch(plan([1, 2]), /stops serving/)
+})
+
+function disk(
+  member: number,
+  state: MemberDisk['state'],
+  terms = '1a:5',
+  rest: Partial<DiskReport> = {},
+): MemberDisk {
+  return { member, state, report: diskOf(terms, rest) }
+}
+
+test('a plan says which writes each member loses', () => {
+  const own = disk(1, 'no leader', '1a:5 2a:3', { differsFrom: [3] })
+  const cases: [MemberDisk, RegExp][] = [
+    [disk(2, 'no leader', '1a:5 2a:7'), /loses its changes after 0x200000003 up to 0x200000007\./],
+    [disk(2, 'serves', '1a:5 2a:7'), /any writes that it accepts/],
+    [disk(2, 'no leader', '1a:5 2a:7', { lastWrite: makeZxid(2, 3) }), /loses nothing/],
+    [disk(2, 'no leader', '1b:9', { znodes: 0 }), /loses nothing/],
+    [disk(2, 'no leader', '1a:5', { differsFrom: [1] }), /loses its changes up to/],
+    [disk(3, 'no leader'), /loses its changes up to/],
+  ]
+  for (const [other, expected] of cases)
+    assert.match(lossesOf(own, [own, other], []).join(), expected)
+})
+
+test('sessions stay only if the leader is chosen with all its voters', () => {
+  const text = (state: MemberDisk['state'], voters = [1, 2, 3]) =>
+    clientsText(disk(1, state), [disk(2, 'serves')], [1, 2], voters).join()
+  assert.match(text('leads'), /keep their sessions/)
+  assert.match(text('leads', [1]), /^All sessions end/)
+  assert.match(text('serves'), /^All sessions end.*choose its leader/)
+  assert.match(text('no leader'), /^All sessions end.*still serving clients on member 2/)
+})
+
+test('consent outlasts ordinary writes, but not a new leader or a new loss', () => {
+  const key = (own: MemberDisk['state'], other: MemberDisk['state'], terms: string) =>
+    consequencesKey(1, [disk(1, own), disk(2, other, terms)])
+  assert.equal(key('leads', 'serves', '1a:4'), key('leads', 'serves', '1a:6'))
+  assert.equal(key('leads', 'not reached', '1a:6'), key('leads', 'not reached', '1a:7'))
+  assert.notEqual(key('leads', 'serves', '1a:4'), key('serves', 'leads', '1a:4'))
+  assert.notEqual(key('no leader', 'serves', '1a:4'), key('no leader', 'serves', '1a:6'))
+  assert.notEqual(key('leads', 'no leader', '1a:6'), key('leads', 'no leader', '1a:7'))
+})
+
+test('half of the voters are no majority, neither the reached nor the missing ones', () => {
+  const half = votersText([1, 2, 3, 4], [1, 2, 3, 4], [1, 2, 9], []).join()
+  assert.match(half, /Too few voters.*--voters 1,2$/)
+  assert.doesNotMatch(half, /are a majority/)
+  assert.match(votersText([1], [1, 2, 3], [1], []).join(), /no longer vote: 2, 3\..*are a majority/)
+})
+
+test('the table of disks has the last zxid of each, and none for an empty one', () => {
+  const full = disk(1, 'leads', '1a:7', { lastWrite: makeZxid(1, 2), committed: makeZxid(1, 3) })
+  assert.match(
+    disksText([full, disk(2, 'no leader', '', { ensembleId: 0n, last: zxid(-1n) })]).join('\n'),
+    /\n1 +leads +5 +0x100000007 +- +0xab\n2 .* - +- +-$/,
+  )
+  assert.partialDeepStrictEqual(diskJson(full), {
+    member: 1,
+    znodes: 5,
+    zxid: '0x100000007',
+    ensemble: '0xab',
+  })
 })

@@ -58,3 +58,20 @@ test('the suggested voters include the side of the chosen member, but no plain o
   assert.deepEqual(suggested(0xcdn), [1, 2, 3])
   assert.deepEqual(suggested(0xabn), [1, 2])
 })
+
+test('two leaders or two histories are a split, but only among members that serve', () => {
+  const cases: [MemberDisk[], Server[], RegExp][] = [
+    [[ONE, disk(2, 'leads'), disk(3, 'serves')], [], /each lead/],
+    [[ONE, disk(2, 'serves', 0xcdn)], [], /with different leaders/],
+    [[ONE, disk(2, 'waits for you', 0xcdn)], [], /^$/],
+    [[disk(1, 'serves')], [server('leader', true)], /^$/],
+    [[ONE], [server('leader')], /each lead/],
+    [[ONE], [{ ...server('leader'), id: undefined }], /^$/],
+    [[ONE], [{ ...server('leader', true), id: undefined }], /each lead/],
+  ]
+  for (const [disks, servers, expected] of cases)
+    assert.match(splitOf({ disks, servers }) ?? '', expected)
+  const heard = { disks: [{ ...ONE, split: 'two' }], servers: [] }
+  assert.equal(remainderOf(ONE, heard, heard)?.isSplit, true)
+  assert.deepEqual(votersWith(ONE, [ONE, disk(2, 'not reached')], [10]), [1, 10])
+})

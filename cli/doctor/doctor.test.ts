@@ -2,15 +2,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DAY_MS } from '../../lib/base/amounts.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { judge } from '../status.ts'
+import { judge, type MemberAnswer, UNLOCATED } from '../status.ts'
 import {
+  checkBalance,
   checkCertificate,
   checkEnsemble,
   checkMembers,
   type Examined,
   serversOf,
 } from './members.ts'
-import { type Finding, reportText } from './report.ts'
+import { type Finding, merged, reportText } from './report.ts'
 import { ZnodeChecks } from './znodes.ts'
 
 const NOW_MS = 1_800_000_000_000
@@ -202,4 +203,140 @@ test('no quorum and a split are problems', () => {
   const sound = judge([SERVING])
   assert.match(brief(checkEnsemble({ ...sound, hasQuorum: false }).findings), /^problem: No quorum/)
   assert.match(brief(checkEnsemble({ ...sound, split: 'Split' }).findings), /^problem: Split/)
+})
+
+const voter = (id: number, more: Partial<MemberAnswer> = {}): MemberAnswer => ({
+  ...SERVING,
+  id,
+  srvr: 'Mode: follower\n',
+  ...more,
+})
+const kindsOf = (findings: readonly Finding[]) =>
+  findings.map(({ level, check }) => `${level} ${check}`).join()
+
+test('the state of one member is a problem only if writes or data are at risk', () => {
+  const disk = { admin: '', setAside: [], trouble: undefined }
+  const cases: [others: number, Partial<MemberAnswer>, string][] = [
+    [2, {}, ''],
+    [1, {}, 'warning quorum'],
+    [4, { srvr: '' }, 'warning quorum'],
+    [4, { srvr: '', refusal: { admin: '', reason: 'foreign' } }, 'problem quorum'],
+    [1, { srvr: '', isVoter: false }, 'warning quorum'],
+    [0, { srvr: '' }, 'problem quorum,problem quorum'],
+    [1, { srvr: '', failure: UNLOCATED }, ''],
+    [2, { disk: { ...disk, trouble: 'hung' } }, 'problem disk'],
+    [2, { disk: { ...disk, setAside: ['/x'] } }, 'warning disk'],
+  ]
+  for (const [length, last, expected] of cases) {
+    const status = judge([...Array.from({ length }, (_, i) => voter(i)), voter(9, last)])
+    assert.equal(kindsOf(checkEnsemble(status).findings), expected, JSON.stringify([length, last]))
+  }
+  assert.match(
+    reportText(checkEnsemble(judge([SERVING], { gap: 'hidden' }))),
+    /^Not checked: .*hidden/,
+  )
+})
+
+test('a rebalancing is suggested only to an ensemble that is whole', () => {
+  const status = judge(
+    [301, 1].map((count, i) => voter(i + 1, { srvr: `Mode: follower\nConnections: ${count}\n` })),
+  )
+  assert.match(brief(checkBalance(status).findings), /^warning: .*1 has 300 .*2 has 0,/)
+  for (const fault of [{ hasQuorum: false }, { split: 'two' }])
+    assert.deepEqual(checkBalance({ ...status, ...fault }).findings, [])
+})
+
+test('each member is checked, and what it does not report is named', () => {
+  const outlook = { memory_growth: [{ seconds: 60, bytes_per_second: 0 }] }
+  const examined = (id: number): Examined => ({
+    status: judge([voter(id)]).members[0]!,
+    admin: `zk${id}:9`,
+    monitor: {},
+    properties: {},
+    outlook,
+    isPurging: true,
+    certificate: { fromMs: 0, untilMs: 2 * NOW_MS },
+  })
+  const cases: [Partial<Examined>, RegExp][] = [
+    [{}, /^Found no problems and no warnings/],
+    [
+      { monitor: undefined, outlook: undefined },
+      /^Not checked: .*of member 2: .* at zk2:9;.*\nFound/,
+    ],
+    [{ outlook: undefined }, /^Not checked: memory and disk of member 2.*\nFound/],
+    [{ outlook: undefined, isPurging: undefined }, /purging on member 2/],
+    [{ outlook: {} }, /^Not checked: growth .* on member 2/],
+    [
+      { outlook: { certificate_not_before: 0, certificate_not_after: NOW_MS } },
+      /^Problem: The certificate of member 2/,
+    ],
+    [{ outlook: { lost_acls: { count: 1, paths: ['/a'] } } }, /^Problem: On member 2, the ACL/],
+    [{ outlook: { most_ephemerals: { session: '0x7', count: 100_000 } } }, /^Warning: Session 0x7/],
+  ]
+  for (const [changes, expected] of cases)
+    assert.match(
+      reportText(checkMembers([examined(1), { ...examined(2), ...changes }], NOW_MS)),
+      expected,
+    )
+  const silent = { ...examined(2), properties: undefined, outlook: undefined }
+  const strict = { ...examined(1), properties: { 'zookeeper.enforceQuota': 'TRUE' } }
+  assert.deepEqual(serversOf([strict, silent], 7), {
+    maxBufferBytes: 7,
+    enforcesQuota: true,
+    areOurs: false,
+  })
+  assert.deepEqual(serversOf([silent], undefined), {
+    maxBufferBytes: 0xfffff,
+    enforcesQuota: undefined,
+    areOurs: false,
+  })
+})
+
+test('the fastest growth decides, and a week separates problems from warnings', () => {
+  const forecast = (...days: number[]) =>
+    ofMember(
+      {
+        memory_growth: days.map(each => ({
+          seconds: 86_400,
+          bytes_per_second: GIB / 86_400 / each,
+        })),
+      },
+      { memory_used_bytes: GIB, memory_refusal_bytes: 2 * GIB },
+    )
+  assert.match(forecast(20, 6, 9), /^problem: .* in 6 days/)
+  assert.match(forecast(8), /^warning/)
+  assert.equal(forecast(31), '')
+})
+
+test('a size or a counter is a warning near its limit, and a problem beyond it', () => {
+  const cases: [Partial<Stat>, RegExp][] = [
+    [{ dataLength: 750 }, /^warning/],
+    [{ dataLength: 1000 }, /^warning/],
+    [{ dataLength: 1001 }, /^problem/],
+    [{ version: 1.7e9, ctime: 1 }, /^warning/],
+    [{ version: 2.14e9, ctime: 1 }, /^problem/],
+    [{ version: -1 }, /^problem/],
+    [{ version: 1000, ctime: NOW_MS - 1 }, /^$/],
+  ]
+  for (const [stat, expected] of cases) assert.match(ofZnodes(stat), expected)
+  assert.match(
+    ofZnodes({ version: 2e9, ctime: 1 }, { version: 1e9, ctime: NOW_MS - DAY_MS }),
+    /^problem.*\nwarning/,
+  )
+  assert.equal(
+    ofZnodes(
+      ...Array.from({ length: 300 }, (_, i) => ({ ephemeralOwner: BigInt(i < 150 ? 0 : i) })),
+    ),
+    '',
+  )
+})
+
+test('a merged report loses nothing, and begins with the problems', () => {
+  const { findings, unchecked } = merged(
+    (['warning', 'problem'] as const).map(level => ({
+      findings: [{ level, check: 'disk', text: '', remedy: '' }],
+      unchecked: [level],
+    })),
+  )
+  assert.deepEqual([kindsOf(findings), unchecked.length], ['problem disk,warning disk', 2])
 })

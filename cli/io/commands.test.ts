@@ -1,4 +1,5 @@
 /** Each option of a command on znodes has its effect, and each guard keeps the data. */
+
 import { deepEqual, equal, match, partialDeepStrictEqual } from 'node:assert/strict'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,11 +7,16 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { ZkClient } from '../../client/client.ts'
-import { connect, digestAcl, OPEN } from '../../client/io/index.ts'
+import { ZkError } from '../../client/errors.ts'
+import { connect, digestAcl, OPEN, op } from '../../client/io/index.ts'
+import { LOST_ENTRY } from '../../lib/wire/lost-acl.ts'
 import { startServer } from '../../node/io/dev/testing.ts'
-import { checkQuotas, checkRoot } from '../doctor/znodes.ts'
+import { checkQuotas, checkRoot, checkTree, unlessDenied } from '../doctor/znodes.ts'
 import { EXIT_SKIPPED } from '../errors.ts'
+import { main } from './main.ts'
+import { Terminal } from './terminal.ts'
 import { commandsAt, DECLINES, meanwhile, typed } from './testing/run.ts'
+import { User } from './testing/user.ts'
 
 const ADA = { options: { auth: [{ scheme: 'digest', auth: 'ada:secret' }] } }
 const PRIVATE = [digestAcl('ada', 'secret')]
@@ -270,4 +276,232 @@ test('doctor names a root that everyone may change, and a quota that is full', a
     })
     match(findings.map(({ level, text }) => `${level} ${text}`).join('\n'), expected)
   }
+})
+
+/** Expects the lines, separated by semicolons, to print this. Errors come last. */
+async function prints(
+  cases: Readonly<Record<string, RegExp>>,
+  knobs?: Parameters<typeof typed>[2],
+): Promise<void> {
+  for (const [script, expected] of Object.entries(cases)) {
+    const { out, err } = await typed(at, script.split('; '), knobs)
+    match(out + err, expected, `${script} printed ${out}${err}`)
+  }
+}
+
+test('each command prints what its options ask for', async () => {
+  await create('/o/b/c', '/o/a', '/o/c')
+  const file = join(folder, 'base64')
+  writeFileSync(file, 'eH\nl6\n')
+  await prints({
+    'ls /o; ls -s /o/b; getAllChildrenNumber /o': /^\[a, b, c\]\n\[c\]\ncZxid.*\n4\n$/s,
+    'ls -R /o/b; tree /o': /^\/o\/b\n\/o\/b\/c\n\/o\n├── a\n├── b\n│ {3}└── c\n└── c\n$/,
+    [`set -b /o/a --file ${file}; get --raw /o/a; get -b /o/a; get -x /o/a`]:
+      /^xyzeHl6\n.*78 79 7a/s,
+    'set -s /o/a -- --help; get /o/a': /dataVersion = 2\n.*\n--help\n$/s,
+    'create /null; get /null; get --raw /null; get -b /null': /^null\nbnVsbA==\nCreated/,
+    'setAcl -s /o/c world:anyone:ra; getAcl -s /o/c':
+      /aclVersion = 1.*'world,'anyone\n: ra\ncZxid/s,
+    'addauth digest bob:x; whoami': /^digest: bob$/m,
+    'get --json /o/c; get --json /none': /"data": "\/o\/c".*"code":"noNode"/s,
+    'du --by znodes --rows 1 /o': /^\/o has 5 znodes.* 40 % +\/o\/b\n.*LIST OF\n103 B +3 +\/o\n$/s,
+    'du --depth 1 /o; du /none': /% +\/o\/a\n.*does not exist/s,
+    'export /o/b': /"path": ?"\/c"/,
+    'get /o/a watch; set /o/a x': /type:NodeDataChanged path:\/o\/a /,
+    'stat -w /o/new; create /o/new': /type:NodeCreated/,
+    'ls -R -w /o; delete /o/b/c': /type:NodeChildrenChanged path:\/o\/b /,
+    'ls -w /o; removewatches /o': /type:ChildWatchRemoved/,
+    'get /o/a; set /o/a x; printwatches off; get -w /o/a; set /o/a x': /^x\nx\n$/,
+    'pwd; cd /o/; redo 0; history; quit; pwd':
+      /^\/\n\/o\n0 - pwd\n1 - cd \/o\/\n2 - pwd\n3 - history\n$/,
+    'cd /o; cp ./a ./b/d; mv b/d b/e; ls b; rm': /\[e\]\nrm \[/,
+    [`create -e /o/e; cd /o; connect ${at}/o; pwd; get a; get e; close; ls`]:
+      /^\/\nx\n.*does not exist: \/e\nNot connected/s,
+    'create -c -s /a; create -c -t 5 /a; create /a x y --file f; get --raw -s /o':
+      /be combined.*TTLs.*not both.*--raw cannot/s,
+    'set /o/a; set /o/a --file -; cp o /b; cp /o /b/':
+      /^set path data.*standard input.*neither a full path.*\n\/b\/: /s,
+    'reconfig; reconfig -file f -add a; setquota -n 1 -b 1 /o; setquota -N 0 /o':
+      /^reconfig \[.*mixing.*takes one of.*-N is 0/s,
+    'setquota -N 1 /o': /less than the existing count.*\n.*is not enforced: the servers need/,
+    'setquota -b 5000000000 /o; delquota -N -b /o; listquota /o':
+      /bytes=-1=;byteHardLimit=-1;countHardLimit=-1.*-b is not enforced/s,
+  })
+  equal(await zk.exists('/zookeeper/quota/zookeeper'), undefined, 'the trial quota is removed')
+})
+
+test('config -c lists the client addresses, and -w sets a watch', async t => {
+  const text = 'server.1=a:1:2:participant;a:3\nserver.2=b:1:2:observer;[::1]:4\nversion=1f'
+  const config = { ...(await zk.getConfig()), text }
+  const { mock } = t.mock.method(ZkClient.prototype, 'getConfig', async () => config)
+  await prints({ 'config -c -w -s': /^1f a:3,\[[0:]+1\]:4\ncZxid/ })
+  equal(typeof mock.calls[0]?.arguments[0]?.watch, 'function')
+})
+
+test('zkCli.sh asks nothing, and ends with the code of its last command', async () => {
+  await create('/classic/a')
+  const { out, exitCode } = await typed(at, ['get /none', 'deleteall /classic'], {
+    ...DECLINES,
+    isClassic: true,
+  })
+  match(out, /state:SyncConnected type:None path:null zxid: -1\n$/)
+  deepEqual([exitCode, (await typed(at, ['fly'])).exitCode], [0, 127])
+})
+
+test('the program separates its own options from the command, and sets the exit code', async t => {
+  let out = ''
+  for (const name of ['write', 'printError'] as const)
+    t.mock.method(Terminal.prototype, name, (text: string) => void (out += text))
+  const { exitCode } = process
+  t.after(() => void (process.exitCode = exitCode))
+  const cases: [string, RegExp, number, isClassic?: boolean][] = [
+    ['-r -timeout 9000 --json create -e /main', /^Created \/main\{/, 0],
+    ['stat /main', /^Connecting to .*does not exist/s, 1, true],
+    ['--json -timeout x pwd', /^\{"error":"-timeout is x/, 1],
+    ['--version pwd', /zkcluster \d+\.\d+/, 0],
+    ['--help pwd', /\nCommands:\n/, 0],
+  ]
+  for (const [line, expected, code, isClassic = false] of cases) {
+    out = ''
+    await main(['-server', at, ...line.split(' ')], isClassic)
+    match(out, expected)
+    equal(process.exitCode, code, line)
+  }
+})
+
+test('on a terminal, Tab completes, and only a yes after the question deletes', async t => {
+  await create('/tty/alpha', '/tty/al one')
+  const user = new User(at)
+  t.after(() => user.leave())
+  await user.type('cd tty\n', / \/tty\] /)
+  for (const [keys, word] of [
+    ['listq', /listquota/],
+    ['rm --dr', /--dry-run/],
+    ['get al', /alpha/],
+    ['get /tty/a', /\/tty\/alpha/],
+  ] as const)
+    await user.type(`\x15${keys}\t`, word)
+  for (const [early, answer, outcome] of [
+    ['', '\n', /Nothing was/],
+    ['', 'yesterday\n', /Nothing was/],
+    ['y', '\n', /Nothing was/],
+    ['y\n', '\x03', /Stopped/],
+    ['', 'Y\n', /3 deleted/],
+  ] as const) {
+    await user.type(`\x15rm /tty\n${early}`, /\[y\/N\] /)
+    match(await user.type(answer, /Nothing was|Stopped|\d deleted/), outcome)
+  }
+})
+
+test('an import keeps modes and the order of a queue, and ignores the order of an ACL', async t => {
+  const acl = [
+    { scheme: 'world', id: 'anyone', perms: 'r' },
+    { scheme: 'ip', id: '127.0.0.1', perms: 'a' },
+  ]
+  const file = join(folder, 'edited')
+  const write = (...znodes: object[]) =>
+    writeFileSync(
+      file,
+      JSON.stringify({
+        format: 'zk-export-1',
+        path: '/im/p/q',
+        znodes: znodes.map(each => ({ path: '/', data: '', acl, ...each })),
+      }),
+    )
+  write({}, { path: '/n0000000007', mode: 'container' }, { path: '/n0000000003' })
+  const { mock } = t.mock.method(op, 'create')
+  await run(`import ${file}`)
+  match(
+    JSON.stringify(mock.calls.map(call => call.arguments)),
+    /"127\.0\.0\.1","perms":31.*"container"/,
+  )
+  acl.reverse()
+  write({})
+  await prints({
+    [`import ${file}; setAcl /im/p/q world:anyone:cdrwa; create -s /im/p/q/`]:
+      /0 changed.*0000000008/s,
+  })
+  write({ data: 'new' })
+  await prints({
+    [`import --overwrite ${file}; get /im/p/q; set /im/p/q x`]: /1 changed.*\nnew\nInsufficient/,
+  })
+  write({ ttlMs: 987_654 })
+  await typed(at, [`import ${file} /im/ttl`])
+  match(JSON.stringify(mock.calls.at(-1)?.arguments), /987654/)
+  write({ quota: { count: 5 } })
+  await prints({
+    [`setquota -n 99 /im; import ${file} /im/nested`]:
+      /1 created.*quota of \/im\/nested is left out/s,
+  })
+})
+
+test('mv keeps an original that was written meanwhile, or whose copy failed', async t => {
+  await create('/busy')
+  const realMulti = zk.multi.bind(zk)
+  const { mock } = t.mock.method(ZkClient.prototype, 'multi')
+  const isCreate = (operations: unknown) => JSON.stringify(operations).includes('/calm')
+  for (const [during, reason] of [
+    [
+      () => Promise.reject(new ZkError('nodeExists', { operation: 'multi', path: '/calm' })),
+      /\/busy is unchanged/,
+    ],
+    [() => zk.setData('/busy', 'new'), /0 of 1 originals/],
+  ] as const) {
+    mock.mockImplementation((async (operations: Parameters<ZkClient['multi']>[0]) => {
+      if (isCreate(operations)) await during()
+      return await realMulti(operations)
+    }) as ZkClient['multi'])
+    await refused('mv /busy /calm', reason)
+  }
+  deepEqual(await dataOf('/busy'), ['new'])
+})
+
+test('walks name the znodes that they may not read, and find lost ACLs', async t => {
+  await create('/walk/hidden', '/walk/a/large')
+  await zk.setAcl('/walk/hidden', PRIVATE)
+  await zk.setData('/walk/a/large', 'x'.repeat(999))
+  await prints({
+    'tree --json /walk': /"skipped": \[\s+"\/walk\/hidden"/,
+    'find --lost-acl /walk/a': /^$/,
+  })
+  await using guest = await connect(`${at}/walk`)
+  const job = { zk: guest, note: () => {}, skip: () => {}, progress: () => {} }
+  const servers = { maxBufferBytes: 1000, enforcesQuota: true, areOurs: true }
+  const report = await checkTree(job, servers, 0)
+  partialDeepStrictEqual(report, {
+    findings: [{ check: 'value' }],
+    unchecked: ['/hidden, which you may not read.'],
+  })
+  equal(
+    (
+      await unlessDenied(
+        'it',
+        guest.getData('/hidden').then(() => report),
+      )
+    ).findings.length,
+    0,
+  )
+  const answer = { ...(await zk.getAcl('/walk/a/large')), acl: [LOST_ENTRY] }
+  t.mock.method(ZkClient.prototype, 'getAcl', async () => answer)
+  await prints({ 'find --lost-acl --name l* /walk/a': /^\/walk\/a\/large\n$/ })
+  equal((await checkTree(job, servers, 0)).findings[0]?.check, 'lost-acl')
+  for (const perms of [1, 2, 4, 8, 16]) {
+    answer.acl = [...PRIVATE, { ...OPEN[0]!, perms }]
+    equal((await checkRoot(zk)).findings.length, perms === 1 ? 0 : 1)
+  }
+})
+
+test('doctor warns of soft quotas, and of bytes that are nearly used up', async () => {
+  await create('/near/abc', '/near/soft')
+  await zk.setQuota('/near/abc', { byteHardLimit: 10 })
+  await zk.setQuota('/near/soft', { count: 1 })
+  const { findings } = await checkQuotas(zk.withChroot('/near'), {
+    enforcesQuota: true,
+    maxBufferBytes: 1,
+    areOurs: true,
+  })
+  match(
+    findings.map(({ level, text }) => `${level} ${text}`).join('\n'),
+    /^warning \/soft has only soft.*\nwarning \/abc has 9 of the 10 bytes.*$/,
+  )
 })

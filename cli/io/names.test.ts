@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -49,5 +50,32 @@ test('a wrong option gets a message with the usage of its command', async () => 
     const { err, exitCode } = await typed('', [line])
     assert.match(err, message)
     assert.equal(exitCode, 1)
+  }
+})
+
+test('bash completes commands, their options, and the values of those', async () => {
+  const cases = {
+    'zk -server a:1 listq': 'listquota',
+    'zk -r rm /a --dr': '--dry-run',
+    'zk du --by z': 'znodes',
+    'zk -ser': '-server',
+  }
+  const calls = Object.keys(cases).map(
+    line => `COMP_LINE='${line}' COMP_POINT=${line.length} _zk; echo $COMPREPLY\n`,
+  )
+  const input = (await typed('', ['completion bash'])).out + calls.join('')
+  assert.deepEqual(
+    execFileSync('bash', ['--norc'], { input, encoding: 'utf8' }).trim().split('\n'),
+    Object.values(cases),
+  )
+})
+
+test('each argument that is called a path may be relative', () => {
+  for (const { name, usage, pathAt } of FORMS as readonly ((typeof FORMS)[number] & {
+    pathAt?: number
+  })[]) {
+    if (['cd', 'reconfig', 'log', 'snapshot', 'archive'].includes(name) || !usage.includes('path'))
+      continue
+    assert.equal(pathAt, name === 'import' ? 1 : 0, name)
   }
 })

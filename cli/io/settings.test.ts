@@ -1,11 +1,15 @@
-import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
+import { deepEqual, equal, partialDeepStrictEqual, rejects, throws } from 'node:assert/strict'
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { open } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { parseWords } from './arguments.ts'
-import { historyPath, readHistory, saveLine } from './history-file.ts'
+import { openText, readBytes } from './files.ts'
+import { HISTORY_MAX, historyPath, readHistory, saveLine } from './history-file.ts'
+import { Run } from './run.ts'
 import { START_OPTIONS, settingsOf } from './settings.ts'
+import { dateText, type Stream, Terminal } from './terminal.ts'
 
 type Environment = Readonly<Record<string, string>>
 
@@ -72,4 +76,108 @@ test('the history file is private, has no passwords, and can be turned off', () 
     [file, ''].map(ZK_HISTORY => historyPath({ ZK_HISTORY })),
     [file, undefined],
   )
+})
+
+test('a long history keeps its newest lines', () => {
+  const file = join(folder, 'long')
+  writeFileSync(file, `${'old\n'.repeat(2 * HISTORY_MAX)}new\n`)
+  for (const lines of [readHistory(file), readHistory(file)])
+    deepEqual([lines.length, lines.at(-1)], [HISTORY_MAX, 'new'])
+  equal(statSync(file).size, 4 * HISTORY_MAX)
+})
+
+test('the named section of a JAAS file comes before ZK_KERBEROS', async () => {
+  const file = join(folder, 'jaas')
+  const module = 'org.apache.zookeeper.server.auth.DigestLoginModule'
+  writeFileSync(file, `Own { ${module} required username="ada" password="x"; };`)
+  const optionsOf = async (env: Environment) =>
+    (await settingsOf(parseWords([], {}, ''), env)).options
+  const JVMFLAGS = `-Djava.security.auth.login.config=${file} -Dzookeeper.sasl.clientconfig=Own`
+  deepEqual((await optionsOf({ JVMFLAGS, ZK_KERBEROS: 'true' })).sasl, {
+    user: 'ada',
+    password: 'x',
+  })
+  const off = await optionsOf({
+    ZK_KERBEROS: 'false',
+    ZK_AUTH: '',
+    JVMFLAGS: '-Dzookeeper.client.secure=false',
+  })
+  deepEqual([off.kerberos, off.auth, off.tls], [undefined, [], false])
+  await rejects(optionsOf({ ZK_KERBEROS: 'yes' }), /cannot be read/)
+})
+
+test('files are read whole in each encoding, or refused', async () => {
+  const file = join(folder, 'text')
+  const read = async (bytes: Buffer) => {
+    writeFileSync(file, bytes)
+    const { text, close } = await openText(file)
+    return (await Array.fromAsync(text()).finally(close)).join('')
+  }
+  for (const text of ['{é', '\ufeff{é']) {
+    for (const bytes of [
+      Buffer.from(text),
+      Buffer.from(text, 'utf16le'),
+      Buffer.from(text, 'utf16le').swap16(),
+    ])
+      equal(await read(bytes), '{é')
+  }
+  await rejects(read(Buffer.from('{é}', 'latin1')), /expected text/)
+  // A character lies across the end of the first megabyte.
+  const long = `{${'é'.repeat(1 << 19)}`
+  equal((await read(Buffer.from(long))) === long, true)
+  const { size } = statSync(file)
+  equal((await readBytes(file, size)).length, size)
+  await rejects(readBytes(file, size - 1), /has more than/)
+})
+
+test('a value gets a newline only where the output is read by lines', async () => {
+  await using empty = await open(join(folder, 'empty'), 'w')
+  await using log = await open(join(folder, 'log'), 'w')
+  await log.write('earlier')
+  const cases: [value: string, Partial<Stream>, isAlone: boolean, printed: string][] = [
+    ['a', {}, true, 'a\n'],
+    ['a', { fd: empty.fd }, true, 'a'],
+    ['a', { fd: empty.fd }, false, 'a\n'],
+    ['a', { fd: log.fd }, true, 'a\n'],
+    ['\xff', {}, true, '\xff'],
+    ['\0', {}, true, '\0'],
+    ['\xff', {}, false, '\xff\n'],
+  ]
+  for (const [value, kind, isAlone, expected] of cases) {
+    let out = ''
+    const stream: Stream = { ...kind, write: text => (out += Buffer.from(text).toString('latin1')) }
+    new Terminal(stream, stream).printValue(
+      value,
+      { bytes: Buffer.from(value, 'latin1'), isExact: false },
+      isAlone,
+    )
+    equal(out, expected)
+  }
+})
+
+test('dates are in the local time zone', t => {
+  const { TZ = 'UTC' } = process.env
+  t.after(() => void (process.env['TZ'] = TZ))
+  process.env['TZ'] = 'Europe/Berlin'
+  equal(dateText(Date.UTC(2026, 6, 1)), 'Wed Jul 01 02:00:00 CEST 2026')
+})
+
+test('a stopped walk cannot go on, and has a moment to say how far it came', async t => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const silent = { write: () => {} }
+  for (const [afterMs, reason] of [
+    [1000, /half done/],
+    [5000, /Stopped/],
+  ] as const) {
+    const run = new Run(new Terminal(silent, silent))
+    const work = Promise.withResolvers()
+    const result = run.result(work.promise)
+    run.progress('deleting', 1, 3)
+    run.stop()
+    throws(() => run.progress('deleting', 2, 3), /Stopped/)
+    throws(() => run.terminal.print('late'), /Stopped/)
+    t.mock.timers.tick(afterMs)
+    work.reject(new Error('half done'))
+    await rejects(result, reason)
+  }
 })

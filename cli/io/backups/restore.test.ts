@@ -1,5 +1,5 @@
 /** The commands that read an archive without an ensemble. */
-import { deepEqual, equal, match, ok, throws } from 'node:assert/strict'
+import { deepEqual, equal, fail, match, ok, rejects, throws } from 'node:assert/strict'
 import {
   existsSync,
   mkdirSync,
@@ -13,6 +13,8 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { ArchiveError } from '../../../archive/errors.ts'
+import type { History } from '../../../archive/history.ts'
 import type { Restored } from '../../../archive/io/data-directory.ts'
 import { FolderStore } from '../../../archive/io/folder-store.ts'
 import { readSnapshotObject } from '../../../archive/io/snapshot-object.ts'
@@ -28,11 +30,17 @@ import { SegmentLog } from '../../../archive/segment-log.ts'
 import { snapshotBytes } from '../../../archive/snapshot-bytes.ts'
 import { timeText } from '../../../archive/target.ts'
 import { create, creations, Ledger, minute, z } from '../../../archive/testing/ledger.ts'
+import type { ZkClient } from '../../../client/client.ts'
+import { ControlGroup } from '../../../lib/base/io/control-groups.ts'
 import { hex, makeZxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { logName, snapshotName } from '../../../node/storage/file-names.ts'
+import { scopeOf } from '../memory-guard.ts'
 import { commandsAt } from '../testing/run.ts'
 import { archiverSettingsOf } from './archive-command.ts'
+import { foreignWarning } from './foreign-history.ts'
+import { lastDeletion } from './last-deletion.ts'
+import { stateAt, znodesOf } from './past-state.ts'
 
 const LEDGER = new Ledger([
   { type: OpCode.createSession, timeoutMs: 4000 },
@@ -209,4 +217,130 @@ test('archive has the documented defaults, and passes each option on', () => {
     { 'take-over': 'yes' },
   ])
     throws(() => read(wrong), /--[a-z-]+ is /)
+})
+
+const STATE = { database: LEDGER.treeAt(9), timeMs: minute(9), timeline: undefined }
+const APP = { path: '/app', full: '/app', chroot: '/' }
+
+test('undo leaves the choice to the user after a gap, a restore, or much later deletions', async () => {
+  /** Steps such as `5 /app`: at minute 5, /app is deleted. The ensemble has the first `live` ones. */
+  const choose = (text: string, live: number) => {
+    const steps = text.split(', ').map(step => step.split(' '))
+    const history: History = {
+      stateAt: () => fail(),
+      end: async () => ({ zxid: z(steps.length), untilMs: 0 }),
+      read: async reader => {
+        reader.begin(z(0), 'first')
+        for (const [i, [at, path]] of steps.entries()) {
+          if (path === undefined) reader.begin(z(i + 1), 'second')
+          else
+            reader.take({
+              ...LEDGER.txn(i + 1),
+              timeMs: minute(Number(at)),
+              body: { type: OpCode.delete, path },
+            })
+        }
+      },
+    }
+    const zk = {
+      lastZxid: z(99),
+      sync: async () => {},
+      exists: async (path: string) => (path === '/' ? { pzxid: z(live) } : undefined),
+    } as unknown as ZkClient
+    return lastDeletion(
+      { zk, note: fail, skip: () => {}, progress: () => {} },
+      history,
+      APP,
+      0,
+      (...words) => words.join(' '),
+    )
+  }
+  await rejects(choose('0 /app, gap, 1 /x', 3), /has a gap/)
+  await rejects(choose('0 /app, 1 /app, gap', 1), /lacks since a restore/)
+  await rejects(choose('0 /app, 10 /app/b', 2), /much later/)
+  deepEqual((await choose('0 /app, gap', 1)).target, {
+    kind: 'before',
+    zxid: z(1),
+    history: 'first',
+  })
+  const { hints, check } = await choose('0 /app/a, 1 /app/b, 2 /app, 3 /app/new', 4)
+  match(hints.join(), /just before.*--before 0x100000001 \/app.*came later.*\/app\/new/s)
+  check?.(STATE)
+})
+
+test('a history is foreign if it has another creation of a live znode, or none of the members', async () => {
+  const text = 'server.1=a:1:2\nserver.2=b:1:2'
+  const cases: [czxid: number, createdAt: number, members: string[], isForeign: boolean][] = [
+    [3, 3, ['b:1', 'c:1'], false],
+    [3, 3, ['c:1'], true],
+    [3, 9, [], true],
+    [10, -999, [], true],
+    [10, 10, [], false],
+  ]
+  for (const [n, at, members, isForeign] of cases) {
+    const zk = {
+      getConfig: async () => ({ text }),
+      exists: async (path: string) =>
+        path === '/' ? { czxid: z(n), ctime: minute(at) } : undefined,
+    } as unknown as ZkClient
+    const warning = await foreignWarning(
+      zk,
+      { ...STATE, origin: { text: '', owner: undefined, members } },
+      { path: '/a', full: '/app/a', chroot: '/app' },
+    )
+    equal(warning !== undefined, isForeign, `${n} ${at}`)
+  }
+})
+
+test('a moment that is not uploaded yet is awaited only from an archiver that runs', async () => {
+  const read = (untilMs: number) => {
+    let uploaded = 0
+    const history: History = {
+      read: () => fail(),
+      end: async () => ({ zxid: z(++uploaded), untilMs }),
+      stateAt: async () => {
+        if (uploaded < 2) throw new ArchiveError('target', 'not yet')
+        return STATE
+      },
+    }
+    return stateAt(history, { kind: 'zxid', zxid: z(2) }, scopeOf(), 3_600_000, fail)
+  }
+  equal(await read(Date.now() - 1000), STATE)
+  await rejects(read(0), /not yet/)
+})
+
+test('a large past comes in batches, until the container is short of memory', t => {
+  const database = new Ledger(Array.from({ length: 250 }, (_, i) => create(`/${i}`))).treeAt(250)
+  let freeMib = 300
+  t.mock.method(ControlGroup.prototype, 'limits', () => [
+    { bytes: 2 ** 34, freeBytes: () => freeMib << 20 },
+  ])
+  const read = () => [...znodesOf({ ...STATE, database }, scopeOf(), '/', '/')].flat()
+  equal(read().length, 251)
+  freeMib = 200
+  throws(read, /do not fit into memory/)
+})
+
+test('blame reads each audit log, and get and export take each form of a moment', async () => {
+  const [empty, audit, file] = [join(root, 'empty'), join(root, 'audit'), join(root, 'export')]
+  writeFileSync(empty, '')
+  writeFileSync(audit, 'session=0x7\tuser=ada\tip=::1\n')
+  const past = commandsAt('zk.invalid:1')
+  match(
+    await past.run(`blame --from ${archive} --audit ${empty},${audit} /x`),
+    /0x7 ada@::1 +create/,
+  )
+  match(
+    await past.run(`get --from ${archive} --before=${hex(z(7))} --json /app`),
+    /"numChildren": 2/,
+  )
+  await past.run(`export --from ${archive} --to ${hex(z(6))} /app ${file}`)
+  match(readFileSync(file, 'utf8'), /"\/b"/)
+})
+
+test('restore takes a single snapshot, but does not choose between two folders with logs', async () => {
+  const { dataDir, snapshot } = await restore(archive)
+  ok((await restore(join(dataDir, snapshot))).database.tree.find('/y') >= 0)
+  for (const name of ['log.1', 'version-2/log.1']) writeFileSync(join(dataDir, name), '')
+  await refused(`restore ${dataDir} ${fresh()}`, /Several folders/)
 })

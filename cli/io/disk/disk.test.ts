@@ -1,12 +1,14 @@
 /** `zk log` and `zk snapshot` with whole and damaged files of Apache's servers. */
+
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, test } from 'node:test'
 import { Terminal } from '../terminal.ts'
 import { type Printed, typed } from '../testing/run.ts'
+import { runSnapshotToolkit } from './snapshot-toolkit.ts'
 import { runTxnLogToolkit } from './txn-log-toolkit.ts'
 
 const FILES = join(import.meta.dirname, '../../../node/storage/testdata')
@@ -141,4 +143,61 @@ void test('the toolkit asks before it corrects a checksum', async () => {
   assert.match(await recover('x\nno\n'), /(Would you like to fix it .*\? ){2}EOF.*\n.* 0 fixed/)
   assert.match(await recover('Yes\n'), /\? EOF reached after 35 txns\.\n.* with 1 fixed CRC/)
   assert.match(await recover(''), /\? Recovery aborted\.$/)
+})
+
+/** The output of a toolkit, followed by its exit code. */
+async function toolkit(run: typeof runTxnLogToolkit, line: string, answers = ''): Promise<string> {
+  let out = ''
+  const stream = { write: (text: string) => (out += text) }
+  const exitCode = await run(
+    line.split(' '),
+    new Terminal(stream, stream),
+    Readable.from([answers]),
+  )
+  return `${out}${exitCode}`
+}
+
+void test('a copy of a log is private, replaces no file, and hides damage only on request', async () => {
+  const file = join(FOLDER, 'flipped')
+  writeFileSync(file, readFileSync(`${FILES}/recovery/11-middle-bitflip/log.100000001`))
+  for (const [options, suffix, count, code] of [
+    ['-r -y', 'fixed', 35, 0],
+    ['-r', 'fixed', 35, 1],
+    ['-c -z 0x10000000c', `chopped${0x10000000c}`, 12, 1],
+  ] as const) {
+    const copy = `${file}.${suffix}`
+    await toolkit(runTxnLogToolkit, `${options} ${file}`, 'no\n')
+    await assert.rejects(toolkit(runTxnLogToolkit, `${options} ${file}`), /already exists/)
+    const { out, exitCode } = await zk(`log ${copy}`)
+    assert.ok(out.includes(`: ${count} transactions`), out)
+    assert.deepEqual(
+      [exitCode, out.includes('DAMAGED'), statSync(copy).mode & 0o077],
+      [code, code === 1, 0],
+    )
+    rmSync(copy)
+  }
+  assert.match(
+    await toolkit(runTxnLogToolkit, `${FILES}/recovery/12-middle-zeros/log.100000001`),
+    /format version 2\n.*more data follows.*\n1$/s,
+  )
+  await assert.rejects(toolkit(runTxnLogToolkit, WHOLE), { exitCode: 2 })
+})
+
+void test('a folder stands for its newest snapshot, and damage fails each command', async () => {
+  const folder = mkdtempSync(join(FOLDER, 'two-'))
+  const cut = join(folder, 'snapshot.10')
+  writeFileSync(join(folder, 'snapshot.f'), readFileSync(WHOLE))
+  writeFileSync(cut, readFileSync(WHOLE).subarray(0, 1500))
+  for (const line of [
+    `snapshot --export ${folder}`,
+    `du --snapshot ${folder}`,
+    `snapshot --compare ${cut} ${cut}`,
+    `snapshot --check ${folder}`,
+  ])
+    assert.equal((await zk(line)).exitCode, 1, line)
+  assert.equal((await zk(`snapshot --compare ${WHOLE} ${WHOLE}.gz`)).exitCode, 0)
+  assert.match(await toolkit(runSnapshotToolkit, cut), /dataLength = .*is damaged.*\n1$/s)
+  assert.match(await toolkit(runSnapshotToolkit, `-d ${WHOLE}`), / data = .*\n0$/s)
+  assert.match(await toolkit(runSnapshotToolkit, `-json ${WHOLE}`), /^\[1,0,.*\]0$/)
+  await assert.rejects(toolkit(runSnapshotToolkit, `-d -json ${WHOLE}`), { exitCode: 2 })
 })

@@ -2,14 +2,18 @@ import { deepEqual, equal } from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
+import { syncBuiltinESMExports } from 'node:module'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import timers from 'node:timers/promises'
 import { WebSocketServer } from 'ws'
 import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
 import { silentMember } from '../../../lib/wire/live-member.ts'
 import { poll } from '../../../test/interop/harness/wait.ts'
+import type { ToolWorld } from '../tool.ts'
+import { top } from './top.ts'
 import { serverSource } from './top-sources.ts'
 
 function member(id: number, changes: Partial<Member>): Member {
@@ -64,4 +68,35 @@ test('top reads /live of a member, and queries each one without it', async () =>
     http.close()
     rmSync(folder, { recursive: true })
   }
+})
+
+test('top --once measures over its interval, with the chosen order and rows', async t => {
+  const steps: string[] = []
+  const { mock } = t.mock.method(
+    timers,
+    'setTimeout',
+    async (ms: number) => void steps.push(`${ms} ms`),
+  )
+  syncBuiltinESMExports()
+  t.after(() => {
+    mock.restore()
+    syncBuiltinESMExports()
+  })
+  const values = new Map(Object.entries({ interval: '2', by: 'bytes', rows: '3' }))
+  const ranking = async (by: string, count: number) => {
+    steps.push(`${count} by ${by}`)
+    return {
+      isMeasured: true,
+      clients: [],
+      paths: [],
+      missing: [{ member: steps.length, reason: 'old' }],
+    }
+  }
+  const { json } = await top(
+    { words: [], flags: new Set(['once']), values },
+    { loads: async () => [], search: async () => {}, ranking },
+    {} as ToolWorld,
+  )
+  deepEqual(steps, ['3 by bytes', '2000 ms', '3 by bytes'])
+  deepEqual(json, { members: [], clients: [], paths: [], unranked: [{ member: 3, reason: 'old' }] })
 })
