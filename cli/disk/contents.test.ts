@@ -159,9 +159,10 @@ test("Apache's formats of a snapshot have the stat, the sessions and the nesting
     [...apacheSnapshotLines(treeOf(...bodies, ...more), 0n, withData, String)]
       .join(' ')
       .replaceAll(/\s+/g, ' ')
+  match(text(false), /\/a cZxid = 0x00000100000002 ctime = 2 mZxid = \w+4 mtime = 4 pZxid = \w+3 /)
   match(
     text(false),
-    /\/a cZxid = 0x00000100000002 ctime = 2 mZxid = \w+4 mtime = 4 pZxid = \w+3 cversion = 1 dataVersion = 6 aclVersion = 0 ephemeralOwner = 0x0+ dataLength = 2 /,
+    /3 cversion = 1 dataVersion = 6 aclVersion = 0 ephemeralOwner = 0x0+ dataLength = 2 /,
   )
   match(text(true), /data = eXo= .* 0x0+7, 40, 1 ---- Last zxid: 0x100000004$/)
   match(text(true, { ...DELETE, path: '/a/b' }), /Last zxid: 0x100000005$/)

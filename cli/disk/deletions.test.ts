@@ -15,7 +15,8 @@ function deletionsIn(steps: string, nowMs = 0) {
       const [zxid, timeMs, path] = [z(i + 1), 1000 * Number(seconds), change.slice(1)]
       if (step === 'gap') reader.begin(zxid)
       else if (timeMs >= sinceMs) {
-        const body = change.startsWith('+') ? create(path) : { type: OpCode.delete, path }
+        const type = change.startsWith('~') ? OpCode.deleteContainer : OpCode.delete
+        const body = change.startsWith('+') ? create(path) : { type, path }
         reader.take({
           clientId: sessionId(BigInt(session)),
           cxid: 0,
@@ -71,4 +72,8 @@ test('only what followed the last deletion of the top counts as later', async ()
     deepEqual((await deletionsIn(steps)).before, [], steps)
   deepEqual((await deletionsIn('0 -/t/a 2, 1 +/t/b 2, 2 -/t')).writes, [])
   equal((await deletionsIn('0 -/t', 7 * 86_400_000)).ofTop?.first, z(1))
+})
+
+test('a container that the server removes counts as deleted', async () => {
+  equal((await deletionsIn('0 ~/t')).ofTop?.first, z(1))
 })

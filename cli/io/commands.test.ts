@@ -1,6 +1,6 @@
 /** Each option of a command on znodes has its effect, and each guard keeps the data. */
 
-import { deepEqual, equal, match, partialDeepStrictEqual } from 'node:assert/strict'
+import { deepEqual, equal, match, partialDeepStrictEqual, rejects } from 'node:assert/strict'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,10 +9,13 @@ import { gzipSync } from 'node:zlib'
 import { ZkClient } from '../../client/client.ts'
 import { ZkError } from '../../client/errors.ts'
 import { connect, digestAcl, OPEN, op } from '../../client/io/index.ts'
+import type { Znode } from '../../client/subtree/export-file.ts'
 import { LOST_ENTRY } from '../../lib/wire/lost-acl.ts'
 import { startServer } from '../../node/io/dev/testing.ts'
 import { checkQuotas, checkRoot, checkTree, unlessDenied } from '../doctor/znodes.ts'
 import { EXIT_SKIPPED } from '../errors.ts'
+import { UNFINISHED, unfinishedParent } from '../transfer-plan.ts'
+import { type Past, type UndoOptions, undo } from '../undo.ts'
 import { main } from './main.ts'
 import { Terminal } from './terminal.ts'
 import { commandsAt, DECLINES, meanwhile, typed } from './testing/run.ts'
@@ -332,7 +335,7 @@ test('each command prints what its options ask for', async () => {
 
 test('config -c lists the client addresses, and -w sets a watch', async t => {
   const text = 'server.1=a:1:2:participant;a:3\nserver.2=b:1:2:observer;[::1]:4\nversion=1f'
-  const config = { ...(await zk.getConfig()), text }
+  const config = { stat: (await zk.getConfig()).stat, text }
   const { mock } = t.mock.method(ZkClient.prototype, 'getConfig', async () => config)
   await prints({ 'config -c -w -s': /^1f a:3,\[[0:]+1\]:4\ncZxid/ })
   equal(typeof mock.calls[0]?.arguments[0]?.watch, 'function')
@@ -504,4 +507,134 @@ test('doctor warns of soft quotas, and of bytes that are nearly used up', async 
     findings.map(({ level, text }) => `${level} ${text}`).join('\n'),
     /^warning \/soft has only soft.*\nwarning \/abc has 9 of the 10 bytes.*$/,
   )
+})
+
+/** Brings these znodes back, of which the first is the top. Returns the plan and the summary. */
+async function undone(
+  znodes: Readonly<Record<string, Partial<Znode>>>,
+  {
+    confirm = async () => {},
+    ...more
+  }: Partial<Past & UndoOptions & { confirm: (question: string) => Promise<void> }> = {},
+): Promise<string> {
+  const all = Object.entries(znodes).map(([path, each]) => ({
+    path,
+    data: null,
+    acl: OPEN,
+    ...each,
+  }))
+  let out = ''
+  const show = (text: string) => void (out += `${text}\n`)
+  const { text } = await undo(
+    { zk, confirm, note: show, skip: () => {}, progress: () => {} },
+    {
+      top: all[0]!.path,
+      znodes: () => [all],
+      creation: () => ({ czxid: 0n, ctime: 0 }),
+      moment: '',
+      source: '',
+      parentSequence: 0,
+      ephemerals: [],
+      hints: [],
+      ...more,
+    },
+    {
+      overwrites: false,
+      prunes: false,
+      isDry: false,
+      stepsMax: 99,
+      restartsCounters: false,
+      show,
+      ...more,
+    },
+  )
+  return `${out}${text}`
+}
+
+test('undo knows a sequential znode by its zxid and time, and raises the counter of its parent', async () => {
+  const { path, stat } = await zk.create('/seq/', 'new', { sequential: true, parents: true })
+  for (const [other, expected] of [
+    [{}, /1 later changes kept$/],
+    [{ ctime: 1 }, /0 later.*1 left out$/],
+    [{ czxid: 1n }, /1 left out$/],
+  ] as const)
+    match(await undone({ [path]: {} }, { creation: () => ({ ...stat, ...other }) }), expected)
+  match(
+    await undone({ [path]: {}, [`${path}/a`]: {} }, { overwrites: true }),
+    /1 created, 1 changed.*kept$/,
+  )
+  await undone({ '/seq/0000000005': {} }, { parentSequence: 8 })
+  match((await zk.create('/seq/', '', { sequential: true })).path, /0[89]$/)
+  await rejects(
+    undone(
+      { '/seq': { sequence: 50 } },
+      { confirm: question => Promise.reject(new Error(question)) },
+    ),
+    /Raise the sequence/,
+  )
+  await zk.setAcl('/seq', [{ ...OPEN[0]!, perms: 5 }])
+  await rejects(undone({ '/seq/0000000050': {} }, { parentSequence: 60 }), /will sort before/)
+})
+
+test('undo leaves the znodes of others and of the system alone', async () => {
+  await zk.create('/others/live', 'mine', { mode: 'ephemeral', parents: true })
+  const past = {
+    '/others': {},
+    '/others/live': {},
+    '/others/live/a': {},
+    '/others/won': { acl: PRIVATE, sequence: 1 },
+    '/others/back': {},
+  }
+  match(
+    await undone(past, { overwrites: true, confirm: () => create('/others/won') }),
+    /\n1 created.*3 left out$/,
+  )
+  deepEqual(
+    [(await zk.getAcl('/others/won')).acl, await dataOf('/others/live', '/others/back')],
+    [OPEN, ['mine', '']],
+  )
+  const plan = await undone({ '/': {} }, { prunes: true, isDry: true })
+  deepEqual(plan.match(/^delete (\/zookeeper|\/others\/won|\d+ more)/gm), ['delete /others/won'])
+  await rejects(undone({ '/no/parent': {} }), /has just been deleted/)
+})
+
+test('undo finishes the ACLs of an interrupted run, and notices other permissions', async () => {
+  for (const path of ['/un', '/un/a'])
+    await zk.create(path, null, { acl: [...PRIVATE, UNFINISHED] })
+  equal(await unfinishedParent(zk, '/un/a/b'), '/un')
+  match(await undone({ '/un': {} }), /\n1 created/)
+  equal(await unfinishedParent(zk, '/un/a/b'), '/un/a')
+  for (const other of [{ perms: 1 }, { id: 'ada' }, { scheme: 'sasl' }])
+    match(await undone({ '/un': { acl: [{ ...OPEN[0]!, ...other }] } }), /^keep \/un +\(changed/m)
+})
+
+test('a temporary ACL is for the login, and a refusal to replace it is an error', async t => {
+  const whoAmI = t.mock.method(zk, 'whoAmI').mock
+  const setAcl = t.mock.method(zk, 'setAcl').mock
+  const copy = (path: string, ...codes: ZkError['code'][]) => {
+    setAcl.mockImplementation(() =>
+      Promise.reject(new ZkError(codes.shift()!, { operation: 'setAcl', path })),
+    )
+    return undone({ [path]: { acl: PRIVATE }, [`${path}/a`]: {} })
+  }
+  for (const scheme of ['sasl', 'x509']) {
+    whoAmI.mockImplementation(async () => [
+      { scheme: 'ip', user: '127.0.0.1' },
+      { scheme, user: 'ada' },
+    ])
+    await rejects(copy(`/${scheme}`, 'noAuth'), /temporary ACL/)
+    await refused(`get /${scheme}`, /Insufficient/)
+  }
+  // The first attempt may have succeeded, and a container may be gone.
+  await copy('/repeated', 'connectionLoss', 'noAuth')
+  await copy('/reaped', 'noNode')
+})
+
+test('cp fills the root of a chroot, and a lost quota fails the copy', async t => {
+  await create('/jail/from/a')
+  await zk.setData('/jail', (await zk.getData('/jail/from')).data)
+  await commandsAt(`${at}/jail`).run('cp /from /')
+  deepEqual(await dataOf('/jail/a'), ['/jail/from/a'])
+  t.mock.method(zk, 'setQuota', () => Promise.reject(new Error('lost')))
+  await rejects(undone({ '/jail': { quota: { count: 9 } } }), /lost/)
 })

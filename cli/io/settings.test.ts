@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { text as joined } from 'node:stream/consumers'
 import { after, test } from 'node:test'
 import { parseWords } from './arguments.ts'
 import { openText, readBytes } from './files.ts'
@@ -111,7 +113,11 @@ test('files are read whole in each encoding, or refused', async () => {
   const read = async (bytes: Buffer) => {
     writeFileSync(file, bytes)
     const { text, close } = await openText(file)
-    return (await Array.fromAsync(text()).finally(close)).join('')
+    try {
+      return await joined(Readable.from(text()))
+    } finally {
+      await close()
+    }
   }
   for (const text of ['{é', '\ufeff{é']) {
     for (const bytes of [

@@ -1,13 +1,16 @@
 /** The commands that read an archive without an ensemble. */
+
 import { deepEqual, equal, fail, match, ok, rejects, throws } from 'node:assert/strict'
 import {
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
   renameSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -343,4 +346,21 @@ test('restore takes a single snapshot, but does not choose between two folders w
   ok((await restore(join(dataDir, snapshot))).database.tree.find('/y') >= 0)
   for (const name of ['log.1', 'version-2/log.1']) writeFileSync(join(dataDir, name), '')
   await refused(`restore ${dataDir} ${fresh()}`, /Several folders/)
+})
+
+test('backups trusts the time of the upload more than a clock that was ahead', async () => {
+  const { location } = await backUp(new FolderStore(fresh()), LEDGER)
+  const uploaded = new Date(minute(9) - 9 * 86_400_000)
+  for (const file of globSync(`${location}/**`)) utimesSync(file, uploaded, uploaded)
+  const days = Math.round((Date.now() - minute(9)) / 86_400_000)
+  await refused(`backups ${location} --max-age ${days + 1}d`, /TOO OLD/)
+})
+
+test('backups finds damage in an older chain, and --verify also in the second one', async () => {
+  const store = await backUp(new FolderStore(fresh()), LEDGER)
+  await writeSegment(store, creations('/other'), 7)
+  await refused(`backups --verify ${store.location}`, /DAMAGED/)
+  await writeSegment(store, LEDGER, 7)
+  await store.remove(keyOf(dataOf(copyAt(1))))
+  await refused(`backups ${store.location}`, /DAMAGED .*The newest state/s)
 })

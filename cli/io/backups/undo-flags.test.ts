@@ -1,5 +1,6 @@
 /** Each flag of `zk undo` permits one kind of change, and no other. */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
+import { readdirSync } from 'node:fs'
 import { test } from 'node:test'
 import { Stage } from '../../../archive/io/testing/stage.ts'
 import { digestAcl, OPEN } from '../../../client/io/index.ts'
@@ -86,6 +87,17 @@ test('undo keeps what other clients own or have written, and asks when in doubt'
   await t.test('a history that is behind may lack the last deletion', async () => {
     await zk.delete('/gone', { recursive: true })
     await refused(`${undo} --wait 0s /gone`, /may lack the last deletion/)
+  })
+  await t.test('a suggested command has the same source, and ephemerals are named', async () => {
+    const [timeline] = readdirSync(`${stage.folder}/timelines`)
+    const source = `--logs 'a b' --timeline ${timeline}`
+    const plan = await run(`${back} ${source} --dry-run /gone/a/b`)
+    equal(/For all of them: (.*)/.exec(plan)?.[1], `${undo} ${source} /gone`)
+    deepEqual(
+      (JSON.parse(await run(`${back} --json --dry-run /gone`)) as { ephemerals: string[] })
+        .ephemerals,
+      ['/gone/live'],
+    )
   })
   await t.test('a chroot applies to the past too, and missing parents return', async () => {
     await commandsAt(`${ensemble.connectString}/root`).run(`${back} /a/b`)

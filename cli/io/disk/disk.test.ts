@@ -163,7 +163,7 @@ void test('a copy of a log is private, replaces no file, and hides damage only o
   for (const [options, suffix, count, code] of [
     ['-r -y', 'fixed', 35, 0],
     ['-r', 'fixed', 35, 1],
-    ['-c -z 0x10000000c', `chopped${0x10000000c}`, 12, 1],
+    ['-c -z 0x10000000c', 'chopped4294967308', 12, 1],
   ] as const) {
     const copy = `${file}.${suffix}`
     await toolkit(runTxnLogToolkit, `${options} ${file}`, 'no\n')

@@ -1,4 +1,5 @@
 /** What `recover`, `rebalance` and `status` make of the answers of members, and what they order. */
+
 import {
   deepEqual,
   doesNotMatch,
@@ -18,6 +19,7 @@ import { text } from 'node:stream/consumers'
 import { after, beforeEach, test } from 'node:test'
 import { parseAddresses } from '../../../client/addresses.ts'
 import { connect } from '../../../client/io/index.ts'
+import { parseMembership } from '../../../lib/wire/config-string.ts'
 import { printReport } from '../../../lib/wire/disk-report.ts'
 import { startEnsemble } from '../../../node/io/dev/testing.ts'
 import { diskOf } from '../../../node/zab/testing/disks.ts'
@@ -28,7 +30,7 @@ import { commandsAt, DECLINES, meanwhile, typed } from '../testing/run.ts'
 import { locate } from './locate.ts'
 import { adminAuth, adminsOf } from './member-commands.ts'
 import { reportsOf } from './member-reports.ts'
-import { findEnsemble } from './members.ts'
+import { findEnsemble, withOwnHost } from './members.ts'
 import { serverStatus } from './server-status.ts'
 import { serverSource } from './top-sources.ts'
 import { withUnlisted } from './unlisted-observers.ts'
@@ -418,4 +420,10 @@ test('status finds all members through one, and fails only without a quorum', as
   await second!.stop()
   await one.refused(status, /quorum/i)
   await one.refused(`${status} --wait 0`, /Gave up waiting/)
+})
+
+test('0.0.0.0 in a server line stands for the member that has answered, not for this machine', () => {
+  const stated = parseMembership('server.1=0.0.0.0:1:2;3\nserver.2=zk2:1:2;3', true)
+  const hosts = withOwnHost(stated, 'zk1').members.map(({ addresses }) => addresses[0]?.host)
+  deepEqual(hosts, ['zk1', 'zk2'])
 })

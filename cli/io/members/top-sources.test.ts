@@ -49,10 +49,23 @@ test('top reads /live of a member, and queries each one without it', async () =>
     for (const socket of live.clients) {
       socket.once('message', text => {
         const { id, by } = JSON.parse((text as Buffer).toString()) as { id: number; by: string }
+        socket.send(JSON.stringify({ type: 'answer', id: id - 1, clients: [] }))
         socket.send(JSON.stringify({ type: 'answer', id, clients: by === 'bytes' ? clients : [] }))
       })
     }
     deepEqual((await source.ranking('bytes', 5)).clients, clients)
+
+    for (const [type, expected] of [
+      ['members', 'leader,follower'],
+      ['state', 'follower'],
+    ]) {
+      const changed = [member(2, { role: 'following', readsPerSecond: 0 })]
+      for (const socket of live.clients) socket.send(JSON.stringify({ type, members: changed }))
+      await poll(
+        `the roles are ${expected}`,
+        async () => (await roles()).join() === expected || undefined,
+      )
+    }
 
     for (const socket of live.clients) socket.terminate()
     await poll('each member is queried again', async () => {
