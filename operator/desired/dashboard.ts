@@ -4,9 +4,9 @@ import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Manifest, Part } from '../api/manifest.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
+import { servingSelector } from './labels.ts'
 import { manifest } from './manifest.ts'
 import { names } from './names.ts'
-import { servingPods } from './services.ts'
 import type { DesiredInput } from './settings.ts'
 
 const VOLUME = 'dashboard'
@@ -42,7 +42,7 @@ export function dashboardService(input: DesiredInput): Manifest | undefined {
   const port = { name: 'http', port: SERVICE_PORT, targetPort: 'dashboard', protocol: 'TCP' }
   const body = {
     type,
-    selector: servingPods(input),
+    selector: servingSelector(meta.name),
     // Without a quorum no member is ready, and that is when people look.
     publishNotReadyAddresses: true,
     ...rest,

@@ -131,6 +131,14 @@ export function commonLabels(cluster: string): Labels {
 /** Labels of pods that serve clients of the whole cluster, not only of their pool. */
 export const SERVES_ALL: Labels = { [Label.serves]: 'cluster' }
 
+/**
+ * All members, except observers of dedicated pools. The label of the cluster isn't enough, because
+ * the archiver has it too when members use TLS.
+ */
+export function servingSelector(cluster: string): Labels {
+  return { ...clusterSelector(cluster), ...SERVES_ALL }
+}
+
 /** `a=b,c=d`. */
 export function selectorText(labels: Labels): string {
   return Object.entries(labels)

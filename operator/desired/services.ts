@@ -5,7 +5,7 @@ import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Labels, Manifest, OwnerReference, Part } from '../api/manifest.ts'
 import type { ClientService, HeadlessService, MemberServices, ZkClusterSpec } from '../api/types.ts'
-import { clusterSelector, Label, poolSelector, Role, SERVES_ALL } from './labels.ts'
+import { clusterSelector, Label, poolSelector, Role, servingSelector } from './labels.ts'
 import { manifest, ownerOf } from './manifest.ts'
 import { names, podName, voterId } from './names.ts'
 import { portsOf } from './pod.ts'
@@ -36,22 +36,14 @@ export function headlessService(input: DesiredInput): Manifest {
 
 export function clientService(input: DesiredInput): Manifest {
   const { meta, spec } = input.cluster
-  return serviceFor(input, names.client(meta.name), spec.clientService, servingPods(input))
-}
-
-/**
- * All members, except observers of dedicated pools. The label of the cluster isn't enough, because
- * the archiver has it too when members use TLS.
- */
-export function servingPods({ cluster }: DesiredInput): Labels {
-  return { ...clusterSelector(cluster.meta.name), ...SERVES_ALL }
+  return serviceFor(input, names.client(meta.name), spec.clientService, servingSelector(meta.name))
 }
 
 /** The Services of pravega's operator, whose names its clients use. Bitnami's have our names. */
 export function adoptedServices(input: DesiredInput): readonly Manifest[] {
   const { meta, spec } = input.cluster
   if (spec.adoptFrom !== 'Pravega') return []
-  const selector = servingPods(input)
+  const selector = servingSelector(meta.name)
   const all = { client: servicePorts(spec, undefined), 'admin-server': [port('admin')] }
   return Object.entries(all).map(([suffix, ports]) =>
     manifest(input, KINDS.service, `${meta.name}-${suffix}`, { spec: { selector, ports } }),
@@ -68,7 +60,12 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
       ...port(each),
       ...defined({ port: each === 'secure' ? service.securePort : service.port }),
     }))
-    const body = { ...defined({ type }), ...families(service), selector: servingPods(input), ports }
+    const body = {
+      ...defined({ type }),
+      ...families(service),
+      selector: servingSelector(meta.name),
+      ports,
+    }
     const labels = { [Label.role]: Role.extraService }
     return manifest(input, KINDS.service, name, { spec: body }, { annotations, labels })
   })
@@ -83,7 +80,9 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
 export function poolService(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
   const mayBeEmpty = spec.autoscaling?.minReplicas === 0
-  const selector = mayBeEmpty ? servingPods(input) : poolSelector(spec.cluster, meta.name)
+  const selector = mayBeEmpty
+    ? servingSelector(spec.cluster)
+    : poolSelector(spec.cluster, meta.name)
   const owner = ownerOf('ZkObservers', meta)
   return serviceFor(input, names.pool(meta.name), spec.service, selector, owner)
 }
