@@ -233,3 +233,8 @@ test('an archiver leaves its timeline after a take-over, but not because another
   }
   deepEqual([leaves([]), leaves([A])], [false, true])
 })
+
+test('a window reaches the latest time of any of its objects', () => {
+  for (const last of [segment(5, 6, 150), copy(5, 150)])
+    equal(windowOf(catalog(OLD, last), NEWEST).untilMs, 200)
+})

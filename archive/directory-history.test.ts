@@ -1,5 +1,5 @@
 /** A data directory gives the true state of a moment, or an error. */
-import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid, NO_ZXID } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
@@ -68,8 +68,14 @@ async function directory(logs: number, snapshots: readonly number[]) {
     const bytes = Uint8Array.from([...snapshotBytes(database)].flatMap(chunk => [...chunk]))
     await write(snapshotName(database.lastZxid, 'plain'), bytes)
   }
-  const places = { snapshots: '/d', logs: '/d', warn: () => {} }
-  return { disk, history: new DirectoryHistory({ disk, compression: noCompression, ...places }) }
+  const warnings: string[] = []
+  const places = { snapshots: '/d', logs: '/d', warn: (line: string) => void warnings.push(line) }
+  return {
+    disk,
+    write,
+    warnings,
+    history: new DirectoryHistory({ disk, compression: noCompression, ...places }),
+  }
 }
 
 function statsOf({ tree }: Database) {
@@ -138,4 +144,51 @@ test('a snapshot that contradicts the log is not passed over for the empty one',
   await disk.writeFile(`/d/${snapshotName(other.lastZxid, 'plain')}`, bytes, { sync: true })
   for (const scope of [WHOLE_TREE, APP])
     await rejects(history.stateAt(NEWEST, scope), /move that snapshot away/)
+})
+
+test('a time gives the last transaction until then, and warns if it is after the log', async () => {
+  const { history, warnings } = await directory(ALL_LOGS, [0, 6])
+  for (const [timeMs, count] of [
+    [10, 1],
+    [59, 5],
+    [60, 6],
+    [999, 10],
+  ] as const) {
+    equal(warnings.length, 0)
+    const state = await history.stateAt({ kind: 'time', timeMs })
+    deepEqual(
+      [state.database.lastZxid, statsOf(state.database)],
+      [TXNS[count - 1]!.zxid, statsOf(treeAfter(TXNS.slice(0, count)))],
+    )
+  }
+  match(warnings.join(), /later writes are missing/)
+  await rejects(history.stateAt({ kind: 'time', timeMs: 9 }), /outside the window/)
+  deepEqual(await history.end(), { zxid: makeZxid(3, 2), untilMs: 100 })
+})
+
+test('a reader is told where the log begins again after a hole', async () => {
+  const { history } = await directory(0b01001, [0])
+  const seen: unknown[] = []
+  await history.read({ begin: after => seen.push(after), take: txn => seen.push(txn.timeMs) })
+  deepEqual(seen, [makeZxid(1, 0), 10, 20, makeZxid(2, 2), 70, 80])
+})
+
+test('the lost end of an epoch is noticed, also by a reader of other znodes', async () => {
+  const { history } = await directory(0b11101, [0])
+  await rejects(history.stateAt(NEWEST, new Scope(['/other'], 'znode')), /missing between/)
+  await rejects(history.stateAt({ kind: 'time', timeMs: 45 }), /missing between/)
+})
+
+test('signs of a bad copy cause a warning', async () => {
+  for (const [snapshot, name, text, warning] of [
+    [6, 'acceptedEpoch', '3', /^$/],
+    [6, 'acceptedEpoch', '2', /two ensembles/],
+    [10, 'acceptedEpoch', '3', /no log follows/],
+    [6, 'snapshot.200000004', 'garbage', /snapshot.200000002 was used/],
+  ] as const) {
+    const { history, write, warnings } = await directory(ALL_LOGS, [snapshot])
+    await write(name, Buffer.from(text))
+    equal((await history.stateAt(NEWEST)).database.lastZxid, makeZxid(3, 2))
+    match(warnings.join(), warning)
+  }
 })

@@ -129,3 +129,42 @@ test('a proposal is archived only with its commit', () => {
   send(PacketType.informAndActivate, z(7), Uint8Array.of(...new Uint8Array(8), ...entry(7)))
   deepEqual(seen.at(-1), z(7))
 })
+
+test('a reconfiguration is archived without the id of the next leader, and pings get an answer', () => {
+  const [sent, entries]: [number[], Uint8Array[]] = [[], []]
+  const follower = new Follower(TIP, {
+    send: ({ type }) => sent.push(type),
+    transaction: (_zxid, bytes) => entries.push(bytes),
+    upToDate: () => {},
+  })
+  const send = (type: number, n = 0, data: Uint8Array | null = null) =>
+    follower.onPacket({ type, zxid: z(n), data, authinfo: null })
+  send(PacketType.leaderInfo, 0, encodeLeaderInfo(Feature.ancestry))
+  send(PacketType.proposal, 6, entry(6))
+  send(PacketType.commitAndActivate, 6)
+  for (const type of [PacketType.ping, PacketType.newLeader, PacketType.upToDate, PacketType.ping])
+    send(type)
+  send(PacketType.informAndActivate, 7, new Writer().long(3n).raw(entry(7)).copy())
+  deepEqual(entries, [entry(6), entry(7)])
+  deepEqual(sent, [PacketType.ackEpoch, PacketType.ack, PacketType.ack, PacketType.ping])
+  throws(() => link(undefined, 0).send(PacketType.diff), /without data/)
+})
+
+test('the end of a session may change the digest only if it can have deleted znodes', () => {
+  const close = (paths: string[]) => {
+    const { send } = link(TIP, 0)
+    const writer = new Writer()
+    writeTxn(writer, {
+      clientId: sessionId(1n),
+      cxid: 0,
+      zxid: z(6),
+      timeMs: 1,
+      body: { type: OpCode.closeSession, paths },
+      digest: { version: DIGEST_VERSION, treeDigest: 7n },
+    })
+    send(PacketType.inform, z(5), entry(5))
+    send(PacketType.inform, z(6), writer.copy())
+  }
+  close(['/lock'])
+  throws(() => close([]), OTHER)
+})

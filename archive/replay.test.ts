@@ -1,13 +1,19 @@
 import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
+import { ErrorCode } from '../lib/wire/errors.ts'
 import { makeZxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
+import { setDataRecord } from '../lib/wire/records/set-data.ts'
+import type { TxnBody } from '../lib/wire/records/txn.ts'
+import { SnapshotParser } from '../node/storage/snapshot-format.ts'
 import { isHole, SeamFinder } from './log-seams.ts'
 import { newDatabase, Replay } from './replay.ts'
 import { Scope } from './scope.ts'
+import { SegmentLog } from './segment-log.ts'
+import { snapshotBytes } from './snapshot-bytes.ts'
 import { NEWEST } from './target.ts'
 import { create, creations, Ledger, minute, z } from './testing/ledger.ts'
-import { topDeletions, witnessOf } from './witness.ts'
+import { topDeletions, witnessOf, witnessSearch } from './witness.ts'
 
 const OURS = creations('/n')
 
@@ -76,4 +82,69 @@ test('the oldest persistent znode shows where a tree comes from', () => {
   equal(witnessOf(ledger.treeAt(1)), undefined)
   deepEqual(witnessOf(ledger.treeAt(3)), { zxid: z(2), timeMs: minute(2) })
   deepEqual([newDatabase(), ledger.treeAt(3), ledger.treeAt(4)].map(topDeletions), [0, 0, 1])
+})
+
+test('the witness of a seam has all paths of a multi or a closed session', () => {
+  const deletes = ['/a', '/b'].map(path => ({ type: OpCode.delete, path }) as const)
+  const cases: [TxnBody, string[] | undefined][] = [
+    [{ type: OpCode.multi, txns: deletes }, ['/a', '/b']],
+    [
+      { type: OpCode.multi, txns: [...deletes, { type: OpCode.error, err: ErrorCode.noNode }] },
+      undefined,
+    ],
+    [{ type: OpCode.closeSession, paths: ['/a'] }, ['/a']],
+    [{ type: OpCode.closeSession, paths: null }, undefined],
+  ]
+  for (const [body, paths] of cases) {
+    const finder = new SeamFinder(z(1), 0n)
+    finder.take({ ...OURS.txn(2), zxid: makeZxid(2, 1), body })
+    deepEqual(finder.seams[0]?.paths, paths)
+  }
+})
+
+test('a scope keeps all quotas and each of its tops, and checks the memory as it grows', () => {
+  const paths = ['/zookeeper/quota/x', '/a', '/b', '/b/child', '/c']
+  const ledger = new Ledger(paths.map(path => create(path)))
+  const scope = new Scope(['/a', '/b'], 'children', () => {
+    throw new Error('too large')
+  })
+  const database = newDatabase()
+  for (const i of paths.keys()) scope.apply(database, ledger.txn(i + 1))
+  deepEqual(
+    paths.filter(path => database.tree.find(path) < 0),
+    ['/c'],
+  )
+  const body = { type: OpCode.delete, path: '/c' } as const
+  throws(() => {
+    for (let n = 6; n < 5000; n++) scope.apply(database, { ...OURS.txn(1), zxid: z(n), body })
+  }, /too large/)
+})
+
+test('a snapshot shows a witness by the zxid and time of a creation or a last change', () => {
+  const database = OURS.treeAt(1)
+  database.apply({ ...OURS.txn(2), body: setDataRecord(OpCode.setData, '/n1', null, 1) })
+  for (const [n, at, expected] of [
+    [1, 1, true],
+    [2, 2, true],
+    [1, 2, false],
+    [2, 1, false],
+  ] as const) {
+    let isFound = false
+    const parser = new SnapshotParser(
+      witnessSearch({ zxid: z(n), timeMs: minute(at) }, () => {
+        isFound = true
+      }),
+    )
+    for (const chunk of snapshotBytes(database)) parser.push(chunk)
+    parser.finish()
+    equal(isFound, expected)
+  }
+  deepEqual(witnessOf(database), { zxid: z(1), timeMs: minute(1) })
+})
+
+test("a segment has the latest time of its transactions, also if the leader's clock went back", () => {
+  const ledger = creations('/n', n => minute(-n))
+  const log = new SegmentLog(z(0))
+  for (const n of [1, 2]) log.add(z(n), ledger.entry(n))
+  equal(log.timeMs, minute(-1))
 })

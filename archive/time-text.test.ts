@@ -53,3 +53,8 @@ test('a duration has its units in descending order', () => {
     equal(parseDuration(text), undefined, text)
   }
 })
+
+test('12 AM is midnight, and 12 PM is noon', () => {
+  equal(parseTime('1970-01-01 12:00 AM UTC'), 0)
+  equal(parseTime('1970-01-01 12:00 PM UTC'), 12 * 3_600_000)
+})

@@ -1,18 +1,21 @@
 /** What an archive restores, and which damage its readers and its checks notice. */
+
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { RecordingLog } from '../../node/storage/testing/world.ts'
-import { dataOf, keyOf, type Named } from '../names.ts'
+import { dataOf, keyOf, type Named, timelineName } from '../names.ts'
+import { Scope } from '../scope.ts'
 import { NEWEST, type Target } from '../target.ts'
 import { creations, minute, z } from '../testing/ledger.ts'
 import { ArchiveHistory } from './archive-history.ts'
 import { Health } from './health.ts'
-import { readCopy, writeCopy } from './objects.ts'
-import { readCatalog } from './read-catalog.ts'
+import { readCopy, writeCopy, writeHeader } from './objects.ts'
+import { inGroups, readCatalog } from './read-catalog.ts'
 import {
   backUp,
   copyAt,
+  HEADER,
   MemoryStore,
   segmentAfter,
   TIMELINE,
@@ -161,4 +164,87 @@ test('the newest chain is restored, and so is the one that leads to its copy', a
   await examine()
   match(health.findings?.olderDamage ?? '', /as the chain before it gives/)
   deepEqual(health.findings?.soundMs, [minute(9)])
+})
+
+test('a state names the members of its successors, and a reader is told of each history', async () => {
+  const { store, history } = await archive()
+  const timeline = timelineName(0, 2)
+  await writeHeader(
+    store,
+    { kind: 'owner', timeline },
+    {
+      ...HEADER,
+      generation: 1,
+      history: 'next',
+      members: 'a:1,b:1',
+      follows: { [TIMELINE]: '0x100000009' },
+    },
+  )
+  await writeCopy(store, { ...copyAt(9), timeline }, OURS.treeAt(9))
+  const { origin, database } = await history.stateAt(
+    { kind: 'zxid', zxid: z(6) },
+    new Scope(['/n2'], 'znode'),
+  )
+  deepEqual([origin?.owner, origin?.members], [HEADER.owner, ['zk:2888', 'a:1', 'b:1']])
+  deepEqual(
+    ['/n1', '/n2', '/n6'].filter(path => database.tree.find(path) >= 0),
+    ['/n2'],
+  )
+  const begins: unknown[] = []
+  await history.read({
+    begin: (after, name) => begins.push(after, name === 'next'),
+    take: () => {},
+  })
+  deepEqual(begins, [z(1), false, z(9), true])
+})
+
+test('decay that no listing shows is found after a day', async t => {
+  let nowMs = 0
+  t.mock.method(performance, 'now', () => nowMs)
+  const { store, examine } = await archive()
+  await examine()
+  store.objects.get(keyOf(LAST))!.content.fill(0)
+  nowMs = 86_399_999
+  await examine()
+  nowMs++
+  await rejects(examine(), /cannot be unpacked/)
+})
+
+test('an older chain with an unreadable object is no longer promised, and cold is no damage', async () => {
+  for (const named of [copyAt(1), dataOf(copyAt(1)), segmentAfter(3)]) {
+    const { store, health, examine } = await archive()
+    Object.assign(store.objects.get(keyOf(named))!, { isCold: true, content: Buffer.alloc(1) })
+    await examine()
+    deepEqual([health.findings?.soundMs, health.findings?.olderDamage], [[minute(5)], undefined])
+  }
+})
+
+test('a hole before the newest copy is reported', async () => {
+  const { store, health, examine } = await archive()
+  await lose(segmentAfter(3))(store)
+  await examine()
+  match(health.findings?.olderDamage ?? '', /are missing/)
+})
+
+test('the owner record counts, and the header stands in for one that is damaged', async () => {
+  const { store } = await archive()
+  const record = { kind: 'owner', timeline: TIMELINE } as const
+  const owner = async () => (await readCatalog(store)).timelines[0]?.header?.owner
+  await writeHeader(store, record, { ...HEADER, owner: 'new' })
+  equal(await owner(), 'new')
+  for (const wrong of [
+    { firstZxid: 'x' },
+    { follows: { a: '0x1', b: 'x' } },
+    { parent: { timeline: '', zxid: 'x', time: '' } },
+  ]) {
+    await writeHeader(store, record, { ...HEADER, owner: 'new', ...wrong })
+    equal(await owner(), HEADER.owner)
+  }
+  await store.write(keyOf(record), [Buffer.from('{')])
+  equal(await owner(), HEADER.owner)
+})
+
+test('requests in groups reach each item once', async () => {
+  const items = Array.from({ length: 17 }, (_, i) => i)
+  deepEqual(await inGroups(items, async i => i), items)
 })

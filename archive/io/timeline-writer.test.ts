@@ -1,20 +1,31 @@
 /** Who may write to an archive, and what reaches the store. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
 import { syncBuiltinESMExports } from 'node:module'
+import { Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import timers from 'node:timers/promises'
-import { epochTimeMs } from '../../lib/wire/ids.ts'
+import { epochTimeMs, makeZxid } from '../../lib/wire/ids.ts'
+import { OpCode } from '../../lib/wire/opcodes.ts'
+import { encodeLeaderInfo, encodeQuorumPacket, PacketType } from '../../lib/wire/records/quorum.ts'
+import { Writer } from '../../lib/wire/writer.ts'
+import { SNAPSHOT_SIGNATURE } from '../../node/io/links/quorum-receiver.ts'
 import { RecordingLog } from '../../node/storage/testing/world.ts'
+import { TreeWriter } from '../../node/storage/tree-stream.ts'
 import { ArchiveError } from '../errors.ts'
 import { keyOf, timelineName } from '../names.ts'
 import { type Claimant, hasOutlived, isElsewhere, seemsWrittenBy } from '../ownership.ts'
 import { newDatabase } from '../replay.ts'
 import { lostBeginning } from '../retention.ts'
-import { creations, minute, z } from '../testing/ledger.ts'
+import { timeText } from '../target.ts'
+import { create, creations, Ledger, minute, z } from '../testing/ledger.ts'
 import { admit, type Candidate, claim } from './admission.ts'
-import { writeChecked } from './objects.ts'
+import { membersAt } from './members.ts'
+import { writeChecked, writeCopy, writeHeader } from './objects.ts'
 import { Outbox } from './outbox.ts'
 import { readCatalog } from './read-catalog.ts'
+import { Recorder } from './recorder.ts'
 import {
   backUp,
   copyAt,
@@ -244,4 +255,240 @@ test('a deleted copy is a loss until it would have expired', async () => {
   await store.remove(keyOf(copyAt(1)))
   ok(await lossAt(14))
   equal(await lossAt(15), undefined)
+})
+
+/** A recorder whose archive ends at transaction 7. The test plays a leader of Apache's. */
+async function recording(t: TestContext, host = 'zk') {
+  const store = await backUp(new MemoryStore(), OURS)
+  await store.remove(keyOf(segmentAfter(7)))
+  skipPauses(t)
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const ending = new AbortController()
+  const dials = new EventEmitter()
+  const members = membersAt([{ host, port: 2888 }])
+  let socket = new Socket()
+  let sentZxid = 0n
+  let epoch = 1
+  const open = (_to: unknown, _isQuorum: unknown, opened: (socket: Socket) => void) => {
+    socket = new Socket()
+    ending.signal.addEventListener('abort', socket.destroy.bind(socket, undefined))
+    t.mock.method(socket, 'write', (bytes: Uint8Array) => {
+      sentZxid = Buffer.from(bytes).readBigInt64BE(4)
+    })
+    setImmediate(() => {
+      opened(socket)
+      dials.emit('open')
+    })
+    return socket
+  }
+  const log = new RecordingLog()
+  const outbox = new Outbox(log, t.signal)
+  const ensemble = { ...members, silentMs: 0, security: { ...members.security, open } }
+  const recorder = new Recorder(
+    {
+      store,
+      log,
+      ensemble,
+      onMembers: members.learn,
+      owner: HEADER.owner,
+      intervalMs: 1000,
+      retentionMs: 1,
+      checkMs: 1,
+      bufferBytes: 1 << 20,
+    },
+    outbox,
+  )
+  const running = recorder.run(ending.signal)
+  const send = (type: number, n = 0, data: Uint8Array | null = null) =>
+    socket.emit(
+      'data',
+      encodeQuorumPacket({ type, zxid: makeZxid(epoch, n), data, authinfo: null }),
+    )
+  return {
+    recorder,
+    members,
+    send,
+    sendTree: (n: number) => {
+      send(PacketType.snap, n)
+      const tree = new TreeWriter(OURS.treeAt(n))
+      for (let chunk = tree.next(); chunk !== null; chunk = tree.next())
+        socket.emit('data', chunk.slice())
+      socket.emit('data', new Writer().string(SNAPSHOT_SIGNATURE).copy())
+      send(PacketType.upToDate)
+    },
+    hangUp: () => socket.destroy(),
+    /** Accepts the next link. Returns the zxid after which the recorder wants to continue. */
+    accept: async (ofEpoch = 1) => {
+      epoch = ofEpoch
+      await once(dials, 'open')
+      send(PacketType.leaderInfo, 0, encodeLeaderInfo(0))
+      return sentZxid
+    },
+    tick: async () => {
+      t.mock.timers.tick(1000)
+      await outbox.drained()
+    },
+    [Symbol.asyncDispose]: async () => {
+      ending.abort()
+      await running
+    },
+  }
+}
+
+test('a recorder continues its timeline with each leader, until one contradicts it', async t => {
+  await using leader = await recording(t)
+  const { recorder, members, send, accept, hangUp, tick } = leader
+  for (const hasQuorum of [false, true]) {
+    equal(await accept(), z(6))
+    send(PacketType.diff)
+    for (const n of [7, 8]) send(PacketType.inform, n, OURS.entry(n))
+    deepEqual(
+      [recorder.timeline, recorder.canCopy, recorder.report().heard],
+      [undefined, false, undefined],
+    )
+    if (!hasQuorum) hangUp()
+  }
+  send(PacketType.newLeader, 0, Buffer.from('server.1=new:1:2'))
+  send(PacketType.upToDate)
+  await tick()
+  const { heard, caughtUp, linkFailure } = recorder.report()
+  deepEqual([recorder.timeline?.storedZxid, caughtUp, linkFailure], [z(8), heard, undefined])
+  ok(recorder.leaderClock.nowMs >= minute(8))
+  await tick()
+  equal(recorder.timeline?.stored?.untilMs, heard?.wallMs, 'an idle interval is marked')
+  equal(members.addresses().length, 2)
+  members.learn('')
+  send(PacketType.inform, 9, OURS.entry(9))
+  hangUp()
+  equal(await accept(), z(8))
+  equal(recorder.canCopy, false)
+  send(PacketType.trunc, 3)
+  equal(await accept(), -1n)
+  equal(recorder.timeline, undefined)
+})
+
+test('a recorder at other addresses asks for a whole tree, because it may follow a clone', async t => {
+  await using leader = await recording(t, 'clone')
+  equal(await leader.accept(), -1n)
+})
+
+test('an archive without znodes is open to anyone, unless they were deleted or may be lost', async t => {
+  skipPauses(t)
+  const session = { type: OpCode.createSession, timeoutMs: 1 } as const
+  const emptied = new Ledger([session, create('/a'), { type: OpCode.delete, path: '/a' }])
+  const store = new MemoryStore()
+  await writeHeader(store, { kind: 'owner', timeline: TIMELINE }, HEADER)
+  await writeCopy(store, copyAt(1), emptied.treeAt(1))
+  match(await verdict(store, STRANGER), /^other-history/)
+  await writeSegment(store, OURS, 5)
+  match(await verdict(store, STRANGER), /^never/)
+  await store.remove(keyOf(segmentAfter(5)))
+  await writeSegment(store, emptied, 1)
+  const restored = { ...RESTORED, tree: treeAt(3, emptied) }
+  match(await verdict(store, restored), /^other-history/)
+  match(await verdict(store, { ...restored, epoch: 1 }), /^never/)
+  match(await verdict(store, { ...restored, tree: STRANGER.tree }), /^never/)
+})
+
+test('the oldest znode shows the descent also if only a segment has its creation', async t => {
+  skipPauses(t)
+  const bodies = [create('/lock', true), create('/a'), create('/b')]
+  const [own, other] = [new Ledger(bodies), new Ledger(bodies, n => minute(n) + 1)]
+  const store = new MemoryStore()
+  await writeCopy(store, copyAt(1), own.treeAt(1))
+  await writeSegment(store, own, 1)
+  const takeOver = { takeOver: TIMELINE }
+  match(await verdict(store, { tree: treeAt(3, own) }, takeOver), /follows 1/)
+  match(await verdict(store, { tree: treeAt(3, other) }, takeOver), /follows 0/)
+})
+
+test('a restored ensemble is refused if the original has served since', async t => {
+  skipPauses(t)
+  const store = await backUp(new MemoryStore(), OURS)
+  store.nowMs = epochTimeMs(RESTORED.epoch) + 60_000
+  t.mock.method(Date, 'now', () => store.nowMs)
+  await writeCopy(store, { ...copyAt(9), timeMs: store.nowMs }, OURS.treeAt(9))
+  match(await verdict(store, RESTORED), /^never: .*still served/)
+})
+
+test('an outbox counts the bytes of all writes that are not done', async t => {
+  const outbox = new Outbox(new RecordingLog(), t.signal)
+  const seen: unknown[] = []
+  for (const bytes of [1, 2, 0])
+    outbox.add(bytes, async () => void seen.push(outbox.bytes, outbox.isEmpty))
+  await outbox.drained()
+  deepEqual([...seen, outbox.isEmpty], [3, false, 2, false, 0, false, true])
+})
+
+for (const cause of ['gap', 'other-history']) {
+  test(`a whole tree begins a new timeline with the cause ${cause}`, async t => {
+    t.mock.method(Date, 'now', () => minute(0))
+    await using leader = await recording(t)
+    const { recorder, accept, send, sendTree, tick } = leader
+    await accept()
+    if (cause !== 'gap') {
+      send(PacketType.trunc, 3)
+      await accept()
+    }
+    sendTree(9)
+    await tick()
+    const writer = recorder.timeline!
+    const { header } = writer.stored!
+    deepEqual(
+      [
+        header.cause,
+        header.members,
+        header.firstZxid,
+        header.began,
+        header.history === writer.name,
+      ],
+      [cause, 'zk:2888', '0x100000009', timeText(minute(9)), cause !== 'gap'],
+    )
+    recorder.leave(writer)
+    equal(recorder.timeline, undefined)
+    await accept()
+  })
+}
+
+test('a copy comes from the same leader, and is not dated before its last transaction', async t => {
+  t.mock.method(Date, 'now', () => minute(0))
+  await using leader = await recording(t)
+  const { recorder, accept, send, sendTree } = leader
+  await accept()
+  send(PacketType.inform, 7, OURS.entry(7))
+  send(PacketType.upToDate)
+  const copy = (epoch: number, n: number) =>
+    Promise.all([recorder.takeTree(recorder.timeline!), accept(epoch).then(() => sendTree(n))])
+  const [{ database, timeMs }] = await copy(1, 7)
+  deepEqual([database.lastZxid, timeMs], [z(7), minute(7)])
+  await rejects(copy(2, 0), /the leader has changed/)
+})
+
+test('a mark that is written twice stays', async () => {
+  const { writer, stored } = begin()
+  writer.mark(minute(2))
+  writer.mark(minute(2))
+  equal((await stored('mark')).length, 1)
+})
+
+test('a timeline with a lost end is not continued, and what a shorter retention deleted is no loss', async t => {
+  const store = await backUp(new MemoryStore(), OURS)
+  for (const named of [copyAt(1), segmentAfter(5)]) await store.remove(keyOf(named))
+  const timeline = await timelineOf(store)
+  equal(
+    await TimelineWriter.resume(
+      { store, outbox: new Outbox(new RecordingLog(), t.signal) },
+      timeline,
+      HEADER,
+    ),
+    undefined,
+  )
+  equal(
+    lostBeginning(
+      timeline,
+      { ...HEADER, retentionMs: 600_000, keptFrom: timeText(minute(5)) },
+      minute(10),
+    ),
+    undefined,
+  )
 })
