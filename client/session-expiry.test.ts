@@ -1,8 +1,12 @@
 /** How long a session is certain, and when the client ends it, with simulated time. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { TestRandom } from '../lib/base/testing/random.ts'
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode, Xid } from '../lib/wire/opcodes.ts'
+import { Attempts } from './attempts.ts'
+import { Contact } from './contact.ts'
 import { Script, SESSION, TIMEOUT_MS } from './testing/script.ts'
 
 /** The longest time until a follower reports a request: half a tick, if a session has two. */
@@ -195,4 +199,28 @@ test('a session with a long timeout is pinged every ten seconds at least', () =>
     for (const _ of types) script.reply(Xid.ping)
   }
   assert.deepEqual(script.told, ['dial', 'connected'])
+})
+
+test('a client dials at once only after a connection that has lasted, or for a move', () => {
+  const attempts = new Attempts(new TestRandom(1))
+  const waits = (upMs: number) => {
+    attempts.up(0)
+    return attempts.lost(upMs) > 0
+  }
+  assert.deepEqual([1, 999, 1000, 1].map(waits), [false, true, false, true])
+  attempts.moves()
+  assert.equal(waits(1), false)
+})
+
+test('another server does not confirm what a lost one may never have reported', () => {
+  for (const isLost of [false, true]) {
+    const contact = new Contact()
+    contact.accepted(0, 0)
+    for (const nowMs of [100, 500]) {
+      contact.asked(1, true, nowMs)
+      contact.answered(1, true, nowMs, 1000)
+      if (isLost) contact.lost()
+    }
+    assert.equal(contact.certainUntilMs(1000), isLost ? 1000 : 1100)
+  }
 })

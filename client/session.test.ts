@@ -346,3 +346,48 @@ void test('a request that is too long is refused, and harms no other', () => {
   for (const { xid } of script.sent()) script.reply(xid)
   assert.deepEqual([before.outcome?.err, after.outcome?.err], [0, 0])
 })
+
+void test('Kerberos: a refused ticket ends the client, unless a newer one may help', () => {
+  for (const mayBeOld of [false, true]) {
+    const script = new Script({}, MD5, 1, { open: () => {} })
+    script.session.start(script.nowMs)
+    script.open()
+    script.accept()
+    script.session.ticketCame(
+      GssapiClient.open(new PlainContext('bob@R'), () => mayBeOld),
+      script.nowMs,
+    )
+    script.reply(Xid.auth, ErrorCode.authFailed)
+    assert.equal(script.session.state, mayBeOld ? 'connecting' : 'closed')
+  }
+})
+
+void test("the server's timeout counts, and an answer with an older zxid lowers nothing", () => {
+  const script = new Script()
+  script.session.start(script.nowMs)
+  script.open()
+  script.accept({ timeOut: 3000 })
+  for (const zxid of [7n, -1n]) {
+    script.ask()
+    script.reply(script.sent()[0]!.xid, 0, zxid)
+  }
+  assert.deepEqual([script.session.timeoutMs, script.session.lastZxid], [3000, 7n])
+  script.lose()
+  const asked = script.ask()
+  script.pass(3000)
+  assert.equal(asked.outcome?.error?.code, 'requestTimeout')
+})
+
+void test('an unanswered ping does not count against the next server', () => {
+  const script = Script.connected()
+  script.pass(TIMEOUT_MS / 3)
+  script.lose()
+  script.pass(0)
+  script.open()
+  script.accept()
+  for (let round = 0; round < 4; round++) {
+    script.pass(TIMEOUT_MS / 3)
+    for (const { xid } of script.sent()) script.reply(xid)
+  }
+  assert.deepEqual(script.told, ['connecting', 'dial', 'connected'])
+})

@@ -129,3 +129,47 @@ void test('an event that comes before the answer to its read is not lost', () =>
   assert.deepEqual(read('data', nodeDataChanged, 5n), ['|', 'deleted /a'])
   assert.deepEqual(read('data', nodeChildrenChanged, 8n), ['|', 'deleted /a'])
 })
+
+void test('a recursive watch of the root hears all paths, and a chroot is no mere prefix', () => {
+  const watches = new Watches()
+  const paths: string[] = []
+  watches.add('recursive', '/', ({ path }) => paths.push(path), new Chroot('/a'))
+  for (const path of ['/a', '/a/b', '/ab']) watches.fire(EventType.nodeCreated, path, 1n)
+  assert.deepEqual(paths, ['/', '/b', '/ab'])
+})
+
+void test('beside a recursive watch, each change of the children is reported once by any server', () => {
+  for (const isReported of [false, true]) {
+    const watches = new Watches()
+    const zxids: unknown[] = []
+    watches.add('persistent', '/', ({ zxid }) => zxids.push(zxid), ALL)
+    for (const kind of ['persistent', 'recursive'] as const) watches.server.added(kind, '/')
+    for (const [type, zxid] of [
+      [EventType.nodeCreated, 1n],
+      [EventType.nodeDeleted, 2n],
+    ] as const) {
+      watches.fire(type, '/a', zxid)
+      if (isReported) watches.fire(EventType.nodeChildrenChanged, '/', zxid)
+    }
+    watches.server.removed('recursive', '/')
+    if (isReported) watches.fire(EventType.nodeChildrenChanged, '/', 3n)
+    assert.deepEqual(zxids, isReported ? [1n, 2n, 3n] : [1n, 2n])
+  }
+})
+
+void test('the server keeps a watch until its last watcher and the last read of its path have ended', () => {
+  const watches = new Watches()
+  const watchers = [() => {}, () => {}]
+  let retries = 0
+  const unneeded = () => watches.unneeded('/a', () => retries++)
+  for (const done of [watches.expect('/a'), watches.expect('/a')]) {
+    assert.deepEqual([unneeded(), retries], [[], 0])
+    done()
+  }
+  for (const watcher of watchers) watches.add('data', '/a', watcher, ALL)
+  for (const watcher of watchers) {
+    assert.deepEqual(unneeded(), ['children'])
+    watches.remove('data', '/a', watcher)
+  }
+  assert.deepEqual([unneeded(), retries], [['any'], 1])
+})

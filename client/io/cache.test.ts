@@ -193,3 +193,24 @@ void test(`a cache follows through lost connections and sessions (seed ${SEED})`
   await loop
   assert.ok(newest.size > 10)
 })
+
+void test('a cache catches up on changes and deletions whose events it has missed', async () => {
+  for (const path of ['/missed/a/b', '/missed/c/d'])
+    await one.create(path, 'old', { parents: true })
+  let reconnect = (): void => {}
+  const deaf = changed(one, {
+    addWatch: (path, options) => {
+      reconnect = () => options?.watch?.({ type: 'reconnected', path, zxid: undefined })
+      return one.addWatch(path)
+    },
+  })
+  await using cache = await Cache.open(deaf, '/missed')
+  await one.delete('/missed/a', { recursive: true })
+  await one.setData('/missed/c/d', 'new')
+  reconnect()
+  await cache.sync()
+  assert.deepEqual(
+    [cache.size, cache.children('/missed'), cache.get('/missed/c/d')?.text],
+    [3, ['c'], 'new'],
+  )
+})

@@ -1,15 +1,33 @@
 /** How clients connect, and the errors when they cannot. */
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
+import { createServer as createTcpServer } from 'node:net'
+import type { TestContext } from 'node:test'
 import { test } from 'node:test'
 import { createServer } from 'node:tls'
+import { ErrorCode } from '../../lib/wire/errors.ts'
+import { Reader } from '../../lib/wire/reader.ts'
+import {
+  type ConnectRequest,
+  connectRequest,
+  connectResponse,
+} from '../../lib/wire/records/proto.ts'
+import { Writer } from '../../lib/wire/writer.ts'
 import { Authority, LOCALHOST } from '../../tools/certificates.ts'
 import { freePorts } from '../../tools/free-ports.ts'
-import { serversOf } from './balance.ts'
+import type { LinkEvents } from '../driver.ts'
+import { Driver } from '../driver.ts'
+import { oldQuestions } from '../migration/io/questions.ts'
+import { STRATEGIES, type Strategy } from '../strategy.ts'
+import { Balance, serversOf } from './balance.ts'
 import { Choice } from './choice.ts'
 import { type ConnectOptions, connect } from './index.ts'
+import { SYSTEM } from './ports.ts'
+import { askWord } from './sockets.ts'
 import { fails } from './testing/stage.ts'
+import { SocketTransport } from './transport.ts'
 
 const [unusedPort = 0] = await freePorts(1)
 const NO_SERVER = `127.0.0.1:${unusedPort}`
@@ -91,4 +109,170 @@ void test('a client returns to the given servers if those of the configuration f
     assert.equal((await choice.inOrder())[0]?.port, port)
     choice.allFailed()
   }
+})
+
+/** A server that answers anything with this text. */
+async function answering(t: TestContext, text: string) {
+  const host = '127.0.0.1'
+  const server = createTcpServer(socket =>
+    socket.on('error', () => {}).once('data', () => socket.end(text)),
+  )
+  await once(server.listen(0, host), 'listening')
+  t.after(() => server.close())
+  return { host, port: (server.address() as AddressInfo).port }
+}
+
+const IN_ORDER = STRATEGIES['first-reachable']
+
+/** Servers in these modes. '' closes the connection without an answer. */
+async function serversIn(t: TestContext, modes: readonly string[], strategy: Strategy = IN_ORDER) {
+  const places = await Promise.all(modes.map(mode => answering(t, mode && `Mode: ${mode}\n`)))
+  const choice = new Choice(places, strategy, { turn: 0, seed: 1 }, () => undefined)
+  const transport = new SocketTransport(choice)
+  /** Returns the index of the server, when the connection has ended. */
+  const dial = async () => {
+    await new Promise(lost =>
+      transport.dial({
+        opened: () => transport.send(Buffer.from('srvr')),
+        received: () => {},
+        lost,
+      }),
+    )
+    return places.findIndex(({ host, port }) => transport.server === `${host}:${port}`)
+  }
+  return { choice, transport, dial }
+}
+
+void test('each server is tried in turn, a lost one last, and a preferred one once', async t => {
+  const refusing = await serversIn(t, ['', '', ''])
+  const rounds = t.mock.method(refusing.choice, 'allFailed').mock
+  for (const index of [0, 1, 2, 0]) assert.equal(await refusing.dial(), index)
+  assert.equal(rounds.callCount(), 1)
+  const { choice, transport, dial } = await serversIn(t, ['leader', 'follower', 'follower'])
+  for (const index of [0, 1, 0]) assert.equal(await dial(), index)
+  transport.prefer((await choice.inOrder())[2]!)
+  for (const index of [2, 0]) assert.equal(await dial(), index)
+})
+
+void test('a strategy that asks learns the mode and latency of the servers that serve', async t => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const { choice } = await serversIn(t, ['leader', '', 'observer'], { ...IN_ORDER, isAsking: true })
+  assert.deepEqual(
+    (await choice.inOrder()).map(({ mode, latencyMs }) => [mode, latencyMs !== undefined]),
+    [
+      ['leader', true],
+      [undefined, false],
+      ['observer', true],
+    ],
+  )
+})
+
+for (const [what, state, first, at, isStaying, movesTo, nextMs] of [
+  ['returns to its preferred server', 'connected', 'leader', 1, false, 0, 120_000],
+  ['stays with its preferred server', 'connected', 'leader', 0, false, undefined, 60_000],
+  ['stays if its strategy says so', 'connected', 'leader', 1, true, undefined, 60_000],
+  ['avoids a server that does not serve', 'connected', '', 1, false, undefined, 60_000],
+  ['avoids a server without a quorum', 'connected', 'read-only', 1, false, undefined, 60_000],
+  ['leaves a server without a quorum', 'read-only', 'read-only', 0, true, 2, 1000],
+] as const) {
+  void test(`at a periodic check, a client ${what}`, async t => {
+    const { choice, transport, dial } = await serversIn(t, [first, '', 'follower'], {
+      ...IN_ORDER,
+      isStaying,
+    })
+    transport.prefer((await choice.inOrder())[at]!)
+    await dial()
+    const driver = new Driver(
+      { timeoutMs: 1, readOnly: true, renew: false, requestMaxBytes: 1, sasl: undefined, auth: [] },
+      { ...SYSTEM, transport },
+    )
+    t.mock.getter(driver.session, 'state', () => state)
+    const moves = t.mock.method(driver, 'move').mock
+    t.mock.method(Math, 'random', () => 0.5)
+    // No timer fires by itself. Only that of the next check is unreferenced.
+    let planned = Promise.withResolvers<{ check: () => void; ms: number }>()
+    t.mock.method(globalThis, 'setTimeout', (check: () => void, ms: number) => ({
+      unref: () => planned.resolve({ check, ms }),
+    }))
+    const nextPlan = async () => {
+      const plan = await planned.promise
+      planned = Promise.withResolvers()
+      return plan
+    }
+    const balance = new Balance(driver, transport, choice, state === 'read-only' ? 0 : 60_000)
+    const { check } = await nextPlan()
+    check()
+    assert.equal((await nextPlan()).ms, nextMs)
+    assert.equal(moves.callCount() > 0 ? await dial() : undefined, movesTo)
+    balance.serversChanged()
+    assert.equal((await nextPlan()).ms, Math.min(nextMs, 15_000))
+  })
+}
+
+void test('a migration reads the state of a server, without counting its own connection', async t => {
+  const stateOf = async (text: string) => await oldQuestions({}).state(await answering(t, text))
+  assert.deepEqual(
+    await stateOf(
+      'Zookeeper version: 3.8.14-abc\nConnections: 3\nZxid: 0x10000000a\nMode: leader\n',
+    ),
+    { mode: 'leader', version: '3.8.14', zxid: 0x10000000an, connections: 2 },
+  )
+  assert.deepEqual(await stateOf('HTTP/1.1 400'), { failure: 'its answer is not that of srvr' })
+  assert.ok(
+    'mode' in (await stateOf('This ZooKeeper instance is not currently serving requests\n')),
+  )
+})
+
+void test('an unknown certificate needs the consent of `objectionTo`, and the name of the host', async t => {
+  const authority = new Authority('authority')
+  const { key, certificate: cert } = authority.issue({ name: 'server', ...LOCALHOST })
+  const server = createServer({ key, cert }, socket =>
+    socket.on('error', () => {}).once('data', () => socket.end('imok')),
+  )
+  t.after(() => server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const place = { ...(server.address() as AddressInfo), name: 'zk' }
+  for (const [host, tls, expected] of [
+    ['localhost', { objectionTo: () => undefined }, /^imok/],
+    ['localhost', { objectionTo: () => 'unknown' }, /certificate: unknown/],
+    ['localhost', { objectionTo: () => 'unknown', ca: authority.certificate }, /^imok/],
+    ['other', { objectionTo: () => undefined }, /does not match/],
+    ['other', { ca: authority.certificate }, /does not match/],
+  ] as const) {
+    const { text, reason } = await askWord({ ...place, host }, 'ruok', { ca: [], ...tls })
+    assert.match(text || reason, expected)
+  }
+})
+
+void test('the options reach the session, which needs no access to the root', async t => {
+  let link: LinkEvents
+  let greeting: ConnectRequest | undefined
+  t.mock.method(SocketTransport.prototype, 'dial', (dialled: LinkEvents) => {
+    link = dialled
+    queueMicrotask(() => link.opened())
+  })
+  t.mock.method(SocketTransport.prototype, 'send', (bytes: Uint8Array) => {
+    const [reader, writer] = [new Reader(bytes.slice(4)), new Writer()]
+    const mark = writer.beginFrame()
+    if (greeting === undefined) {
+      greeting = connectRequest.read(reader)
+      connectResponse.write(writer, { ...greeting, readOnly: false })
+    } else writer.int(reader.int()).long(0n).int(ErrorCode.noAuth)
+    writer.endFrame(mark)
+    queueMicrotask(() => link.received(writer.copy()))
+  })
+  const password = Uint8Array.of(1)
+  await using zk = await connect(NO_SERVER, {
+    readOnly: true,
+    sessionTimeoutMs: 77_000,
+    requestMaxBytes: 99,
+    session: { id: 2n ** 64n - 2n, password },
+  })
+  assert.partialDeepStrictEqual(greeting, {
+    readOnly: true,
+    timeOut: 77_000,
+    sessionId: -2n,
+    passwd: password,
+  })
+  await fails(zk.setData('/', new Uint8Array(99)), 'badArguments')
 })

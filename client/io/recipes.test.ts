@@ -1,6 +1,8 @@
 /** Recipes with one server in this process: order, cancellation, lost answers and expiry. */
+
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import type { TestContext } from 'node:test'
 import { after, before, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { TestRandom } from '../../lib/base/testing/random.ts'
@@ -9,15 +11,19 @@ import { startServer as startProcess } from '../../test/interop/harness/server.t
 import { until } from '../../test/interop/harness/wait.ts'
 import { SEED } from '../../tools/seed.ts'
 import { createWith } from '../compound.ts'
+import { isSameVersion } from '../recipes/cache-changes.ts'
 import { Membership } from '../recipes/group.ts'
+import type { Watched, ZkErrorCode } from './index.ts'
 import {
   Barrier,
+  Cache,
   type ConnectOptions,
   Counter,
   connect,
   DoubleBarrier,
   digestAcl,
   Election,
+  Ephemeral,
   Group,
   type Hold,
   Lock,
@@ -539,4 +545,183 @@ void test('a holder that was suspended knows that its lock is in doubt before an
   assert.equal(hold.isCertain, false)
   doubt.mock.restore()
   assert.ok(hold.signal.reason instanceof LostHoldError)
+})
+
+function failure(code: ZkErrorCode, operation: string): ZkError {
+  return new ZkError(
+    code,
+    { operation, path: undefined },
+    { mayHaveHappened: code === 'connectionLoss' },
+  )
+}
+
+/** A client whose pauses are short, and an unchanged one with the same session. */
+async function impatient(t: TestContext) {
+  const zk = await client()
+  return {
+    zk,
+    plain: zk.withChroot(''),
+    pauses: t.mock.method(zk, 'backOff', () => setImmediate()).mock,
+  }
+}
+
+void test('locks and `follow` poll while the server refuses watches', async t => {
+  const { zk, plain, pauses } = await impatient(t)
+  for (const name of ['getData', 'exists'] as const) {
+    t.mock.method(zk, name, async (path: string, { watch }: Watched = {}) => {
+      if (watch !== undefined) throw failure('quotaExceeded', name)
+      return await plain[name](path)
+    })
+  }
+  const twoPolls = async () => {
+    pauses.resetCalls()
+    while (pauses.callCount() < 2) await plain.sync()
+  }
+  const first = await new Lock(plain, '/polled').acquire()
+  const [hold] = await Promise.all([
+    new Lock(zk, '/polled').acquire(),
+    twoPolls().then(() => first.release()),
+  ])
+  await plain.delete(hold.path)
+  assert.match(String(await aborted(hold.signal)), /was deleted/)
+  await plain.create('/polled-value', 'a')
+  const values = zk.follow('/polled-value')
+  await values.next()
+  const [next] = await Promise.all([
+    values.next(),
+    twoPolls().then(() => plain.setData('/polled-value', 'b')),
+  ])
+  assert.equal(next.value?.text, 'b')
+  await values.return()
+})
+
+void test('a queue keeps its order after a failure, and admits when an item may be lost', async t => {
+  const { zk, plain } = await impatient(t)
+  for (const item of 'abc') await new Queue(plain, '/unwitnessed').offer(item)
+  const queue = new Queue(zk, '/unwitnessed')
+  t.mock.method(zk, 'create', () => Promise.reject(failure('notReadOnly', 'create')))
+  const deletes = t.mock.method(zk, 'delete').mock
+  deletes.mockImplementationOnce(() => Promise.reject(failure('noAuth', 'delete')))
+  await assert.rejects(queue.poll(), { code: 'noAuth' })
+  deletes.mockImplementationOnce(() => Promise.reject(failure('connectionLoss', 'delete')))
+  assert.equal((await queue.poll())?.text, 'a')
+  deletes.mockImplementationOnce(async path => {
+    await plain.delete(path)
+    throw failure('connectionLoss', 'delete')
+  })
+  await assert.rejects(queue.poll(), { mayHaveHappened: true })
+})
+
+void test('a counter replaces a deleted witness, but does not guess after a lost answer', async t => {
+  const { zk, plain, pauses } = await impatient(t)
+  const counter = new Counter(zk, '/witnessed')
+  const deleteWitness = async () => await plain.delete((await plain.getEphemerals())[0]!)
+  await counter.add()
+  await deleteWitness()
+  t.mock.method(zk, 'create', () => Promise.reject(failure('notReadOnly', 'create')), { times: 1 })
+  assert.deepEqual([await counter.add(), await counter.get(), pauses.callCount()], [2, 2, 1])
+  t.mock.method(zk, 'multi').mock.mockImplementationOnce(async () => {
+    await deleteWitness()
+    throw failure('connectionLoss', 'multi')
+  })
+  await assert.rejects(counter.add(), { mayHaveHappened: true })
+})
+
+void test('a protected create does not take the znode of an earlier session for its own', async t => {
+  const [zk, earlier] = [await client(), await client()]
+  await zk.create('/earlier')
+  const syncs = t.mock.method(zk, 'sync').mock
+  t.mock.method(zk, 'create').mock.mockImplementationOnce(async (...request) => {
+    await earlier.create(...request)
+    throw failure('connectionLoss', 'create')
+  })
+  const { stat } = await createWith(zk, '/earlier/n', null, { protected: true, mode: 'ephemeral' })
+  assert.deepEqual([stat.ephemeralOwner, syncs.callCount()], [zk.session?.id, 1])
+})
+
+void test('a participant that stops waiting no longer counts at its barrier', async () => {
+  const zk = await client()
+  await zk.create('/given-up')
+  const aborter = new AbortController()
+  const entered = new DoubleBarrier(zk, '/given-up', 2).enter({ signal: aborter.signal })
+  await childrenOf(zk, '/given-up', 1)
+  aborter.abort()
+  await assert.rejects(entered, { name: 'AbortError' })
+  assert.deepEqual((await zk.getChildren('/given-up')).children, [])
+})
+
+void test('recipes end with their scope, and the loops of an election with the client', async () => {
+  const zk = await client()
+  await zk.create('/scoped/secret', null, { parents: true })
+  await zk.setAcl('/scoped/secret', [digestAcl('a', 'b')])
+  {
+    await using znode = await Ephemeral.open(zk, '/scoped/a')
+    await using cache = await Cache.open(zk, '/scoped')
+    assert.deepEqual([...new Map(cache.entries()).keys()], ['/scoped', znode.path])
+  }
+  assert.deepEqual(await zk.getEphemerals(), [])
+  await assert.rejects(zk.removeWatches('/scoped', 'any'), { code: 'noWatcher' })
+  const election = new Election(zk, '/closed-election')
+  const loops = [election.stand('a'), election.follow()]
+  for (const loop of loops) await loop.next()
+  await zk.close()
+  for (const loop of loops) assert.equal((await loop.next()).done, true)
+})
+
+void test('a session is guarded from before its znode is created until the release', async t => {
+  const { zk, plain } = await impatient(t)
+  let guards = 0
+  t.mock.method(zk, 'guardSession', () => {
+    guards++
+    return () => void guards--
+  })
+  const acquired = new Lock(zk, '/guarded').acquire()
+  assert.equal(guards, 1)
+  const hold = await acquired
+  assert.deepEqual([guards, hold.token], [1, (await plain.exists(hold.path))?.czxid])
+  await hold.release()
+  assert.equal(guards, 0)
+})
+
+void test('a hold is lost as soon as its client reports a doubt', async t => {
+  const zk = await client()
+  const listeners = t.mock.method(zk, 'on').mock
+  const hold = await new Lock(zk, '/doubted').acquire()
+  for (const {
+    arguments: [event, listener],
+  } of listeners.calls)
+    if (event === 'doubt') listener(zk.state, undefined)
+  assert.match(String(hold.signal.reason), /may have expired/)
+})
+
+void test('a cache tells versions apart that have the same zxid on servers that lost their data', async () => {
+  const { stat } = await (await client()).getData('/')
+  assert.deepEqual(
+    [{ cversion: 9 }, { mzxid: 9n }, { czxid: 9n }, { mtime: 9 }].map(change =>
+      isSameVersion({ stat }, { stat: { ...stat, ...change } }),
+    ),
+    [true, false, false, false],
+  )
+})
+
+void test('a counter reads its value again in a new session, whose servers may have other data', async () => {
+  const zk = await client({ renew: true })
+  const counter = new Counter(zk, '/replaced')
+  await counter.add(5)
+  await zk.delete('/replaced')
+  await new Counter(zk, '/replaced').add(100)
+  const renewed = new Promise(resolve => zk.once('connected', resolve))
+  server.expireSession(zk.session!.id)
+  await renewed
+  assert.equal(await counter.add(), 101)
+})
+
+void test('a queue takes no foreign znode, and a double barrier closes again after use', async () => {
+  const zk = await client()
+  await zk.create('/foreign/a', null, { parents: true })
+  assert.equal(await new Queue(zk, '/foreign').poll(), undefined)
+  const barrier = new DoubleBarrier(zk, '/reused', 1)
+  await barrier.enter()
+  await barrier.leave()
+  assert.equal(await zk.exists('/reused/ready'), undefined)
 })

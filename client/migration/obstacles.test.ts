@@ -5,7 +5,7 @@ import { parseMembership } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import { ACCEPTABLE, findObstacles, freeFirstId, type Target } from './obstacles.ts'
 import type { OldSettings, OldState } from './old-ensemble.ts'
-import { placesIn, surveyOld } from './survey.ts'
+import { placeOf, placesIn, surveyOld } from './survey.ts'
 
 const lines = (...ids: readonly number[]): string =>
   ids.map(id => `server.${id}=zk${id}:2888:3888;2181\n`).join('')
@@ -89,6 +89,42 @@ const CASES: readonly (readonly [string, Case])[] = [
   ['PlugIns', { keys: { 'authProvider.1': 'com.example.Tokens' } }],
   ['Settings', { keys: { 'jute.maxbuffer': '4194304' } }],
   ['', { keys: { 'jute.maxbuffer': '0xfffff' } }],
+  ['NoAnswer', { state: { mode: 'read-only' } }],
+  ['NoAnswer', { config: '', state: { version: '3.5.0' } }],
+  ['', { down: 'zk3', target: { gone: new Set([3]) } }],
+  ['MemberDown', { down: 'zk3', target: { gone: new Set([1]) } }],
+  ['Addresses', { config: `server.1=localhost:2888:3888\n${lines(2, 3)}version=1` }],
+  ['Ids', { config: `${lines(1, 2, 11)}version=1` }],
+  ['', { config: `${lines(2, 10, 20)}version=1`, target: { voters: 2 } }],
+  ['NoMajority', { keys: { oraclePath: '/oracle' } }],
+  ['Ticks', { settings: { tickTimeMs: 3000 } }],
+  ['', { longestMs: 60_000, target: { keys: new Map([['maxSessionTimeout', '60000']]) } }],
+  ['', { target: { keys: new Map([['maxSessionTimeout', '-1']]) } }],
+  ['SettingsUnknown', { settings: { mayReconfig: undefined } }],
+  ['MemberSasl', { target: { hasMemberSasl: true } }],
+  ['', { keys: AS_PROPERTIES }],
+  ['', { keys: { 'ssl.keyStore.location': 'a' }, target: { hasClientTls: true } }],
+  ['', { keys: { 'authProvider.2': SASL }, target: { hasClientSasl: true } }],
+  ['PlugIns', { keys: { 'authProvider.1': SASL.replace('SASL', 'Key') } }],
+  ...['metricsProvider.className', 'audit.impl.class', 'ssl.quorum.context.supplier.class'].map(
+    key => ['PlugIns', { keys: { [key]: 'com.example.Own' } }] as const,
+  ),
+  ...[
+    'extendedTypesEnabled',
+    'localSessionsEnabled',
+    'localSessionsUpgradingEnabled',
+    'enforceQuota',
+    'multiAddress.enabled',
+  ].map(key => ['Settings', { keys: { [key]: 'true' } }] as const),
+  ['Settings', { keys: { 'DigestAuthenticationProvider.digestAlg': 'SHA-256' } }],
+  ['', { keys: { enforceQuota: 'TRUE' }, target: { keys: new Map([['enforceQuota', 'true']]) } }],
+  [
+    '',
+    {
+      settings: { hasAllKeys: false },
+      target: { keys: new Map([['localSessionsEnabled', 'true']]) },
+    },
+  ],
 ]
 
 test('each cause gives its obstacle, and no other', async () => {
@@ -110,4 +146,44 @@ test('the manual explains every obstacle', () => {
   const page = readFileSync(new URL('../../docs/reference/migration.md', import.meta.url), 'utf8')
   const names = [...ACCEPTABLE, ...CASES.flatMap(([each]) => each.match(/\w+/g) ?? [])]
   for (const name of names) match(page, new RegExp(`\`${name}\``))
+})
+
+test('a member is asked at its client address, but with TLS at the port that the user named', () => {
+  const { members } = parseMembership('server.1=a:1:2;public:3\nserver.2=b:1:2;0.0.0.0:4', true)
+  const places = (hasTls: boolean) =>
+    members.map(member => placeOf(member, { named: placesIn('x:5,b:6'), hasTls }))
+  deepEqual(places(false), placesIn('public:3,b:4'))
+  deepEqual(places(true), placesIn('public:5,b:6'))
+})
+
+test('a survey asks only old members, followers again after the leader, and the leader for settings', async () => {
+  const asked: string[] = []
+  const { servers } = await surveyOld(
+    {
+      state: async ({ host }) => ({
+        mode: host === 'zk2' ? 'leader' : 'follower',
+        version: '',
+        zxid: BigInt(asked.push(host)) as Zxid,
+        connections: 0,
+      }),
+      session: async ({ host }) =>
+        host === 'zk3' ? { failure: 'refused' } : { config: '', maxSessionTimeoutMs: 1 },
+      settings: async ({ host }, port) => {
+        asked.push(`${host}:${port}`)
+        return {}
+      },
+    },
+    {
+      named: placesIn('x:1'),
+      hasTls: false,
+      known: parseMembership(lines(1, 2, 3, 11), true),
+      isOld: ({ id }) => id < 11,
+      adminPort: 9,
+    },
+  )
+  deepEqual(asked, ['zk1', 'zk2', 'zk3', 'zk1', 'zk2:9'])
+  deepEqual(
+    servers.map(({ state, failure }) => failure ?? state?.zxid),
+    [4n, 2n, 'refused'],
+  )
 })
