@@ -37,3 +37,14 @@ test('a repeated ACL is checked once, and a different one is checked again', () 
   assert.equal(fixer.fixUp(raw, [ANN]), fixer.fixUp(raw, [BOB]))
   assert.equal(fixer.fixUp([{ perms: 1, scheme: 'digest', id: 'ann' }], [BOB]), INVALID_ACL)
 })
+
+test('the same name in another scheme is another client, also for a later entry', () => {
+  const fixer = new AclFixer(SCHEMES, 1000)
+  const raw = [
+    { perms: 1, ...BOB },
+    { perms: 31, scheme: 'auth', id: '' },
+  ]
+  const address = { scheme: 'ip', id: '::1' }
+  assert.notEqual(fixer.fixUp(raw, [address, ANN]), INVALID_ACL)
+  assert.equal(fixer.fixUp(raw, [address, { ...ANN, scheme: 'other' }]), INVALID_ACL)
+})

@@ -12,6 +12,7 @@ import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { aclText, fixUpAcl, INVALID_ACL, maskDigests, mayAccess, UNREADABLE_ACL } from './acl.ts'
 import { isInNetwork, javaAddress, parseAddress, parseNetwork } from './ip.ts'
 import { Schemes, saslScheme } from './schemes.ts'
+import { x509Scheme } from './x509.ts'
 
 const hash: Hash = {
   digest: (algorithm, bytes) => createHash(algorithm).update(bytes).digest(),
@@ -322,4 +323,45 @@ test('user names of ids, for whoAmI', () => {
   assert.equal(all.userName(IP), '127.0.0.1')
   assert.equal(all.userName(U), 'u')
   assert.equal(all.userName(SUPER_ID), '')
+})
+
+test('a certificate gives its subject, and only the configured one is the super user', () => {
+  const scheme = x509Scheme('CN=root')
+  const idsOf = (subject?: string) => {
+    const result = scheme.authenticate(utf8Bytes('CN=root'), { ...PEER, subject })
+    return result.outcome === 'ok' ? result.ids.map(id => `${id.scheme}:${id.id}`) : result.outcome
+  }
+  assert.deepEqual(idsOf('CN=bob'), ['x509:CN=bob'])
+  assert.deepEqual(idsOf('CN=root'), ['super:CN=root', 'x509:CN=root'])
+  assert.equal(idsOf(), 'failed')
+  assert.equal(x509Scheme(undefined).authenticate(null, PEER).outcome, 'failed')
+  assert.deepEqual(
+    ['CN=bob', 'CN=root', 'CN=bo', 'CN=bob,O=x'].filter(id => scheme.matches('CN=bob', id)),
+    ['CN=bob'],
+  )
+  assert.ok(scheme.matches('CN=root', 'CN=bob'))
+})
+
+test('ids of different schemes do not match each other, and `auth` stands for the proven ones', () => {
+  const all = schemes()
+  all.add(x509Scheme(undefined))
+  all.add(saslScheme(undefined))
+  const ids = ['x509', 'sasl'].map(scheme => ({ scheme, id: 'CN=bob' }))
+  assert.deepEqual(
+    ids.map(id => mayAccess(all, [acl(1, 'x509', 'CN=bob')], 1, [id])),
+    [true, false],
+  )
+  assert.deepEqual(
+    fixUpAcl(all, [raw(3, 'auth', '')], [IP, SUPER_ID, ...ids], 999),
+    ids.map(id => ({ perms: 3, id })),
+  )
+  const different = [
+    raw(31, 'world', 'anyone'),
+    raw(1, 'x509', 'CN=a'),
+    raw(1, 'sasl', 'CN=a'),
+    raw(2, 'sasl', 'CN=a'),
+    raw(2, 'sasl', 'b'),
+  ]
+  assert.equal(fixUpAcl(all, different, [], 999).length, different.length)
+  assert.equal(fixUpAcl(all, [raw(1, 'x509', 'bob')], [], 999), INVALID_ACL)
 })

@@ -13,6 +13,7 @@ import {
   DRAIN_SPREAD_MS,
   Drain,
 } from './drain.ts'
+import { Pause } from './pause.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
 
@@ -189,3 +190,29 @@ test('at shutdown, throttled requests are answered', () => {
   assert.ok(poll(clients.length + DRAIN_IDLE_MS))
   for (const client of clients) assert.deepEqual(errorsOf(client), [ErrorCode.ok])
 })
+
+const UNFINISHED: Record<string, (client: TestClient) => void> = {
+  'a reply that waits for the lease': client => {
+    client.member.pipeline.gate.close()
+    client.read(OpCode.exists, '/')
+  },
+  'a long reply': client => {
+    client.create('/big', new Uint8Array(200_000))
+    client.member.settle()
+    client.isReading = false
+    client.read(OpCode.getData, '/big')
+  },
+  'a request in its socket': client => Object.assign(client, { unreadBytes: () => 20 }),
+  'a pause for its rate': client => client.connection.pause(Pause.requestRate),
+}
+
+for (const [name, begin] of Object.entries(UNFINISHED)) {
+  test(`at shutdown, a client with ${name} is not idle`, () => {
+    const member = new TestMember()
+    const [busy, idle] = [member.connect(), member.connect()]
+    begin(busy)
+    member.advance(500)
+    new Drain(member.pipeline, 'stops', member.clock.nowMs).poll(member.clock.nowMs)
+    assert.deepEqual([busy.isOpen, idle.isOpen], [true, false])
+  })
+}

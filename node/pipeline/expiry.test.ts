@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Timers } from '../../lib/base/ports.ts'
-import { type SessionId, zxid } from '../../lib/wire/ids.ts'
-import { OpCode } from '../../lib/wire/opcodes.ts'
+import { type SessionId, sessionId, zxid } from '../../lib/wire/ids.ts'
+import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { createRecord } from '../../lib/wire/records/create.ts'
 import { encodeTouches } from '../../lib/wire/records/quorum.ts'
 import { firstSessionId } from '../sessions/ids.ts'
@@ -174,4 +174,40 @@ test('a role that has ended expires no sessions', () => {
   member.settle()
   assert.ok(silent.isOpen)
   assert.equal(timers.alarm, undefined)
+})
+
+test('only a member that decides on writes reaps and closes, and only while its role lasts', t => {
+  for (const role of ['standalone', 'leader', 'learner', 'readOnly'] as const) {
+    const { pipeline } = new TestMember()
+    const timers = new HandTimers()
+    let reapers = 0
+    t.mock.method(timers, 'every', () => {
+      reapers++
+      return { cancel: () => reapers-- }
+    })
+    const tasks = new RoleTasks(pipeline, timers)
+    tasks.begin('leader')
+    tasks.begin(role)
+    const decides = role === 'standalone' || role === 'leader'
+    assert.deepEqual([reapers, pipeline.closer !== undefined], [Number(decides), decides], role)
+  }
+})
+
+test('a new session never gets the id of a restored one', () => {
+  const { sessions } = new TestMember().pipeline
+  const first = sessions.takeId()
+  for (const step of [1n, 2n]) sessions.global.add(sessionId(first + step), 4000, 0)
+  assert.equal(sessions.takeId(), first + 3n)
+})
+
+test('closing a session spares a path that another session is taking over', () => {
+  const member = new TestMember()
+  const [former, next] = [member.connect(), member.connect()]
+  former.create('/lock', null, CreateMode.ephemeral)
+  member.settle()
+  next.delete('/lock')
+  next.create('/lock', null, CreateMode.ephemeral)
+  former.ask(OpCode.closeSession)
+  member.settle()
+  assert.equal(member.database.tree.ephemerals.countOf(next.session!), 1)
 })

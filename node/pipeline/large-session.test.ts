@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { adoptSessions } from './expiry.ts'
-import { SessionCloser } from './session-closer.ts'
+import { CLOSED_AT_ONCE_MAX, SessionCloser } from './session-closer.ts'
 import { TestMember } from './testing/member.ts'
 
 test('a large session ends in steps, and cannot continue once it has lost a znode', () => {
@@ -35,4 +35,25 @@ test('a large session ends in steps, and cannot continue once it has lost a znod
 
   deepEqual([step(), large.last.xid, large.last.err], [0, xid, ErrorCode.ok])
   deepEqual([[...database.sessions.keys()], database.tree.ephemerals.count], [[other.session], 1])
+})
+
+test('sessions that close together take turns, close once, and let a small one pass', t => {
+  const member = new TestMember()
+  const { database, pipeline, timers } = member
+  const closer = new SessionCloser(pipeline, timers)
+  pipeline.closer = closer
+  const large = Array.from({ length: 4 }, () => member.connect())
+  const small = member.connect()
+  t.mock.method(database.tree.ephemerals, 'countOf', (id: bigint) =>
+    id === small.session ? 1 : CLOSED_AT_ONCE_MAX - 1,
+  )
+  for (const client of [...large, large[1]!, small]) client.ask(OpCode.closeSession)
+  const step = () => {
+    timers.ring()
+    member.settle()
+    return database.sessions.size
+  }
+  deepEqual([step(), small.isOpen, step(), step()], [3, false, 2, 1])
+  closer.stop()
+  equal(step(), 1)
 })

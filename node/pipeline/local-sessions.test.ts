@@ -261,3 +261,37 @@ test('the response says whether the member is read-only', () => {
   const response = proto.connectResponse.read(new Reader(sent[0]!.slice(4)))
   assert.equal(response.readOnly, true)
 })
+
+test('a local session continues with its new timeout, and create2 upgrades it', () => {
+  const config = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true }
+  const ensemble = new TestEnsemble(1, config)
+  const member = ensemble.members[1]!
+  const [first, second] = [member.connect(4000), member.open()]
+  second.reattach(first.session!, { timeOut: 9000 })
+  const acl = [{ perms: 31, scheme: 'world', id: 'anyone' }]
+  second.ask(OpCode.create2, requestOf('create2', { path: '/a', data: null, acl, flags: 3 }).write)
+  ensemble.settle()
+  assert.deepEqual(
+    [first.isOpen, second.last.err, member.pipeline.sessionCount],
+    [false, ErrorCode.ok, 1],
+  )
+  assert.equal(ensemble.leader.database.sessions.get(first.session!), 9000)
+})
+
+test('a new connection of a local session inherits neither replies nor an unexecuted close', () => {
+  const ensemble = new TestEnsemble(1, { localSessionsEnabled: true })
+  const member = ensemble.members[1]!
+  const [first, second] = [member.connect(), member.open()]
+  first.create('/answered')
+  ensemble.settle()
+  first.create('/a')
+  const xid = first.create('/b')
+  first.ask(OpCode.closeSession)
+  second.reattach(first.session!)
+  second.push(second.requestFrame(xid, OpCode.delete, out => out.string('/missing').int(-1)))
+  ensemble.settle()
+  assert.deepEqual(
+    second.replies.map(({ err }) => err),
+    [ErrorCode.noNode],
+  )
+})

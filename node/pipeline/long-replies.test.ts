@@ -3,6 +3,8 @@ import { test } from 'node:test'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { readStat } from '../../lib/wire/records/data.ts'
+import { utf8Bytes } from '../../lib/wire/utf8.ts'
+import { UNREAD_REPLIES_PAUSE_BYTES } from './limits/unread-replies.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
 
@@ -83,4 +85,32 @@ test('a long list of ephemerals is whole, and a list ends with its connection', 
   assert.equal(member.database.tree.streams.size, 1)
   reader.cut()
   assert.equal(member.database.tree.streams.size, 0)
+})
+
+test('getEphemerals lists own paths with the prefix, and all for a blank one', () => {
+  const member = new TestMember()
+  const client = member.connect()
+  for (const path of ['/a', '/ab', '/b']) client.create(path, null, CreateMode.ephemeral)
+  member.connect().create('/another', null, CreateMode.ephemeral)
+  member.settle()
+  for (const [prefix, paths] of [
+    [null, '/a,/ab,/b'],
+    [' ', '/a,/ab,/b'],
+    ['/a', '/a,/ab'],
+    ['/abc', ''],
+  ] as const) {
+    client.ask(OpCode.getEphemerals, out => out.string(prefix))
+    assert.equal(new Reader(client.last.body).strings()?.toSorted().join(), paths)
+  }
+})
+
+test('a client that reads the long answer to a four-letter word does not count as silent', () => {
+  const member = new TestMember()
+  const client = member.open()
+  client.otherQueuedBytes = 2 * UNREAD_REPLIES_PAUSE_BYTES
+  client.push(utf8Bytes('ruok'))
+  member.advance(3000)
+  client.otherQueuedBytes = 0
+  member.timers.ring()
+  assert.deepEqual([client.text, client.connection.heardAtMs], ['imok', member.clock.nowMs])
 })

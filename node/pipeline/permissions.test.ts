@@ -9,6 +9,7 @@ import { Reader } from '../../lib/wire/reader.ts'
 import { OPERATIONS, requestOf } from '../../lib/wire/records/operations.ts'
 import { type MultiOp, readMultiResults } from '../../lib/wire/records/proto.ts'
 import { mayAccess } from '../auth/acl.ts'
+import { checkConfinement } from './confinement.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
 
@@ -190,4 +191,97 @@ test('the tables leave out only the operations that concern the session itself',
     Object.keys(OPERATIONS).filter(name => !covered.includes(name)),
     'getEphemerals sync ping checkWatches removeWatches auth sasl whoAmI closeSession'.split(' '),
   )
+})
+
+test('a confined user may look after its session and read the configuration', () => {
+  const { bob, grant } = scene()
+  grant(CONFIG_PATH, all)
+  bob.connection.subtrees = ['/a']
+  for (const name of [
+    'ping',
+    'closeSession',
+    'sync',
+    'whoAmI',
+    'getEphemerals',
+    'checkWatches',
+    'removeWatches',
+  ] as const) {
+    equal(checkConfinement(['/a'], new Reader(), OpCode[name]), ok, name)
+  }
+  equal(ask(bob, requestOf('getData', watched(CONFIG_PATH))), ok)
+  equal(ask(bob, requestOf('addWatch', { path: CONFIG_PATH, type: 0 })), ok)
+  for (const name of ['setData', 'setAcl']) equal(ask(bob, TABLE[name]![1](CONFIG_PATH)), noAuth)
+  equal(checkConfinement(['/a'], new Reader(), OpCode.delete), ErrorCode.marshallingError)
+})
+
+test('a confined user cannot store data in paths or ACLs, which no quota counts', () => {
+  const { bob, znode } = scene()
+  bob.connection.subtrees = [znode('/a')]
+  const long = 'x'.repeat(4096)
+  const acl = [{ perms: all, scheme: 'digest', id: `${long}:hash` }]
+  equal(ask(bob, requestOf('create', made(`/a/${long}`))), noAuth)
+  equal(ask(bob, requestOf('create', { ...made('/a/b'), acl })), noAuth)
+  equal(ask(bob, requestOf('setAcl', { path: '/a', acl, version: -1 })), noAuth)
+  equal(ask(bob, requestOf('create', { ...made('/a/b'), data: new Uint8Array(9000) })), ok)
+})
+
+test('the user of a subtree cannot restore a wider watch on its parent', () => {
+  const { bob, znode } = scene()
+  bob.connection.subtrees = ['/x/y']
+  const paths = [znode('/x')]
+  ask(
+    bob,
+    requestOf('setWatches2', {
+      relativeZxid: 99n,
+      data: [],
+      exist: [],
+      child: paths,
+      persistent: paths,
+      persistentRecursive: paths,
+    }),
+  )
+  equal(bob.member.database.watches.size, 0)
+})
+
+test('a read-only port refuses every write except the end of the session', () => {
+  const { bob, znode } = scene()
+  znode('/a')
+  Object.assign(bob.connection, { listener: { secure: false, isReadOnly: true } })
+  bob.member.pipeline.limits.connections.entered(bob.connection)
+  for (const [, request] of Object.values(WRITES))
+    equal(ask(bob, request('/a')), ErrorCode.notReadOnly)
+  for (const [, request] of Object.values(READS)) equal(ask(bob, request('/a')), ok)
+  equal(ask(bob, requestOf('closeSession', {})), ok)
+})
+
+test('the early check asks for the same permission on the same znode as the leader', () => {
+  const member = new TestMember({ config: { enableEagerACLCheck: true } })
+  const { bob, znode } = scene(member)
+  member.pipeline.role = 'leader'
+  for (const name of ['create', 'create2', 'delete', 'setData', 'setAcl']) {
+    const [needed, request] = TABLE[name]!
+    equal(ask(bob, request(znode(`/with-${name}`, needed))), ok, name)
+    const path = znode(`/without-${name}`, all & ~needed)
+    const { lastZxid } = member.database
+    deepEqual([ask(bob, request(path)), member.database.lastZxid], [noAuth, lastZxid], name)
+  }
+})
+
+test('an ACL in flight applies to the writes behind it', () => {
+  const { root, anonymous, znode } = scene()
+  root.ask(OpCode.setAcl, requestOf('setAcl', { path: znode('/a'), acl: OPEN, version: 1 }).write)
+  root.setData('/a', null)
+  equal(ask(anonymous, requestOf('setAcl', { path: '/a', acl: OPEN, version: 2 })), ok)
+})
+
+test('no write of a session that has moved is executed', () => {
+  const writes = [...Object.keys(WRITES), 'setAcl', 'check in a multi']
+  for (const name of writes) {
+    const { bob, znode } = scene()
+    const { type, write } = TABLE[name]![1](znode('/a'))
+    bob.connection.session!.owner = 7
+    bob.ask(type, write)
+    bob.member.settle()
+    deepEqual([bob.isOpen, bob.replies], [false, []], name)
+  }
 })

@@ -1,8 +1,9 @@
 /** What `readlatency` measures: autoscalers and alerts depend on it. */
-import { equal } from 'node:assert/strict'
+import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
+import { ConnectionStats } from './connection-stats.ts'
 import { TestMember } from './testing/member.ts'
 
 test('a read waits for earlier reads of the same chunk', () => {
@@ -21,4 +22,20 @@ test('a read waits for earlier reads of the same chunk', () => {
   client.push(Buffer.concat(frames))
   equal(readlatency.count - before, 5)
   equal(readlatency.max, 5)
+})
+
+test('the latencies of a connection start again after a reset', () => {
+  const stats = new ConnectionStats()
+  for (const scale of [10, 1]) {
+    for (const ms of [6, 2, 9, 3]) stats.observe(ms * scale)
+    deepEqual(stats.latencies(), {
+      lastLatencyMs: 3 * scale,
+      minLatencyMs: 2 * scale,
+      maxLatencyMs: 9 * scale,
+      averageLatencyMs: 5 * scale,
+    })
+    stats.received = 4
+    stats.reset()
+    equal(stats.received, 0)
+  }
 })

@@ -5,10 +5,13 @@ import { sessionId, zxid } from '../../lib/wire/ids.ts'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { type CreateTxn, createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
+import { requestOf } from '../../lib/wire/records/operations.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
+import { NOT_FOUND } from '../tree/data-tree.ts'
 import { Database } from '../tree/database.ts'
 import { TREE_OPTIONS } from '../tree/testing/model.ts'
+import { proposeReap } from './prepare.ts'
 import { Reaper, reapable } from './reaper.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
@@ -216,4 +219,27 @@ test('containers and TTL znodes are due at the specified time', () => {
   assert.deepEqual(due(9001, 8000), ['/ttl', '/unused', '/used'])
   apply(9002, { type: OpCode.deleteContainer, path: '/used' })
   assert.deepEqual(due(9002), ['/ttl'])
+})
+
+test('a container survives if a write in flight gives it a child or replaces it', () => {
+  const member = new TestMember()
+  const client = member.connect()
+  const paths = ['/empty', '/filled', '/replaced']
+  const acl = [{ perms: 31, scheme: 'world', id: 'anyone' }]
+  for (const path of paths) {
+    client.ask(
+      OpCode.createContainer,
+      requestOf('createContainer', { path, data: null, acl, flags: 4 }).write,
+    )
+  }
+  member.settle()
+  client.create('/filled/child')
+  client.delete('/replaced')
+  client.create('/replaced')
+  for (const path of paths) member.pipeline.turn(() => proposeReap(member.pipeline, path))
+  member.settle()
+  assert.deepEqual(
+    paths.filter(path => member.database.tree.find(path) === NOT_FOUND),
+    ['/empty'],
+  )
 })

@@ -14,6 +14,7 @@ import { Writer } from '../../lib/wire/writer.ts'
 import { deliverEntry } from './commit.ts'
 import type { RoleName } from './pipeline.ts'
 import type { EnsemblePort } from './ports.ts'
+import { proposeCloseSession } from './prepare.ts'
 import type { EstablishedEpoch } from './role-change.ts'
 import { abandon, assume, loseRole, startServing, useDatabase } from './role-change.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
@@ -501,3 +502,41 @@ for (const next of [1, 2]) {
     assert.ok(!gone.isOpen)
   })
 }
+
+test('neither a local session nor an expiring one outlasts its role', () => {
+  const local = leader({ config: { localSessionsEnabled: true } }).connect()
+  const expiring = leader().connect()
+  proposeCloseSession(expiring.member.pipeline, expiring.session!)
+  for (const client of [local, expiring]) {
+    loseRole(client.member.pipeline, 'no leader')
+    assert.equal(client.isOpen, false)
+  }
+})
+
+test('a member that becomes read-only keeps no global session', () => {
+  const member = leader()
+  const client = member.connect()
+  loseRole(member.pipeline, 'no leader')
+  assume(member.pipeline, 'readOnly')
+  assert.equal(client.isOpen, false)
+})
+
+test('the time without a leader counts from the first of several failed roles', () => {
+  for (const [stepMs, isKept] of [
+    [1999, true],
+    [2000, false],
+  ] as const) {
+    const ensemble = new TestEnsemble(1)
+    const member = ensemble.members[1]!
+    const client = member.open()
+    client.attach({ timeOut: 6000 })
+    ensemble.settle()
+    client.create('/a')
+    for (let i = 0; i < 2; i++) {
+      loseRole(member.pipeline, 'no leader')
+      member.clock.nowMs += stepMs
+    }
+    ensemble.killLeader(0)
+    assert.equal(client.isOpen, isKept)
+  }
+})

@@ -12,6 +12,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { createRequest, saslToken } from '../../lib/wire/records/proto.ts'
 import { ClientSasl, type ClientSaslOptions } from '../auth/sasl.ts'
+import { suspend } from './role-change.ts'
 import type { TestClient } from './testing/client.ts'
 import { JAAS_PATH, type Keys, TestMember } from './testing/member.ts'
 
@@ -169,4 +170,40 @@ test('Kerberos log-ins take turns with other requests, and keep the order of the
     )
     equal(isPaused, false)
   }
+})
+
+test('an id of any one of the enforced schemes is enough, also after a failed log-in', () => {
+  const member = start(
+    { allowFailedClients: true },
+    { ...ENFORCED, 'enforce.auth.schemes': 'digest,ip' },
+  )
+  const client = member.connect()
+  logIn(client, 'bob', 'wrong')
+  client.read(OpCode.exists, '/')
+  deepEqual([client.isOpen, client.last.err], [true, ErrorCode.ok])
+})
+
+test('a truncated request or a null token closes only its connection', () => {
+  const member = start()
+  for (const [type, length] of [
+    [OpCode.sasl, -1],
+    [OpCode.sasl, 9],
+    [OpCode.auth, 0],
+  ] as const) {
+    const client = member.connect()
+    client.ask(type, out => out.int(length))
+    deepEqual([client.isOpen, client.replies], [false, []])
+  }
+})
+
+test('a log-in that waits for its turn is not answered after the role has ended', t => {
+  const member = start()
+  const client = member.connect()
+  Object.assign(member.pipeline.schemes.sasl!, { isCostly: true })
+  const steps: (() => boolean)[] = []
+  t.mock.method(member.pipeline.ports.slices, 'run', (step: () => boolean) => steps.push(step))
+  client.ask(OpCode.sasl, out => out.int(0))
+  suspend(member.pipeline)
+  steps[0]!()
+  deepEqual([client.isOpen, client.replies], [false, []])
 })

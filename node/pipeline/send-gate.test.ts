@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../lib/wire/opcodes.ts'
+import { ENDING_TIMEOUT_MS } from '../sessions/tracker.ts'
 import { type Keys, TestMember } from './testing/member.ts'
 
 const EPHEMERAL = 1
@@ -182,3 +183,70 @@ for (const [when, renewedMs, isOpen] of [
     assert.ok(gate.isOpen(connection))
   })
 }
+
+test('a session that is ending needs the lease, though its znodes are gone', () => {
+  const member = new TestMember()
+  const [closing, ending, plain] = [member.connect(), member.connect(), member.connect()]
+  const { gate } = member.pipeline
+  closing.ask(OpCode.closeSession)
+  member.database.sessions.set(ending.session!, ENDING_TIMEOUT_MS)
+  const open = () => [closing, ending, plain].map(({ connection }) => gate.isOpen(connection))
+  gate.openUntil(member.clock.nowMs, false, member.clock.nowMs + 1)
+  assert.deepEqual(open(), [false, false, true])
+  gate.openUntil(1e9, false)
+  gate.close()
+  assert.deepEqual(open(), [false, false, false])
+})
+
+test('a shared value waits for the lease like any other reply', () => {
+  const member = new TestMember()
+  const client = holder(member)
+  const sendParts = (parts: readonly Uint8Array[]) =>
+    parts.every(part => client.send(part.slice(), part.length))
+  Object.assign(client, { sendParts })
+  client.setData('/lock', new Uint8Array(100_000))
+  member.settle()
+  client.read(OpCode.getData, '/lock')
+  const { receivedBytes } = client
+  member.pipeline.gate.close()
+  const xid = client.read(OpCode.getData, '/lock')
+  assert.equal(client.receivedBytes, receivedBytes)
+  member.pipeline.turn(() => member.pipeline.gate.openUntil(1e9, false))
+  assert.equal(client.last.xid, xid)
+})
+
+test('a silent client gets a reset, which does not wait behind lost data', t => {
+  const member = new TestMember()
+  const { reset } = Object.assign(holder(member), { reset: t.mock.fn() })
+  member.advance(9000)
+  assert.equal(reset.mock.callCount(), 1)
+})
+
+test('a withheld reply leaves after a long wait for the lease, though a notification followed it', () => {
+  const { member, watcher, writer } = watchedAfter(0)
+  const { pipeline } = member
+  pipeline.gate.close()
+  const xid = watcher.read(OpCode.exists, '/b', true)
+  writer.create('/b')
+  member.settle()
+  member.advance(3000)
+  pipeline.turn(() => pipeline.gate.openUntil(1e9, false))
+  assert.deepEqual([watcher.last.xid, watcher.events.length], [xid, 2])
+})
+
+test('a learner asks once about an assumed ping, and says when it was due', t => {
+  const member = new TestMember()
+  const [watcher, writer] = [holder(member), member.connect()]
+  const { pipeline } = member
+  const asked = t.mock.method(pipeline, 'askLeader')
+  pipeline.gate.openUntil(1e9, true)
+  for (const path of ['/a', '/b']) watcher.read(OpCode.exists, path, true)
+  member.advance(2500)
+  assert.equal(pipeline.gate.assumedPingAgoMs(watcher.connection), 0)
+  for (const path of ['/a', '/b']) {
+    writer.create(path)
+    member.settle()
+  }
+  assert.deepEqual([watcher.events, asked.mock.callCount()], [[], 1])
+  assert.equal(pipeline.gate.assumedPingAgoMs(watcher.connection), 400)
+})

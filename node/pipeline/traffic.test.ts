@@ -3,8 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OVERFLOW_KEY } from '../../lib/base/metrics.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import { STAT_BYTES } from '../../lib/wire/records/data.ts'
-import { TestMember } from './testing/member.ts'
+import { OPEN_ACL, STAT_BYTES } from '../../lib/wire/records/data.ts'
+import { requestOf } from '../../lib/wire/records/operations.ts'
+import { writeMulti } from '../../lib/wire/records/proto.ts'
+import { WatchMode } from '../tree/watch-table.ts'
+import { proposeReap } from './prepare.ts'
+import { NO_LOG, TestMember } from './testing/member.ts'
 
 test('reads and writes are counted by the first component of their path', () => {
   const member = new TestMember()
@@ -106,4 +110,52 @@ test('a fired watch is counted with its number of receivers', () => {
   assert.equal(metrics.watch_bytes.value, 2 * (16 + 8 + 4 + 2))
   assert.equal(metrics.node_changed_watch_count.sum, 2)
   assert.equal(stats.packetsSent - sentBefore, 4, 'two replies and two notifications')
+})
+
+test('each part of a multi counts, unless the multi fails', () => {
+  const member = new TestMember()
+  const client = member.connect()
+  const made = { data: null, acl: [{ perms: 31, scheme: 'world', id: 'anyone' }] }
+  const ops = [
+    requestOf('create2', { ...made, path: '/a', flags: 0 }),
+    requestOf('createContainer', { ...made, path: '/a/c', flags: 4 }),
+    requestOf('createTtl', { ...made, path: '/a/t', flags: 5, ttl: 9n }),
+    requestOf('setData', { path: '/a', data: null, version: -1 }),
+  ]
+  for (const parts of [ops, ops.toReversed()])
+    client.ask(OpCode.multi, out => writeMulti(out, parts))
+  member.pipeline.turn(() => proposeReap(member.pipeline, '/a/c'))
+  member.settle()
+  assert.equal(member.pipeline.metrics.write_per_namespace.of('a').count, 5)
+})
+
+test('each kind of event has its own count, also on a tree that has replaced the first', () => {
+  const member = new TestMember()
+  member.pipeline.startOver(new TestMember().database)
+  const { watches, metrics } = member.pipeline
+  for (const table of [watches.data, watches.child])
+    for (const path of ['/', '/a']) table.add(path, member.open().connection, WatchMode.persistent)
+  watches.created('/a', OPEN_ACL, '/', OPEN_ACL, 0n)
+  for (let i = 0; i < 2; i++) watches.deleted('/a', OPEN_ACL, '/', OPEN_ACL, 0n)
+  for (let i = 0; i < 4; i++) watches.dataChanged('/a', OPEN_ACL, 0n)
+  const kinds = ['created', 'deleted', 'children', 'changed'] as const
+  assert.deepEqual(
+    kinds.map(kind => metrics[`node_${kind}_watch_count`].count),
+    [1, 2, 3, 4],
+  )
+})
+
+test('an exceeded quota is logged once a second, with the number of lines left out', () => {
+  const unlogged: unknown[] = []
+  const member = new TestMember({
+    ports: { log: { ...NO_LOG, warn: (_, facts) => unlogged.push(facts?.['unlogged']) } },
+  })
+  for (const ms of [0, 1, 998, 1, 1000]) {
+    member.advance(ms)
+    member.pipeline.traffic.quotaExceeded(
+      { subject: '/a', what: 'count', hard: false, limit: 1, usage: 2 },
+      false,
+    )
+  }
+  assert.deepEqual(unlogged, [0, 2, 0])
 })

@@ -5,8 +5,13 @@ import { TestRandom } from '../../lib/base/testing/random.ts'
 import { LOST_ACL } from '../../lib/wire/lost-acl.ts'
 import { JuteError, Reader } from '../../lib/wire/reader.ts'
 import { type Acl, OPEN_ACL, READ_ONLY_ACL } from '../../lib/wire/records/data.ts'
+import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { AclTable, OPEN_ACL_ID, writeAclEntry } from './acl-table.ts'
+import { DataTree, ROOT } from './data-tree.ts'
+import { findLostAcls } from './lost-acls.ts'
+import { TREE_OPTIONS } from './testing/model.ts'
+import { znodeBytes } from './znodes.ts'
 
 function acl(perms: number, scheme: string, id: string): Acl {
   return { perms, id: { scheme, id } }
@@ -97,4 +102,39 @@ test('a missing or empty list is lost, even if another list has taken its id', (
 test('a negative count is refused', () => {
   const bytes = new Writer().int(-1).copy()
   assert.throws(() => new AclTable().read(new Reader(bytes)), JuteError)
+})
+
+test('all znodes with a lost ACL are counted, and the first ones are named', () => {
+  const tree = new DataTree(TREE_OPTIONS)
+  assert.deepEqual(findLostAcls(tree), { count: 0, paths: [] })
+  for (const path of ['/a', '/open', '/b'])
+    tree.create(ROOT, pathAndData(path, null), path === '/open' ? OPEN_ACL : [], 0, 0)
+  tree.replaceAcl(ROOT, [])
+  assert.deepEqual(findLostAcls(tree), { count: 3, paths: ['/', '/a', '/b'] })
+  assert.deepEqual(findLostAcls(tree, 1), { count: 3, paths: ['/'] })
+})
+
+test('a list counts for the memory of the tree once, until its last user has gone', () => {
+  const tree = new DataTree(TREE_OPTIONS)
+  const acl = [...OPEN_ACL, { perms: 1, id: { scheme: 'ip', id: '::1' } }]
+  const [before, added] = [tree.footprintBytes, tree.acls.addedBytes(acl)]
+  const [a, b] = ['/a', '/b'].map(path => tree.create(ROOT, pathAndData(path, null), acl, 0, 0))
+  assert.ok(added > 0)
+  assert.equal(tree.acls.addedBytes([...acl]), 0)
+  assert.equal(tree.footprintBytes, before + added + 2 * znodeBytes(2, -1))
+  tree.delete(a!)
+  tree.setAcl(b!, OPEN_ACL, 1)
+  assert.equal(tree.footprintBytes, before + znodeBytes(2, -1))
+})
+
+test('a list that a snapshot has under two ids stays known when one is unused', () => {
+  const list = [{ perms: 1, id: { scheme: 'ip', id: '::1' } }]
+  const out = new Writer().int(2)
+  for (const id of [9, 4]) writeAclEntry(out, { id, list })
+  const table = new AclTable()
+  table.read(new Reader(out.copy()))
+  table.release(table.acquireStored(4))
+  table.acquireStored(4)
+  table.dropUnused()
+  assert.deepEqual([table.acquire(list), table.acquire([...list, ...list])], [4, 10])
 })

@@ -8,6 +8,7 @@ import { createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { TxnBody } from '../../lib/wire/records/txn.ts'
+import { Columns, Field } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
 import { Database } from './database.ts'
 import { Model, RandomTxns, TREE_OPTIONS } from './testing/model.ts'
@@ -143,4 +144,26 @@ test('a watch needs less than 150 bytes, and those that remain survive a compact
     [left],
   )
   for (const path of left) assert.equal(watches.data.modes(path, few!), WatchMode.standard)
+})
+
+test('records move to lower pages, but not once a scan has begun', () => {
+  const columns = new Columns()
+  const count = 6 * 4096
+  for (let id = 0; id < count; id++) columns.set(columns.allocate(), Field.version, id)
+  for (let id = 0; id < count; id++) if (id % 1024 !== 0) columns.free(id)
+  let moves = 0
+  const compaction = () =>
+    columns.compact(id => {
+      assert.equal(columns.get(columns.move(id), Field.version), id)
+      moves++
+    })
+  const interrupted = compaction()
+  interrupted.next()
+  columns.beginScan()
+  Array.from(interrupted)
+  assert.deepEqual([moves, columns.isSparse], [1, false])
+  columns.endScan()
+  const { reservedBytes } = columns
+  Array.from(compaction())
+  assert.ok(columns.reservedBytes < reservedBytes && !columns.isSparse)
 })

@@ -131,3 +131,21 @@ test('a tree that went on without committed changes is behind, also in a later e
     assert.equal(new Comparison(next, databaseOf(past), makeZxid(1, 2), true).result(), 'yes')
   }
 })
+
+test('any lower counter of the newest znode shows that a tree is behind', () => {
+  const txns = changes(1, '/a', '/a/b')
+  for (const field of [Field.mzxid + 1, Field.pzxid + 1, Field.version, Field.cversion]) {
+    const next = databaseOf(txns)
+    const [{ columns }, id] = [next.tree, next.tree.find('/a')]
+    columns.set(id, field, columns.get(id, field) - 1)
+    assert.equal(isLater(next, databaseOf(txns)), 'behind', `field ${field}`)
+  }
+})
+
+test('the same zxid at another time is another history', () => {
+  const txns = changes(1, '/a')
+  assert.equal(
+    isLater(databaseOf(txns.map(txn => ({ ...txn, timeMs: 5 }))), databaseOf(txns)),
+    'no',
+  )
+})

@@ -4,16 +4,19 @@ import { crc32 } from 'node:zlib'
 import * as fc from 'fast-check'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
-import { type SessionId, sessionId, zxid } from '../../lib/wire/ids.ts'
+import { makeZxid, type SessionId, sessionId, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { createRecord } from '../../lib/wire/records/create.ts'
-import { OPEN_ACL, type Stat } from '../../lib/wire/records/data.ts'
+import { OPEN_ACL, readStat, type Stat } from '../../lib/wire/records/data.ts'
+import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { SingleTxn, Txn } from '../../lib/wire/records/txn.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { Writer } from '../../lib/wire/writer.ts'
+import { txnOf } from '../storage/testing/world.ts'
 import { writeAclEntry } from './acl-table.ts'
+import { Field } from './columns.ts'
 import { DataTree, NOT_FOUND, ROOT } from './data-tree.ts'
 import { Database } from './database.ts'
 import { writeChildNames, writeNodeData, writeNodeStat } from './replies.ts'
@@ -290,4 +293,58 @@ test('without digests nothing is computed', () => {
   const database = new Database({ ...TREE_OPTIONS, digestEnabled: false })
   database.apply(txn(1n, create('/a', 1)))
   assert.equal(database.tree.digest, 0n)
+})
+
+test('the size of the data counts characters as Java does, also after a deletion', () => {
+  const tree = new DataTree(TREE_OPTIONS)
+  const before = tree.approximateDataSize
+  const id = tree.create(ROOT, pathAndData('/äö€', new Uint8Array(10)), OPEN_ACL, 0, 0)
+  assert.equal(tree.approximateDataSize, before + 14)
+  tree.delete(id)
+  assert.equal(tree.approximateDataSize, before)
+})
+
+test('a replayed deletion raises pzxid and never lowers it, across epochs and large counters', () => {
+  const zxids = [makeZxid(1, 5), makeZxid(1, 0x8000_0000), makeZxid(2, 1)]
+  for (const first of zxids)
+    for (const second of zxids) {
+      const database = new Database(TREE_OPTIONS)
+      for (const at of [first, second])
+        database.apply(txnOf(at, { type: OpCode.delete, path: '/gone' }))
+      const newest = first > second ? first : second
+      assert.deepEqual([database.tree.stat(ROOT).pzxid, database.lastZxid], [newest, newest])
+    }
+})
+
+test('a replayed create repairs the ACL and the parent of a znode that exists', () => {
+  const database = new Database(TREE_OPTIONS)
+  const { tree } = database
+  const id = tree.create(ROOT, pathAndData('/a', null), [], 0, 0)
+  const fields = {
+    path: '/a',
+    data: null,
+    acl: OPEN_ACL,
+    ephemeral: false,
+    parentCVersion: 1,
+    ttlMs: 0,
+  }
+  database.apply(txnOf(makeZxid(1, 1), createRecord({ ...fields, type: OpCode.create })))
+  assert.deepEqual([tree.acl(id), tree.stat(ROOT).pzxid], [OPEN_ACL, makeZxid(1, 1)])
+})
+
+test('a Stat keeps both words of each long, in replies and through a snapshot', () => {
+  const [tree, loaded] = [new DataTree(TREE_OPTIONS), new DataTree(TREE_OPTIONS)]
+  const id = tree.create(ROOT, pathAndData('/a', null), OPEN_ACL, 0, 0)
+  const [snapshot, reply] = [new Writer(), new Writer()]
+  // A fuzzy snapshot may have a path twice, with different owners.
+  for (const offset of [0, 100]) {
+    for (let at: number = Field.czxid; at < Field.digest; at++)
+      tree.columns.set(id, at, at + offset)
+    snapshot.clear()
+    writeSnapshotNode(tree, snapshot, id)
+    readSnapshotNode(loaded, new Reader(snapshot.copy()))
+  }
+  writeNodeStat(loaded, reply, loaded.find('/a'))
+  assert.deepEqual(readStat(new Reader(reply.copy())), tree.stat(id))
+  assert.deepEqual([...loaded.ephemerals.owners()], [tree.owner(id)])
 })

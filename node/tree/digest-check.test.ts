@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { type SessionId, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { DIGEST_VERSION } from '../../lib/wire/records/txn.ts'
+import { createTxn } from '../storage/testing/world.ts'
 import { Database } from './database.ts'
 import { DigestCheck, type ExactPoint } from './digest-check.ts'
 import { TREE_OPTIONS } from './testing/model.ts'
@@ -62,4 +63,30 @@ test('one comparison covers many transactions, up to a limit', () => {
   tell(false, false)
   equal(check.compare(), false, 'a refused write changes nothing')
   equal(check.mismatches, 2)
+})
+
+test('the digest of a snapshot is compared exactly at its zxid', () => {
+  const wrongAt = (at: bigint) => ({ zxid: zxid(at), treeDigest: 1n })
+  deepEqual(verdicts(wrongAt(7n), [true, true, true]), [true, false, true])
+  deepEqual(
+    [4n, 5n].map(at => checked(wrongAt(at)).check.mismatches),
+    [0, 1],
+  )
+})
+
+test('the last digest of a log is compared at its end', () => {
+  const { check, tell } = checked(null)
+  tell(false)
+  equal(check.hasCompared, false)
+  check.end()
+  deepEqual([check.hasCompared, check.mismatches], [true, 1])
+})
+
+test('a digest is compared only if digests are enabled and its version is known', () => {
+  for (const digestEnabled of [true, false])
+    for (const version of [DIGEST_VERSION, DIGEST_VERSION + 1]) {
+      const check = new DigestCheck(new Database({ ...TREE_OPTIONS, digestEnabled }), null, NO_LOG)
+      check.after({ ...createTxn(1, '/a'), digest: { version, treeDigest: 1n } })
+      equal(check.compare(), !digestEnabled || version !== DIGEST_VERSION)
+    }
 })

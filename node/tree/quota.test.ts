@@ -4,13 +4,15 @@ import * as fc from 'fast-check'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { sessionId, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
+import { parentOf, QUOTA_PATH } from '../../lib/wire/paths.ts'
 import { parseQuota, printQuota, type QuotaNumbers } from '../../lib/wire/quota-text.ts'
 import { createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
+import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { SingleTxn } from '../../lib/wire/records/txn.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
-import { NOT_FOUND } from './data-tree.ts'
+import { DataTree, NOT_FOUND } from './data-tree.ts'
 import { Database } from './database.ts'
 import { TREE_OPTIONS } from './testing/model.ts'
 
@@ -240,4 +242,27 @@ test('a quota counts a tree of any depth', { tags: ['slow'] }, () => {
   create('/zookeeper/quota/a/zookeeper_limits', 'count=5,bytes=-1')
   create('/zookeeper/quota/a/zookeeper_stats')
   assert.equal(database.tree.quotas.usage('/a')?.count, 10_000)
+})
+
+test('after a load, every quota is known and counted again', () => {
+  const tree = new DataTree(TREE_OPTIONS)
+  const leaves = (top: string) =>
+    ['', '/zookeeper_limits', '/zookeeper_stats'].map(leaf => QUOTA_PATH + top + leaf)
+  for (const path of ['/a', '/a/x', '/b', ...leaves('/a'), ...leaves('/b')]) {
+    tree.create(
+      tree.find(parentOf(path)),
+      pathAndData(path, path === '/a/x' ? null : new Uint8Array(5)),
+      OPEN_ACL,
+      0,
+      0,
+    )
+  }
+  tree.finishLoad()
+  const usage = [...tree.quotas.subjects]
+    .sort()
+    .map(top => [top, tree.quotas.usage(top)?.count, tree.quotas.usage(top)?.bytes])
+  assert.deepEqual(usage, [
+    ['/a', 2, 5],
+    ['/b', 1, 5],
+  ])
 })

@@ -1,4 +1,4 @@
-import { deepEqual } from 'node:assert/strict'
+import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
@@ -34,3 +34,20 @@ for (const [name, change] of Object.entries(CHANGES)) {
     deepEqual(out.copy(), before.copy())
   })
 }
+
+test('a scan gives up when too much changes between two of its steps', () => {
+  const tree = new DataTree(TREE_OPTIONS)
+  const ids = ['/a', '/b', '/c'].map(path =>
+    tree.create(ROOT, pathAndData(path, new Uint8Array(999)), OPEN_ACL, 0, 0),
+  )
+  const still = new StillScan(tree, 500)
+  const overflows = (i: number) => {
+    still.before(ids[i]!)
+    return still.hasOverflowed
+  }
+  equal(overflows(0), false)
+  still.takeSaved(new Writer())
+  deepEqual([overflows(1), overflows(2)], [false, true])
+  still.takeSaved(new Writer())
+  equal(overflows(2), true, 'a lost record stays lost')
+})

@@ -5,6 +5,9 @@ import { TestRandom } from '../../lib/base/testing/random.ts'
 import { EventType } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { type Acl, OPEN_ACL } from '../../lib/wire/records/data.ts'
+import { utf8Bytes } from '../../lib/wire/utf8.ts'
+import { viewOf } from '../../lib/wire/views.ts'
+import { EncodedPath } from './encoded-path.ts'
 import { type Watcher, WatchMode } from './watch-table.ts'
 import { Watches } from './watches.ts'
 
@@ -260,4 +263,49 @@ test('a connection finds each of its watches while their number grows and shrink
   Array.from(removal)
   assert.equal(data.size, paths.length)
   assert.equal(data.footprintBytes, footprintBytes)
+})
+
+test('the memory of watches counts for their connection until it ends', () => {
+  const watches = new Watches(1)
+  const [leaving, staying] = [0, 1].map(() => ({ notify() {}, mayRead: () => true }))
+  for (let i = 0; i < 100; i++)
+    watches.data.add(`/${i}`.padEnd(500, 'x'), leaving!, WatchMode.standard)
+  watches.child.add('/'.padEnd(5000, 'x'), staying!, WatchMode.standard)
+  assert.ok(watches.bytesOf(leaving!) > 50_000 && watches.bytesOf(staying!) > 5000)
+  assert.deepEqual(
+    [watches.holdLessThan(watches.heldBytes), watches.holdLessThan(watches.heldBytes + 1)],
+    [false, true],
+  )
+  const removal = watches.removeWatcher(leaving!)
+  assert.equal(removal.next().done, false)
+  assert.equal(watches.heldBytes, watches.bytesOf(staying!))
+  Array.from(removal)
+  assert.deepEqual([watches.size, watches.heldBytes], [1, watches.bytesOf(staying!)])
+  assert.ok(watches.data.footprintBytes < 5000)
+})
+
+test('watches are listed by path and by connection, without those that end meanwhile', () => {
+  const { data } = new Watches(1)
+  const [a, b] = [0, 1].map(() => ({ notify() {}, mayRead: () => true }))
+  for (const path of ['/x', '/y', '/z']) data.add(path, a!, WatchMode.standard)
+  data.add('/y', b!, WatchMode.persistent)
+  assert.deepEqual(
+    [...data.byPath].map(([path, all]) => `${path} ${all.size}`),
+    ['/x 1', '/y 2', '/z 1'],
+  )
+  const listed: string[] = []
+  for (const [, paths] of data.byWatcher)
+    for (const path of paths) {
+      listed.push(path)
+      data.remove('/z', a!, WatchMode.standard)
+      data.add('/new', b!, WatchMode.standard)
+    }
+  assert.deepEqual(listed, ['/x', '/y', '/y', '/new'])
+})
+
+test('malformed UTF-8 in a requested path is replaced at any position', () => {
+  for (let at = 0; at < 6; at++) {
+    const bytes = utf8Bytes('/abcde').with(at, 0xff)
+    assert.equal(new EncodedPath().ofRequest(viewOf(bytes), 0, 6).length, 8)
+  }
 })

@@ -410,3 +410,52 @@ test('an event for many watchers counts as unread output while it is sent', {
   assert.equal(writer.last.err, ErrorCode.ok)
   member.checkQuiet()
 })
+
+for (const hasWrite of [false, true]) {
+  test(`a full socket stops deferred reads only if no write follows (write: ${hasWrite})`, () => {
+    const member = new TestMember()
+    const client = member.connect()
+    client.create('/a')
+    for (let i = 0; i < 3; i++) client.read(OpCode.exists, '/a')
+    if (hasWrite) client.delete('/a')
+    client.otherQueuedBytes = 2 * UNREAD_REPLIES_PAUSE_BYTES
+    member.settle()
+    assert.equal(client.replies.length, hasWrite ? 5 : 2)
+    client.otherQueuedBytes = 0
+    client.drain()
+    assert.equal(client.replies.length, hasWrite ? 5 : 4)
+    member.checkQuiet()
+  })
+}
+
+test('the socket pauses if much arrives before the session exists', () => {
+  const client = new TestMember().open()
+  client.attach()
+  client.push(new Uint8Array(UNREAD_REQUESTS_PAUSE_BYTES))
+  assert.equal(client.isPaused, false)
+  client.push(new Uint8Array(1))
+  assert.equal(client.isPaused, true)
+})
+
+test('a connection has a limited number of different ids, of a limited length', () => {
+  const member = new TestMember()
+  const logIn = (client: TestClient, user: string) => {
+    client.ask(OpCode.auth, out => out.int(0).string('digest').string(`${user}:password`))
+    return client.last.err
+  }
+  const client = member.connect()
+  logIn(client, 'user1')
+  for (let i = 1; i < AUTH_IDS_MAX; i++) assert.equal(logIn(client, `user${i}`), ErrorCode.ok)
+  assert.ok(client.connection.baseBytes() > member.connect().connection.baseBytes() + 6000)
+  assert.equal(logIn(client, 'last'), ErrorCode.authFailed)
+  assert.equal(logIn(member.connect(), 'x'.repeat(1000)), ErrorCode.authFailed)
+  assert.deepEqual([client.isOpen, member.pipeline.stats.authFailedCount], [false, 2])
+})
+
+test('incomplete, deferred and throttled requests count as memory of their connection', () => {
+  const client = new TestMember({ config: { request_throttle_max_requests: 2 } }).connect()
+  client.create('/a')
+  for (const length of [1000, 2000]) client.read(OpCode.exists, '/'.padEnd(length, 'x'))
+  client.push(new Uint8Array(4000))
+  assert.equal(Math.floor(client.connection.requestBytes() / 1000), 7)
+})

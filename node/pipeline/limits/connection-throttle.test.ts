@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { TestMember, testConfig } from '../testing/member.ts'
+import { ConnectionLimits } from './connection-limits.ts'
 import { ConnectionThrottle } from './connection-throttle.ts'
 
 type Options = ConstructorParameters<typeof ConnectionThrottle>[0]
@@ -108,4 +109,37 @@ test('connections are counted by address and by listener until they end', () => 
   third.cut()
   third.cut()
   assert.equal(connections.refusal(plain, '10.0.0.1'), undefined)
+})
+
+test('TLS handshakes are limited by their key and by memory', () => {
+  const { config, memory, metrics, ports } = new TestMember({ config: { memoryLimitInMb: 64 } })
+    .pipeline
+  for (const [outstandingHandshakes, most] of [
+    [3, 3],
+    [0, 128],
+    [500, 128],
+  ] as const) {
+    const limits = new ConnectionLimits(
+      { ...config.limits, outstandingHandshakes },
+      memory,
+      metrics,
+      ports,
+    )
+    limits.handshakes = most - 1
+    assert.equal(limits.isBusyShakingHands, false)
+    limits.handshakes++
+    assert.equal(limits.isBusyShakingHands, true)
+  }
+})
+
+test('the handshake charges each kind of session its own weight', t => {
+  for (const localSessionsEnabled of [false, true]) {
+    const member = new TestMember({ config: { localSessionsEnabled }, serverId: 1 })
+    const admit = t.mock.method(member.pipeline.limits.connectRequests, 'admit')
+    member.open().reattach(member.connect().session!)
+    assert.deepEqual(
+      admit.mock.calls.map(call => call.arguments[0]),
+      [localSessionsEnabled ? 'local' : 'global', 'renewed'],
+    )
+  }
 })

@@ -2,10 +2,13 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { ByteStream } from '../../tree/streams.ts'
 import { fixedMemory } from '../memory/system-memory.ts'
+import { Pause } from '../pause.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestMember } from '../testing/member.ts'
-import { READ_AHEAD_MAX_BYTES } from './read-ahead.ts'
+import { READ_AHEAD_MAX_BYTES, ReadAhead } from './read-ahead.ts'
+import { UNREAD_REPLIES_PAUSE_BYTES } from './unread-replies.ts'
 
 const MIB = 1 << 20
 const VALUE = new Uint8Array(200_000).fill(7)
@@ -93,5 +96,31 @@ test('a client can keep sending while slow writes work off its backlog, which st
     ok(client.connection.isPaused)
     ok(flood(client) > 0)
     ok(round === 0 || client.connection.unreadBytes < before)
+  }
+})
+
+test('the limit starts again whenever the client takes some output', t => {
+  t.mock.method(ByteStream.prototype, 'append', () => {})
+  const half = Object.defineProperty(new Uint8Array(), 'length', {
+    value: READ_AHEAD_MAX_BYTES / 2,
+  })
+  const ahead = new ReadAhead()
+  for (const takenBytes of [0, 1]) {
+    ahead.add(half, takenBytes)
+    equal(ahead.isFull(takenBytes), false)
+    ahead.add(half, takenBytes)
+    deepEqual([ahead.isFull(takenBytes), ahead.isFull(takenBytes + 1)], [true, false])
+  }
+})
+
+test('a member that drains or has no role stops reading ahead of a backlog', t => {
+  t.mock.getter(ReadAhead.prototype, 'hasCredit', () => true)
+  for (const reason of [Pause.drain, Pause.noRole, Pause.share]) {
+    const client = new TestMember().connect()
+    client.otherQueuedBytes = 2 * UNREAD_REPLIES_PAUSE_BYTES
+    client.ping()
+    client.ping()
+    client.connection.pause(reason)
+    equal(client.isPaused, reason !== Pause.share)
   }
 })

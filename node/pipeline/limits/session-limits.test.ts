@@ -171,3 +171,44 @@ test('old clients get an error that they know', () => {
     assert.deepEqual(errors(client), [noNode, badArguments, ok, badArguments, badArguments])
   }
 })
+
+test('requests that clients send by themselves are free, and refused ones use no rate', () => {
+  const { member } = memberWith({
+    'session.maxRequestsPerSecond': 1,
+    'session.refuseAboveRate': true,
+  })
+  const { connection } = member.connect()
+  const at = (nowMs: number, type: number = OpCode.getData) =>
+    member.pipeline.limits.sessions.rateRefusal(connection, type, nowMs)
+  assert.deepEqual(
+    [at(0), at(0), at(999), at(1000), at(9000), at(9000)],
+    [ok, throttledOp, throttledOp, ok, ok, throttledOp],
+  )
+  for (const name of ['ping', 'closeSession', 'setWatches', 'setWatches2'] as const)
+    assert.equal(at(9000, OpCode[name]), ok, name)
+})
+
+test('each limit alone turns the new error codes into an old one, and no other code', () => {
+  for (const key of ['maxWatches', 'maxEphemerals', 'maxRequestsPerSecond'])
+    for (const limit of [0, 1]) {
+      const { member } = memberWith({ [`session.${key}`]: limit })
+      const { connection } = member.open()
+      const codes = [quotaExceeded, throttledOp, noNode]
+      assert.deepEqual(
+        codes.map(err => member.pipeline.limits.sessions.knownTo(connection, err)),
+        limit === 0 ? codes : [badArguments, badArguments, noNode],
+      )
+    }
+})
+
+test('a session at its limit of ephemerals may update them and create other znodes', () => {
+  const { member } = memberWith({ 'session.maxEphemerals': 2 })
+  const client = member.connect()
+  ephemeral(client, '/a')
+  client.setData('/a', null)
+  ephemeral(client, '/b')
+  client.create('/persistent')
+  ephemeral(client, '/c')
+  member.settle()
+  assert.deepEqual(errors(client), [ok, ok, ok, ok, quotaExceeded])
+})

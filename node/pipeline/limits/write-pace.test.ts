@@ -40,3 +40,15 @@ test('each overflow lowers the rate, and progress keeps it', () => {
   })
   assert.deepEqual(rates, [1024, 256, 64, 32])
 })
+
+test('a paced client waits for a quarter of its timeout at most', t => {
+  const member = new TestMember()
+  const client = member.connect(8000)
+  const after = t.mock.method(member.timers, 'after')
+  member.pipeline.limits.pace.set(10)
+  client.create('/a', new Uint8Array(1000))
+  assert.deepEqual(
+    after.mock.calls.map(call => call.arguments[0]),
+    [2000],
+  )
+})

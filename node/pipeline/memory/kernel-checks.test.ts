@@ -1,8 +1,10 @@
 /** Reading the kernel's socket table delays all clients, so it needs a reason. */
-import { equal, ok } from 'node:assert/strict'
+import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { TestMember } from '../testing/member.ts'
+import { Holding } from './holdings.ts'
+import { KernelChecks } from './kernel-checks.ts'
 import { fixedMemory } from './system-memory.ts'
 
 /** A minute with a client whose socket is full. Only the kernel's queue shows that it reads. */
@@ -34,4 +36,16 @@ test('the kernel is not asked about a client that pings, while there is free mem
 test('the kernel is asked a few times per session timeout about a silent client', () => {
   const checks = checksInAMinute(false)
   ok(checks > 0 && checks <= 8, `${checks}`)
+})
+
+test('while memory is contested, the kernel is asked twice a second about still sockets', () => {
+  const checks = new KernelChecks()
+  const holding = new Holding(new TestMember().connect().connection)
+  Object.assign(holding, { stillMs: 499, replyBytes: 60, requestBytes: 40 })
+  checks.measured([holding], true, 0)
+  equal(checks.isDue(true, 500), false)
+  holding.stillMs++
+  checks.measured([holding], false, 400)
+  deepEqual([checks.isDue(true, 499), checks.isDue(true, 500)], [false, true])
+  deepEqual([checks.holdMuchOf(799), checks.holdMuchOf(800)], [true, false])
 })

@@ -156,3 +156,110 @@ property(
     }
   },
 )
+
+/** Beside the full tree, clients have 8 MiB. The process should stay 16 MiB below its limit. */
+function decided(clients: readonly Partial<Usage>[], more: Partial<Measurements<Usage>> = {}) {
+  const none = { ...BYSTANDER, baseBytes: 0, watchBytes: 0, requestBytes: 0, replyBytes: 0 }
+  return decide({
+    shares: memoryShares(testConfig(), 64 * MIB),
+    unreadMaxBytes: 8 * MIB,
+    dataBytes: 8 * MIB,
+    excessBytes: -48 * MIB,
+    pinnedBytes: 0,
+    ...more,
+    clients: clients.map((each, i) => ({ ...none, address: `${i}`, ...each, i })),
+  })
+}
+
+test('clients get what the tree and the process leave, and at least half of their share', () => {
+  const maxMib = (more: Partial<Measurements<Usage>>) =>
+    decided([{ baseBytes: MIB }], more).maxBytes / MIB
+  assert.equal(maxMib({ dataBytes: 3 * MIB }), 13)
+  assert.equal(maxMib({ dataBytes: 15 * MIB }), 4)
+  assert.equal(maxMib({ excessBytes: -4 * MIB, pinnedBytes: 2 * MIB }), 7)
+  assert.deepEqual(
+    [8, 9].map(mib => decided([], { excessBytes: mib * MIB }).isCritical),
+    [false, true],
+  )
+})
+
+test('growing output is streamed, then delayed, then stopped, wherever it waits', () => {
+  for (const [mib, ...expected] of [
+    [1, MIB, 'served', true],
+    [3, SMALL_OUTPUT_BYTES, 'served', true],
+    [5, SMALL_OUTPUT_BYTES, 'delayed', false],
+    [7, SMALL_OUTPUT_BYTES, 'stopped', false],
+  ] as const) {
+    for (const each of [
+      decided([{ replyBytes: mib * MIB, reader: 'reading' }]),
+      decided([{ kernelBytes: mib * MIB }]),
+      decided([], { pinnedBytes: mib * MIB }),
+    ]) {
+      assert.deepEqual([each.allowanceBytes, each.largeReads, each.mayReadAhead], expected)
+    }
+  }
+  assert.equal(decided([{ watchBytes: 4 * MIB }]).replyMaxBytes, MIB)
+})
+
+const crowd = (mib: number, more: Partial<Usage> = {}) =>
+  Array.from({ length: mib }, () => ({ address: 'crowd', baseBytes: MIB, ...more }))
+
+const DROPS: Record<
+  string,
+  readonly [Partial<Usage>[], dropped: number[], Partial<Measurements<Usage>>?]
+> = {
+  'the largest holder of watches': [[{ watchBytes: 3 * MIB }, { watchBytes: 4 * MIB }], [1]],
+  'the newest of a crowd, until there is some slack': [
+    [...crowd(7), { baseBytes: 9 }],
+    [6, 5],
+  ],
+  'a crowd before a cache that is minor beside it': [[...crowd(6), { watchBytes: MIB / 4 }], [5]],
+  'a large session before a crowd': [[...crowd(5), { watchBytes: 2 * MIB }], [5]],
+  'no stalled client that holds little': [[{ replyBytes: MIB, reader: 'stalled' }], []],
+  'a stalled client before a larger one that reads': [
+    [
+      { replyBytes: 4 * MIB, reader: 'reading' },
+      { replyBytes: 3 * MIB, reader: 'stalled' },
+    ],
+    [1],
+  ],
+  'giant watches before a new request': [[{ requestBytes: 6 * MIB }, { watchBytes: 3 * MIB }], [1]],
+  'all but one client above the limit of unread output': [
+    [{ replyBytes: 2 * MIB }, { replyBytes: 3 * MIB }],
+    [1],
+    { unreadMaxBytes: MIB },
+  ],
+  'buffers earlier when the process is about to be killed': [
+    [{ requestBytes: 2 * MIB }],
+    [0],
+    { excessBytes: 9 * MIB },
+  ],
+}
+
+for (const [name, [clients, dropped, more]] of Object.entries(DROPS)) {
+  test(`the policy drops ${name}`, () => {
+    assert.deepEqual(
+      decided(clients, more).drops.map(({ client }) => client.i),
+      dropped,
+    )
+  })
+}
+
+test('only the cause of a shortage is refused watches, sessions or connections', () => {
+  const { admission } = decided([...crowd(1), { watchBytes: 4 * MIB }, { watchBytes: MIB / 2 }])
+  assert.deepEqual(
+    [admission.watchesMaxBytes, admission.clientWatchesMaxBytes],
+    [4 * MIB, 3.5 * MIB],
+  )
+  assert.deepEqual([...admission.exemptFromWatchLimit], ['crowd'])
+  assert.equal(admission.wantedBytes, 1.6 * MIB)
+  assert.equal(decided(crowd(5)).admission.watchesMaxBytes, MIB)
+  const refused = (clients: Partial<Usage>[]) => {
+    const { refusedSessions, refusedConnections } = decided(clients).admission
+    return [refusedSessions.has('crowd'), refusedConnections.has('crowd')]
+  }
+  assert.deepEqual(refused(crowd(4, { hasSession: false })), [false, false])
+  assert.deepEqual(refused(crowd(5)), [true, false])
+  assert.deepEqual(refused(crowd(5, { hasSession: false })), [true, true])
+  assert.deepEqual(refused([...crowd(3), { watchBytes: 3 * MIB }]), [false, false])
+})

@@ -1,14 +1,22 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
+import { makeZxid, sessionId } from '../../../lib/wire/ids.ts'
 import { CreateMode, OpCode } from '../../../lib/wire/opcodes.ts'
+import { QUOTA_PATH } from '../../../lib/wire/paths.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
+import { createRecord } from '../../../lib/wire/records/create.ts'
+import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { type MultiOp, readMultiResults, writeMulti } from '../../../lib/wire/records/proto.ts'
+import { DataTree } from '../../tree/data-tree.ts'
 import { largestSubtree } from '../../tree/largest-subtree.ts'
+import { TREE_OPTIONS } from '../../tree/testing/model.ts'
+import { PendingChanges } from '../pending-changes.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestEnsemble } from '../testing/ensemble.ts'
 import { TestMember } from '../testing/member.ts'
+import { Reserve } from './reserve.ts'
 
 /** Leaves 7.5 MiB for the tree, and 512 KiB as the reserve. */
 const SMALL = { memoryLimitInMb: 64 }
@@ -238,4 +246,81 @@ test('a pending change follows its znode when compaction moves it', () => {
   client.create('/parent/second')
   member.settle()
   member.checkRecovery()
+})
+
+/** Another voter sets the limit, which takes less data to reach. */
+function memberWithRoomFor(values: number) {
+  const member = new TestMember()
+  member.pipeline.memory.tree.ofOthers = { bytes: values * 53_500 }
+  return { member, client: member.connect() }
+}
+
+test('a write in flight counts once, until it is applied', () => {
+  const { member, client } = memberWithRoomFor(3.5)
+  client.create('/applied', VALUE)
+  member.settle()
+  const xids = ['/a', '/b', '/c'].map(path => client.create(path, VALUE))
+  assert.deepEqual(
+    xids.map(xid => errorOf(client, xid)),
+    [ok, ok, notReadOnly],
+  )
+})
+
+test('the reserve takes counters and containers, but no long values or paths', () => {
+  const { member, client } = memberWithRoomFor(99)
+  for (let i = 0; i < 4; i++) client.create(`/data${i}`, new Uint8Array(900_000))
+  client.create('/counter')
+  member.settle()
+  member.pipeline.memory.tree.ofOthers = { bytes: member.database.tree.footprintBytes }
+  const bytes = (length: number) => new Uint8Array(length)
+  for (const [xid, err] of [
+    [client.setData('/counter', bytes(41)), notReadOnly],
+    [client.setData('/counter', bytes(40)), ok],
+    [client.create('/container', bytes(41), CreateMode.container), notReadOnly],
+    [client.create('/'.padEnd(1025, 'x'), null, ephemeral), notReadOnly],
+    [client.create('/lock', null, ephemeral), ok],
+    [client.setData('/lock', bytes(3000)), ok],
+    [client.create('/second', bytes(3000), ephemeral), notReadOnly],
+    [client.setData('/lock', null), ok],
+    [client.create('/second', bytes(3000), ephemeral), ok],
+  ] as const)
+    assert.equal(errorOf(client, xid), err, `request ${xid}`)
+  const { type, write } = requestOf('createContainer', {
+    path: '/container',
+    data: bytes(40),
+    acl: OPEN,
+    flags: CreateMode.container,
+  })
+  assert.equal(errorOf(client, client.ask(type, write)), ok)
+})
+
+/** What a reserve of 2 MiB grants, which is 32 KiB for one session. */
+function reserveGrants(path: string, valueBytes: number, ownerLow = 0, usedBytes = 0): boolean {
+  const changes = new PendingChanges(new DataTree(TREE_OPTIONS))
+  changes.begin(makeZxid(1, 1), 0)
+  const fields = {
+    path,
+    data: new Uint8Array(valueBytes),
+    acl: OPEN_ACL,
+    parentCVersion: 1,
+    ttlMs: 0,
+  }
+  changes.create(
+    createRecord({ ...fields, type: OpCode.create, ephemeral: ownerLow !== 0 }),
+    0,
+    ownerLow,
+  )
+  return new Reserve(1e9, 2 << 20).grants(sessionId(1n), changes, 1e9 + usedBytes)
+}
+
+test('quotas and ephemerals have their own size limits in a large reserve', () => {
+  assert.deepEqual(
+    [3000, 5000].map(bytes => reserveGrants(`${QUOTA_PATH}/a`, bytes)),
+    [true, false],
+  )
+  assert.deepEqual(
+    [16_384, 16_385].map(bytes => reserveGrants('/a', bytes, 1)),
+    [true, false],
+  )
+  assert.equal(reserveGrants('/a', 16_384, 1, 1 << 20), false, 'half of the reserve is in use')
 })

@@ -4,11 +4,14 @@ import { test } from 'node:test'
 import { AddWatchMode, OpCode } from '../../../lib/wire/opcodes.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import * as proto from '../../../lib/wire/records/proto.ts'
+import { type MultiOp } from '../../../lib/wire/records/proto.ts'
 import { COUNTS_FOR_MS, type MemberTop, shownPath } from '../../../lib/wire/top.ts'
-import { utf8Bytes } from '../../../lib/wire/utf8.ts'
+import { decodeUtf8, utf8Bytes } from '../../../lib/wire/utf8.ts'
+import { Writer } from '../../../lib/wire/writer.ts'
 import { TestMember } from '../testing/member.ts'
 import { BRANCHES_MAX, PathTallies } from './path-tallies.ts'
 import { CONNECTIONS_MAX, Counts } from './ranking.ts'
+import { pathsOf } from './request-paths.ts'
 
 /** The rates of two seconds with this work. */
 function measured(member: TestMember, work: () => void): MemberTop {
@@ -136,4 +139,66 @@ test('connections that have ended, or that are too many, count for their address
     ],
   )
   assert.equal(clients.find(({ address }) => address === '10.0.0.1')?.requests, 100)
+})
+
+test('the paths of every part and of every list of watches are found', () => {
+  const found = ({ type, write }: MultiOp) => {
+    const out = new Writer()
+    write(out)
+    return pathsOf(type, out.bytes, 0, out.length)
+      .map(
+        ({ start, length, setsWatch }) =>
+          decodeUtf8(out.bytes, start, start + length) + (setsWatch ? '!' : ''),
+      )
+      .join(' ')
+  }
+  const made = { data: null, acl: [{ perms: 1, scheme: 'ip', id: '::1' }], flags: 0 }
+  const ops = [
+    requestOf('createTtl', { ...made, path: '/a', ttl: 5n }),
+    requestOf('createContainer', { ...made, path: '/b' }),
+    requestOf('check', { path: '/c', version: 1 }),
+    requestOf('setData', { path: '/d', data: null, version: 1 }),
+    requestOf('delete', { path: '/e', version: 1 }),
+    requestOf('getData', { path: '/f', watch: true }),
+  ]
+  assert.equal(found(requestOf('multi', { ops })), '/a /b /c /d /e /f')
+  assert.equal(found(requestOf('addWatch', { path: '/a', type: 0 })), '/a!')
+  assert.equal(found(requestOf('getChildren2', { path: '/a', watch: true })), '/a!')
+  const lists = {
+    data: ['/a', '/b'],
+    exist: [],
+    child: [],
+    persistent: [],
+    persistentRecursive: ['/c'],
+  }
+  assert.equal(found(requestOf('setWatches2', { relativeZxid: 0n, ...lists })), '/a! /b! /c!')
+})
+
+test('rare paths count for their parent, and a busy one keeps its row', () => {
+  const tallies = new PathTallies()
+  const of = (path: string) => tallies.of(utf8Bytes(path), 0, path.length)
+  of('/a/busy').requests += 100
+  for (let i = 0; i < 400; i++) of(`/a/${i}`).requests++
+  of('/').requests += 2
+  assert.ok(tallies.size < 300)
+  assert.deepEqual(
+    tallies
+      .rows(2)
+      .map(row => `${row.path} ${row.below} ${row.requests}`)
+      .sort(),
+    ['/ false 1', '/a true 200', '/a/busy false 50'],
+  )
+})
+
+test('restored watches count as watches of their paths, and as one request of their client', () => {
+  const { connection } = new TestMember().connect()
+  const counts = new Counts(0)
+  const record = new Writer().long(0n).int(2).string('/a').string('/b').copy()
+  for (const type of [OpCode.setWatches, OpCode.setWatches2, OpCode.ping])
+    counts.request(connection, type, false, record, 0, record.length, 16)
+  const { clients, paths } = counts.top(1)
+  assert.deepEqual(
+    [...clients, ...paths].map(({ requests, watches }) => `${requests} ${watches}`),
+    ['2 4', '0 2', '0 2'],
+  )
 })

@@ -109,3 +109,28 @@ test('a stall causes few lines, and the next line counts the others', () => {
     )
   }
 })
+
+test('the disk is blamed only if it took half of the wait of this very write', () => {
+  const { member, client, lines, clock } = scene()
+  const { slowRequests } = member.pipeline
+  member.pipeline.role = 'leader'
+  for (const diskMs of [999, 1000, 0]) {
+    client.setData('/', null)
+    clock.nowMs += 2000
+    slowRequests.logWritten(diskMs)
+    member.settle()
+  }
+  assert.deepEqual(
+    lines.map(line => line['stage']),
+    ['quorum', 'log', 'quorum'],
+  )
+})
+
+test('a long path is cut in the log', () => {
+  const { member, client, lines, clock } = scene()
+  const path = '/'.padEnd(500, 'x')
+  client.create(`${path}y`)
+  clock.nowMs += 1000
+  member.settle()
+  assert.equal(lines[0]?.['path'], `${path}…`)
+})
