@@ -708,11 +708,11 @@ void test('a counter reads its value again in a new session, whose servers may h
   const zk = await client({ renew: true })
   const counter = new Counter(zk, '/replaced')
   await counter.add(5)
-  await zk.delete('/replaced')
-  await new Counter(zk, '/replaced').add(100)
   const renewed = new Promise(resolve => zk.once('connected', resolve))
   server.expireSession(zk.session!.id)
   await renewed
+  await zk.delete('/replaced')
+  await new Counter(zk, '/replaced').add(100)
   assert.equal(await counter.add(), 101)
 })
 
