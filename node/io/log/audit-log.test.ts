@@ -126,3 +126,29 @@ test('a file that cannot be written and lines that were dropped are reported', a
   await file.close()
   assert.equal(errors.length, 2)
 })
+
+test('the log continues if a full file was removed just before it would be rolled', async t => {
+  const path = join(await makeDirectory(t), 'audit.log')
+  const { log, errors } = recordingLog()
+  const file = new AuditFile({ path, sizeBytesMax: 4, backupCount: 2, log })
+  file.write('one\n')
+  await file.close()
+  await rm(path)
+  file.write('two\n')
+  await file.close()
+  assert.deepEqual([errors, await readFile(path, 'utf8')], [[], 'two\n'])
+})
+
+test('the size of a file from an earlier start counts, and a new file begins at 0', async t => {
+  const path = join(await makeDirectory(t), 'audit.log')
+  await writeFile(path, 'old\n')
+  const file = new AuditFile({ path, sizeBytesMax: 4, backupCount: 2, log: recordingLog().log })
+  for (const line of ['a\n', 'b\n']) {
+    file.write(line)
+    await file.close()
+  }
+  assert.deepEqual(
+    [await readFile(`${path}.1`, 'utf8'), await readFile(path, 'utf8')],
+    ['old\n', 'a\nb\n'],
+  )
+})

@@ -127,7 +127,8 @@ export class AuditFile implements AuditSink {
     for (let n = backupCount - 1; n >= 1; n--) {
       await rename(`${path}.${n}`, `${path}.${n + 1}`).catch(ignoreMissing)
     }
-    if (backupCount > 0) await rename(path, `${path}.1`)
+    // An administrator or logrotate may have moved the file away.
+    if (backupCount > 0) await rename(path, `${path}.1`).catch(ignoreMissing)
     this.#sizeBytes = 0
   }
 
