@@ -36,6 +36,8 @@ test('the log continues once there is disk space, and reports the number of lost
   // Limits the size of files to a few blocks.
   const limited = 'ulimit -f 2 && exec "$@" >> "$0"'
   const node = [process.execPath, '--input-type=module', '-e', program]
-  const { stderr } = spawnSync('sh', ['-c', limited, file, ...node], { encoding: 'utf8' })
+  // That limit would cut off the child's coverage file, and with it the whole report.
+  const env = { ...process.env, NODE_V8_COVERAGE: '' }
+  const { stderr } = spawnSync('sh', ['-c', limited, file, ...node], { encoding: 'utf8', env })
   assert.deepEqual([stderr, readFileSync(file, 'utf8')], ['', 'again 100'])
 })
