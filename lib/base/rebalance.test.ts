@@ -109,3 +109,18 @@ test('an imbalance is named if it is large and a rebalancing would reduce it', (
   ok(isNamed(115, 115, 115, 55))
   ok(!isNamed() && !isNamed(9, 0, 0) && !isNamed(130, 90, 80))
 })
+
+test('missing clients get four more counts, a few get one, and a round closes at most 500', () => {
+  const before = { rounds: 1, total: 300, shed: 40, checkedSurplus: 0, shedSinceCheck: 0 }
+  for (const [each, waits, expected] of [
+    [90, 3, []],
+    [90, 4, 'ClientsMissing'],
+    [95, 0, []],
+    [95, 1, 'Balanced'],
+  ] as const) {
+    const decision = planRound(membersOf([each, each, each]), { ...before, waits })
+    deepEqual('outcome' in decision ? decision.outcome : decision.sheds, expected)
+  }
+  const large = planRound(membersOf([10_000, 0]), { ...before, waits: 0 })
+  deepEqual('sheds' in large && large.sheds, [{ id: 0, percentage: 5, connections: 500 }])
+})

@@ -46,3 +46,13 @@ test('_HOST stands for the host in lower case', () => {
   equal(withHost('zk/_HOST@R', 'a'), 'zk/a@R')
   equal(withHost('zk/_HOSTS', 'a'), 'zk/_HOSTS')
 })
+
+test('a rule applies only to principals with its number of components', () => {
+  const naming = {
+    rules: parseRules('RULE:[1:user] RULE:[2:service]'),
+    removesHost: true,
+    removesRealm: true,
+  }
+  equal(idOf('a/h@R', naming, 'R'), 'service')
+  equal(idOf('a@R', { ...naming, rules: naming.rules.toReversed() }, 'R'), 'user')
+})

@@ -55,3 +55,25 @@ test('a client trusts no server that has not proved its key', () => {
   match(reasonOf(lastAnswer(open(), [plainUtf8Bytes('realm="zk-sasl-md5"')])), /not use Kerberos/)
   match(reasonOf(lastAnswer(open(), [ticketOf(''), Uint8Array.of(4, 1, 0, 0)])), /security layer/)
 })
+
+test('a client signs a claim of its own principal, and a server may refuse that principal', t => {
+  const contexts = [new PlainContext('bob@R'), new PlainContext()] as const
+  const calls = contexts.flatMap(each => [
+    t.mock.method(each, 'wrap'),
+    t.mock.method(each, 'unwrap'),
+  ])
+  const { side: client, token: ticket } = GssapiClient.open(contexts[0], () => false)
+  const server = new GssapiServer(contexts[1], principal => ({ reason: `not ${principal}` }))
+  let token = ticket
+  for (const side of [server, client, server, client]) {
+    const answer = side.answer(token)
+    ok(answer.outcome === 'more')
+    token = answer.token
+  }
+  deepEqual([...token], [1, 0, 0, 0, ...plainUtf8Bytes('bob@R')])
+  equal(reasonOf(server.answer(token)), 'not bob@R')
+  deepEqual(
+    calls.map(({ mock }) => mock.callCount()),
+    [1, 1, 1, 1],
+  )
+})

@@ -9,9 +9,12 @@ import {
   emptyDraft,
   hasAddressClash,
   hasSameMembers,
+  isAnyHost,
+  isLoopback,
   isSameMembership,
   type Member,
   type Membership,
+  membershipIn,
   parseHostPort,
   parseMember,
   parseMembership,
@@ -261,4 +264,25 @@ test('host and port of a listener', () => {
 test('addLine leaves other keys to its caller', () => {
   equal(addLine(emptyDraft(), 'clientPort', '1', false), false)
   throws(() => addLine(emptyDraft(), 'server.x', 'h:1:2', false), ConfigStringError)
+})
+
+test('every port of a member can clash, on each of its addresses', () => {
+  const member = parseMember(1, 'a:1:2|b:3:4;a:5;a:6', true)
+  for (const address of ['a:1', 'a:2', 'b:3', 'b:4', 'a:5', 'a:6']) {
+    ok(hasAddressClash([member, parseMember(2, `${address}:9`, false)]), address)
+  }
+})
+
+test('wildcard and loopback are recognised in the forms of IPv4, IPv6 and Java', () => {
+  const any = ['0.0.0.0', '::', '0:0:0:0:0:0:0:0']
+  const local = ['localhost', '127.0.1.1', '::1', '0:0:0:0:0:0:0:1']
+  const hosts = [...any, ...local, 'fd00::', 'fd00::1', '::10', '10.127.0.1']
+  deepEqual([hosts.filter(isAnyHost), hosts.filter(isLoopback)], [any, local])
+})
+
+test('a received configuration may have several addresses, but needs a member', () => {
+  deepEqual(
+    ['server.1=a:1:2|b:1:2', 'version=1', 'x'].map(text => membershipIn(text)?.members.length),
+    [1, undefined, undefined],
+  )
 })

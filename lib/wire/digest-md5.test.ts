@@ -163,3 +163,32 @@ test('a proof is refused if it only begins like the right one', () => {
     )
   }
 })
+
+test('each password of a user works once, and an unknown user has none, not even an empty one', () => {
+  for (const [user, password, outcome] of [
+    ['bob', 'new', 'done'],
+    ['bob', 'old', 'done'],
+    ['eve', '', 'failed'],
+  ] as const) {
+    const side = new DigestMd5Server(
+      hash,
+      CLIENT_SERVICE,
+      name => (name === 'bob' ? ['new', 'old'] : undefined),
+      'n',
+    )
+    const client = new DigestMd5Client(hash, CLIENT_SERVICE, { user, password }, 'c')
+    const response = bytes(text(client.answer(bytes(text(side.answer(NOTHING))))))
+    const last = side.answer(response)
+    deepEqual(
+      [last.outcome, client.answer(bytes(text(last))).outcome, side.answer(response).outcome],
+      [outcome, outcome, 'failed'],
+    )
+  }
+})
+
+test('a name in ISO 8859-1 is hashed in that encoding, as RFC 2831 demands', t => {
+  const digest = t.mock.fn((...all: Parameters<Hash['digest']>) => hash.digest(...all))
+  const client = new DigestMd5Client({ digest }, CLIENT_SERVICE, { user: 'ö', password: '€' }, 'c')
+  client.answer(bytes('realm="r",nonce="n",algorithm=md5-sess'))
+  deepEqual([...digest.mock.calls[0]!.arguments[1]], [0xf6, ...bytes(':r:€')])
+})

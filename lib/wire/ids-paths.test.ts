@@ -92,9 +92,9 @@ test('paths are valid by the rules of the specification', () => {
       assert.equal(pathFault(path) === undefined, isValidPath(path), JSON.stringify(path))
       if (isValidPath(path)) valid++
     }),
-    { numRuns: 20_000 },
+    { numRuns: 2000 },
   )
-  assert.ok(valid > 1000, 'the check found nothing to check')
+  assert.ok(valid > 100, 'the check found nothing to check')
 })
 
 test('the reason for an invalid path is readable', () => {
@@ -142,4 +142,14 @@ test('each restore of one backup gets an epoch above all earlier ones, and a pla
   assert.equal(unseenEpoch(7, 0), 10_007, 'a machine without a clock')
   assert.ok(isPlausibleEpoch(unseenEpoch(7, Date.UTC(2200, 0, 1)), 7))
   assert.ok(!isPlausibleEpoch(2 ** 31 - 2, first))
+})
+
+test('every character, and every short path of slashes and dots, is judged by the specification', () => {
+  const paths = ['']
+  for (const path of paths) if (path.length < 7) paths.push(`${path}/`, `${path}.`, `${path}a`)
+  for (let code = 0; code <= 0xffff; code++) paths.push(`/${String.fromCharCode(code)}`)
+  assert.deepEqual(
+    paths.filter(path => (pathFault(path) === undefined) !== isValidPath(path)),
+    [],
+  )
 })

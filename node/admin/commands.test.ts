@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ServerStats } from '../../lib/base/server-stats.ts'
 import { COMMAND_NAMES, findCommand, runCommand, SNAPSHOT_COMMANDS } from './commands.ts'
 import { JsonDouble, printJson } from './json.ts'
 import { FAKE_CONNECTION, FAKE_QUORUM, FAKE_VERSION, fakeView } from './testing/view.ts'
@@ -223,4 +224,112 @@ test('digests have their zxid, value and version in this order', () => {
     ask('hash'),
     /"digests" : \[ \{\n {4}"zxid" : 128,\n {4}"digest" : -1,\n {4}"digest_version" : 2\n {2}\} \],/,
   )
+})
+
+test('the commands that change something are marked, so that they need credentials', t => {
+  const changes = [
+    'connection_stat_reset',
+    'observer_connection_stat_reset',
+    'set_trace_mask',
+    'stat_reset',
+  ]
+  assert.deepEqual(
+    COMMAND_NAMES.filter(name => findCommand(name)?.isChange),
+    changes,
+  )
+  for (const [name, method] of [
+    ['crst', 'resetConnectionStats'],
+    ['orst', 'resetObserverConnectionStats'],
+  ] as const) {
+    const reset = t.mock.fn()
+    ask(name, fakeView({ [method]: reset }))
+    assert.equal(reset.mock.callCount(), 1)
+  }
+})
+
+test('each figure appears under its own name, until the statistics are reset', () => {
+  const view = fakeView({
+    quorum: () => FAKE_QUORUM,
+    treeCounts: () => ({
+      nodeCount: 8,
+      ephemeralCount: 3,
+      watchCount: 4,
+      approximateDataSizeBytes: 44,
+    }),
+    watchSummary: () => ({ connectionCount: 1, pathCount: 2, watchCount: 3 }),
+    load: () => ({ ...fakeView().load(), ownerShare: 0.3 }),
+  })
+  const { stats } = view
+  Object.assign(stats, { packetsReceived: 11, packetsSent: 12, authFailedCount: 13 })
+  for (const value of [9, 1, 5]) {
+    stats.observeLatency(value)
+    stats.clientResponse.observe(10 * value)
+    stats.proposal.observe(100 * value)
+    stats.countPlaintext(value === 1)
+  }
+  const common = {
+    packets_received: 11,
+    packets_sent: 12,
+    auth_failed_count: 13,
+    min_latency: 1,
+    avg_latency: 5,
+    max_latency: 9,
+  }
+  for (const [name, fields] of Object.entries({
+    monitor: {
+      ...common,
+      non_mtls_local_conn_count: 1,
+      non_mtls_remote_conn_count: 2,
+      min_client_response_size: 10,
+      last_client_response_size: 50,
+      max_client_response_size: 90,
+      min_proposal_size: 100,
+      last_proposal_size: 500,
+      max_proposal_size: 900,
+      ephemerals_count: 3,
+      watch_count: 4,
+      approximate_data_size: 44,
+      global_sessions: 1,
+      local_sessions: 0,
+      num_alive_connections: 2,
+      open_file_descriptor_count: 60,
+      max_file_descriptor_count: 20_000,
+      memory_limit_bytes: 1000,
+      memory_used_bytes: 100,
+      memory_clients_bytes: 0,
+      load_write_utilization_percent: 10,
+      load_reads_per_second: 900,
+      load_busiest_client_percent: 5,
+      load_ephemeral_owners: 1,
+      load_ephemeral_owner_requests_percent: 30,
+      load_cpu_pressure_percent: 50,
+    },
+    srvr: {
+      server_stats: { ...common, log_dir_size: 478 },
+      client_response: { min_buffer_size: 10, last_buffer_size: 50, max_buffer_size: 90 },
+    },
+    conf: {
+      client_port: 31821,
+      data_dir: '/data/version-2',
+      data_log_dir: '/datalog/version-2',
+      min_session_timeout: 2000,
+      max_session_timeout: 20_000,
+    },
+    dirs: { datadir_size: 335_545_122, logdir_size: 478 },
+    disk: { server_id: 1, free_bytes: 38e9, size_bytes: 50e9 },
+    isro: { read_only: false },
+    wchs: { num_connections: 1, num_paths: 2, num_total_watches: 3 },
+    outlook: {
+      disk_free_bytes: 38e9,
+      disk_size_bytes: 50e9,
+      watches_bytes: 10,
+      watches_max_bytes: 500,
+      certificate_not_before: 179e10,
+      certificate_not_after: 180e10,
+    },
+  })) {
+    assert.partialDeepStrictEqual(answerOf(name, view), fields)
+  }
+  ask('srst', view)
+  assert.deepEqual(stats, new ServerStats())
 })

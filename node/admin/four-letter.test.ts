@@ -244,3 +244,16 @@ test('srst leaves the values of Prometheus alone', () => {
   ask('srst', view)
   assert.deepEqual([view.stats.packetsSent, view.metrics.commit_count.value], [0, 9])
 })
+
+test('ruok names a conflict, and similar figures are not mixed up', () => {
+  const view = fakeView({
+    ruokFailure: () => 'a conflict',
+    watchSummary: () => ({ connectionCount: 1, pathCount: 2, watchCount: 3 }),
+    quorum: () => ({ ...FAKE_QUORUM, peerId: 4, isObserverByConfiguration: true }),
+  })
+  view.stats.packetsSent = 7
+  assert.equal(ask('ruok', view), 'a conflict')
+  assert.equal(ask('wchs', view), '1 connections watching 2 paths\nTotal watches:3\n')
+  assert.match(ask('srvr', view), /Received: 0\nSent: 7/)
+  assert.match(ask('conf', view), /quorumPort=32884\npeerType=1/)
+})

@@ -1,5 +1,6 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { makeZxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { TestMember } from '../pipeline/testing/member.ts'
 import { type CpuTimes, LoadMeter } from './load-meter.ts'
@@ -65,4 +66,20 @@ test('waiting for a core counts as CPU pressure, which is forgotten after a whil
     return meter.view().cpuPressure
   })
   deepEqual([pressures[0], pressures[12], pressures[23]], [0.8, 0.8, 0])
+})
+
+test('the figures cover only recent intervals, and writes of a new epoch count from 0', () => {
+  const member = new TestMember()
+  const meter = new LoadMeter(member.pipeline)
+  const [busy, owner] = [member.connect(), member.connect(), member.connect()]
+  owner.create('/lock', null, 1)
+  member.settle()
+  member.durableZxid = makeZxid(2, 10)
+  member.database.lastZxid = makeZxid(1, 9000)
+  for (const atMs of [0, 5000, 10_000]) meter.sample(IDLE, atMs)
+  for (let i = 0; i < 50; i++) busy.read(OpCode.exists, '/')
+  member.database.lastZxid = makeZxid(2, 10)
+  meter.sample({ ...IDLE, threadMs: 10_000 }, 15_000)
+  const { readsPerSecond, busiestClientShare, ephemeralOwners, writeUtilization } = meter.view()
+  deepEqual([readsPerSecond, busiestClientShare, ephemeralOwners, writeUtilization], [5, 1, 1, 0.5])
 })

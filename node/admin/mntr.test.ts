@@ -91,3 +91,29 @@ test('with Prometheus mntr prints its samples, without a trailing comma', () => 
   for (const [key, value] of Object.entries(expected)) assert.equal(keys.get(key), value, key)
   assert.equal(keys.has('zk_fsynctime{quantile="0.9"}'), false)
 })
+
+test('both providers tell the figures of a summary apart, and count by key', () => {
+  for (const [prometheus, expected] of [
+    [
+      undefined,
+      {
+        zk_min_fsynctime: '3',
+        zk_max_fsynctime: '4',
+        zk_a_quota_exceeded_error_per_namespace: '5',
+      },
+    ],
+    [
+      { quantile: () => 0, processSamples: () => [] },
+      {
+        zk_fsynctime_count: '2.0',
+        zk_fsynctime_sum: '7.0',
+        'zk_quota_exceeded_error_per_namespace{key="a"}': '5.0',
+      },
+    ],
+  ] as const) {
+    const view = fakeView({ prometheus })
+    for (const ms of [3, 4]) view.metrics.fsynctime.observe(ms)
+    view.metrics.quota_exceeded_error_per_namespace.of('a').value = 5
+    assert.partialDeepStrictEqual(Object.fromEntries(linesOf(view)), expected)
+  }
+})

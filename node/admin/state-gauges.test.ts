@@ -40,3 +40,22 @@ test('a member has no leader during an election, or while it is read-only', () =
   const values = views.map(view => new Map(readStateGauges(view)).get('zkcluster_has_leader'))
   assert.deepEqual(values, [1, 0, 0])
 })
+
+test('each figure of the memory has its own gauge', () => {
+  const memory = { ...fakeView().memory(), disconnections: 1, refusedWrites: 2, refusedWatches: 3 }
+  assert.partialDeepStrictEqual(
+    Object.fromEntries(readStateGauges(fakeView({ memory: () => memory }))),
+    {
+      zkcluster_tree_bytes: 100,
+      zkcluster_tree_max_bytes: 600,
+      zkcluster_watches_bytes: 10,
+      zkcluster_watches_max_bytes: 500,
+      zkcluster_clients_bytes: 0,
+      zkcluster_clients_max_bytes: 1 << 27,
+      zkcluster_memory_disconnections: 1,
+      zkcluster_memory_refused_writes: 2,
+      zkcluster_memory_refused_watches: 3,
+      zkcluster_utilization: 0.42,
+    },
+  )
+})

@@ -56,3 +56,13 @@ test('the rewritten file has the same meaning, and can be rewritten again', () =
   equal(config.client.plain?.port, 2181)
   equal(config.auth.x509.superUser, 'CN=a\\,b')
 })
+
+test('groups, weights, the version and the address that the server line has leave zoo.cfg', () => {
+  const [plain, secure] = ['clientPortAddress=a\n', 'secureClientPortAddress=b\n']
+  const text = `group.1=1\nweight.1=2\nversion=5\nserverCnxnFactory=x\n${plain}${secure}`
+  equal(rewriteZooCfg(text, '/d', true), `serverCnxnFactory=x\n${secure}dynamicConfigFile=/d\n`)
+  equal(
+    rewriteZooCfg(text, '/d', false, true),
+    `serverCnxnFactory=x\n${plain}dynamicConfigFile=/d\n`,
+  )
+})

@@ -230,3 +230,14 @@ test('flags that another variable has contributed to SERVER_JVMFLAGS cause no wa
   equal(systemPropertiesOf(new Map(Object.entries(variables)), findings).size, 2)
   deepEqual(findings.warnings, [])
 })
+
+test("the warning about a flag for Java omits the flag's value, which may be a password", () => {
+  deepEqual(setup({ JVMFLAGS: '-javaagent:a.jar=hush' }).config.warnings, [
+    'JVMFLAGS: -javaagent is meant for Java and ignored',
+  ])
+})
+
+test('a server keeps its given id and client port, and otherwise gets its position and ZOO_PORT', () => {
+  const { files } = setup({ ZOO_SERVERS: 'a:1:2,b:1:2;5::7', ZOO_PORT: '4' })
+  ok(files[0]?.text.endsWith('\nserver.1=a:1:2;4\nserver.7=b:1:2;5\n'))
+})

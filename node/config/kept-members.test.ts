@@ -2,6 +2,7 @@ import { deepEqual, equal, match, ok, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { printMembership } from '../../lib/wire/config-string.ts'
 import type { Config } from './config.ts'
+import { keptPaths } from './kept-members.ts'
 import { ConfigError } from './problems.ts'
 import { parseZooCfg } from './zoo-cfg.ts'
 
@@ -104,4 +105,29 @@ test('a copied data directory does not join the ensemble of its origin', () => {
 
 test('an unreadable member list prevents the start', () => {
   throws(() => start({ '/data/membership': 'server.1=a' }), /server\.1=a/)
+})
+
+test('one common address is enough, but a common host or 0.0.0.0 is not', () => {
+  const own = ONE.replace('=a:', '=0.0.0.0:')
+  const files = { '/data/membership': ALL_VOTE.replace(ONE, own) }
+  for (const servers of [[own], [ONE, TWO]])
+    equal(start(files, { servers }).quorum?.membership.members.length, 3)
+  throws(() => start(files, { servers: [own, TWO.replace('2888', '2889')] }), /names none/)
+})
+
+test('the newer of two proposals counts, unless it is committed', () => {
+  const newer = ALL_VOTE.replace(VERSION, '100000006')
+  for (const [one, other] of [
+    [ALL_VOTE, newer],
+    [newer, ALL_VOTE],
+  ] as const) {
+    const files = { '/data/membership.next': one, '/conf/zoo.cfg.dynamic.next': other }
+    equal(start(files).quorum?.lastSeen?.version, 0x100000006n)
+    equal(start({ ...files, '/data/membership': newer }).quorum?.lastSeen, undefined)
+  }
+})
+
+test('the members are kept beside the data unless zoo.cfg is there too', () => {
+  equal(keptPaths('/data/conf/zoo.cfg', '/data/'), undefined)
+  equal(keptPaths('/data-conf/zoo.cfg', '/data')?.committed, '/data/membership')
 })

@@ -298,3 +298,68 @@ test('a copy of a migrating pod waits in its namespace, and contacts no old memb
   const copy = { ...WORLD, ...MIGRATING, members: MEMBERS, domain: DOMAIN.replace('apps', 'copy') }
   equal(planPodStart(copy, EMPTY).do, 'wait')
 })
+
+test('each sign alone decides whether a disk is kept, wiped or refused', () => {
+  const foreign = {
+    data: { hasSnapshots: true, hasLogs: false },
+    hasLogsApart: undefined,
+    elsewhere: undefined,
+  }
+  const removed = { podName: 'zk-3', wipe: '14=0x9\n4=0x5\n' }
+  const wiped = { myid: '4', wipedAt: '0x5' }
+  const pravega = (line?: string) => ({ zooCfg: 'skipACL=yes\n', dynamicCfg: line })
+  const table: readonly [Partial<PodWorld>, Partial<PodDisk>, RegExp][] = [
+    [{ podName: 'zk' }, {}, /ends in -<ordinal>/],
+    [{ podName: 'zk-3-10' }, { myid: '11' }, /^kept$/],
+    [{ wipe: '20=0x5\n' }, {}, /^kept$/],
+    [{}, { foreign }, /snapshots without their transaction log/],
+    [{ isEphemeral: true }, { foreign }, /^kept$/],
+    [{}, { foreign: { ...foreign, isFromBackup: true }, myid: '1' }, /with firstId: 0$/],
+    [{}, { foreign: { ...foreign, elsewhere: '/x', fitsWith: 'Bitnami' } }, /with adoptFrom/],
+    [removed, { foreign }, /^0x5$/],
+    [removed, wiped, /^kept$/],
+    [removed, { ...wiped, wipedAt: '0x3' }, /^0x5$/],
+    [removed, { ...wiped, myid: '7' }, /^foreign$/],
+    [removed, { ...wiped, isLogLost: true }, /^log lost$/],
+    [{ ...IN_COPY, ...removed }, { ...OF_ORIGINAL, ...wiped }, /^0x5$/],
+    [{}, pravega(), /list of servers .* is missing/],
+    [{}, pravega('server.20=h:2888:3888;2181'), /server 2 was removed/],
+    [{}, pravega('server.2=h:2888:3888;12181'), /expected the ports/],
+    [{}, pravega(MEMBERS), /^kept$/],
+    [{}, { zooCfg: 'skipACL=yes\ndb.autocreate=false\n' }, /^kept$/],
+  ]
+  for (const [world, disk, expected] of table) {
+    const start = planPodStart({ ...WORLD, ...world }, { ...USED, ...disk })
+    match(start.do === 'start' ? (start.wipe?.version ?? 'kept') : start.reason, expected)
+  }
+})
+
+test('an empty member that is listed as an observer starts, but never as a new ensemble', () => {
+  const members = `server.20=o:1:2\nserver.2=zk-1.d:2888:3888:observer;2181`
+  for (const firstStartUntil of [undefined, 1001]) {
+    const start = started({ members, firstStartUntil }, EMPTY)
+    deepEqual([start.initialize, start.zooCfg], [false, `tickTime=2000\n${members}\n`])
+  }
+})
+
+test("an observer takes the operator's list of members, and a voter needs none if it has its own", () => {
+  const disk = { ...USED, zooCfg: 'dynamicConfigFile=/own\n' }
+  const observer = started({ isVoter: false, firstStartUntil: 1001, firstStartOf: 'us' }, disk)
+  deepEqual([observer.zooCfg.includes('/own'), observer.isCopy], [false, false])
+  match(started({ members: '' }, disk).zooCfg, /\/own/)
+})
+
+test('a member shadows a single old voter as a follower', () => {
+  ok(!started({ ...MIGRATING, members: OLD.split('\n')[0]! }, EMPTY).zooCfg.includes('pinned'))
+})
+
+test('a restore begins above the epoch of its disk, even if the clock is behind', () => {
+  ok(started({ restored: '2=us\n' }, { ...COPIED, epoch: 40_000_000 }).epoch! > 40_000_000)
+})
+
+test('a list with members of this namespace, or of another Service, is no copy', () => {
+  const mixed = `server.9=zk-0.${domainIn('old')}:2888:3888\n${membersIn('copy')}`
+  for (const dynamicCfg of [mixed, 'server.1=a-0.other.old.svc:2888:3888']) {
+    equal(started(IN_COPY, { ...OF_ORIGINAL, dynamicCfg }).isCopy, false)
+  }
+})

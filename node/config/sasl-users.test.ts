@@ -259,3 +259,37 @@ test('SASL between members needs a JAAS file with both sections', () => {
       '<path of a JAAS file with a section QuorumLearner>',
   ])
 })
+
+test('a user has the subtrees and the previous password of the section, and a typo frees no one', () => {
+  const jaas = (more: string) =>
+    `Server { ${MODULE} required user_a="1"; ${MODULE} required user_b="2" ${more}; };`
+  const { sasl } = configOf(
+    '',
+    jaas('subtrees_a="/x, /y" subtrees_b="" previous_b="old" revision="7"'),
+  ).auth
+  deepEqual(Object.fromEntries(sasl.subtrees), { a: ['/x', '/y'], b: [] })
+  deepEqual(
+    [sasl.users?.size, sasl.previousPasswords.get('b')?.reveal(), sasl.revision],
+    [2, 'old', 7],
+  )
+  match(read('', jaas('subtrees_c="/x"')).problems.join(), /expected user_c beside it/)
+  match(read('', jaas('subtrees_a="/x,y"')).problems.join(), /expected paths/)
+})
+
+test('a JAAS file that is missing prevents the start', () => {
+  const { problems } = read('', undefined, { 'java.security.auth.login.config': PATH })
+  match(problems.join(), /expected a file that exists/)
+})
+
+test('a member can log in with a keytab while it still accepts passwords', () => {
+  const { sasl } = configOf(
+    QUORUM,
+    `QuorumServer { ${MODULE} required user_a="1"; }; QuorumLearner { ${KEYTAB} useTicketCache=true; };`,
+  ).quorum!
+  deepEqual([sasl.users.size, sasl.kerberosLogin?.keytab], [1, '/zk.keytab'])
+})
+
+test('an empty system property does not become an empty password', () => {
+  const { problems } = read('', `Server { ${MODULE} required user_a="\${pw}"; };`, { pw: '' })
+  match(problems.join(), /expected -Dpw=<value>/)
+})

@@ -30,6 +30,21 @@ function judge(text: string, myId: string | null = '1'): Outcome & { config?: Co
 /** A text and the only problem that it must cause. */
 const REFUSED: readonly (readonly [string, RegExp])[] = [
   ['clientPort=2181', /^dataDir is missing/],
+  [`${BASE}dashboard.enabled=true\ndashboard.port=9`, /needs dashboard.credentials/],
+  [
+    `${BASE}clientPortAddress=h\ndashboard.enabled=true\ndashboard.credentials=/c\ndashboard.port=2181`,
+    /^dashboard.port .* also the address/,
+  ],
+  [`${BASE}sasl.rootUsers=a`, /^sasl.rootUsers: expected an authProvider/],
+  [`${BASE}connection_throttle_drop_increase=1.5`, /expected a number from 0 to 1$/],
+  [
+    `${BASE}quorum.auth.enableSasl=true\nquorum.auth.serverRequireSasl=true`,
+    /expected quorum.auth.learnerRequireSasl/,
+  ],
+  [
+    `${BASE}enforce.auth.enabled=true\nenforce.auth.schemes=super,digest\nDigestAuthenticationProvider.enabled=false`,
+    /names digest, which no/,
+  ],
   [`${BASE}minSessionTimeout=9000\nmaxSessionTimeout=8000`, /^minSessionTimeout=9000 with max/],
   [`${BASE}secureClientPortAddress=h`, /^secureClientPortAddress=h: expected secureClientPort$/],
   [`dataDir=/data\nsyncLimit=5\n${THREE}`, /^initLimit is missing/],

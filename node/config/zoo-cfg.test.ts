@@ -1,8 +1,10 @@
-import { deepEqual, equal, ok, throws } from 'node:assert/strict'
+import { deepEqual, equal, ok, partialDeepStrictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import type { Config } from './config.ts'
+import { PROMETHEUS_PROVIDER } from './keys/admin.ts'
 import { KEYS } from './keys.ts'
+import { limitFor, memoryShares } from './memory.ts'
 import { ConfigError } from './problems.ts'
 import { parseStartArguments, parseZooCfg } from './zoo-cfg.ts'
 
@@ -351,4 +353,107 @@ test('any text gives a configuration or a ConfigError', () => {
     { numRuns: 500 },
   )
   ok(refused > 0 && accepted > 0)
+})
+
+const PROVIDER = 'authProvider.1=org.apache.zookeeper.server.auth'
+const HTTPS = [`className=${PROMETHEUS_PROVIDER}`, 'httpsPort=7443', 'ssl.keyStore.location=/k.pem']
+  .map(line => `metricsProvider.${line}`)
+  .join(' ')
+const SCRAPERS = 'metricsProvider.ssl.trustStore.location=/t.pem'
+const OPTIONAL = 'metricsProvider.ssl.need.client.auth=false'
+
+test('each setting reaches the part of the configuration that is derived from it', () => {
+  for (const [lines, expected] of [
+    ['minSessionTimeout=7 maxSessionTimeout=7', { sessions: { minTimeoutMs: 7, maxTimeoutMs: 7 } }],
+    ['txnLogSizeLimitInKb=2', { storage: { txnLogSizeLimitBytes: 2048 } }],
+    ['jute.maxbuffer.extrasize=2000', { limits: { maxFieldBytes: 0xfffff + 2000 } }],
+    [
+      'connectToLearnerMasterLimit=3 quorumCnxnTimeoutMs=70',
+      { quorum: { connectLimitTicks: 3, election: { handshakeTimeoutMs: 70 } } },
+    ],
+    ['observer.pinned=true', { quorum: { observer: { isPinned: false } } }],
+    ['observer.pinned=true peerType=observer', { quorum: { observer: { isPinned: true } } }],
+    ['server.2=b:1:2:observer server.3=c:1:2:observer version=5', { quorum: { serverId: 1 } }],
+    [
+      'superUser=a superUser.2=b superUser.x=c',
+      { auth: { sasl: { superUsers: ['a', 'b', 'c'] } } },
+    ],
+    [
+      '',
+      {
+        auth: { hasEnsembleScheme: false, x509: { isServed: false }, sasl: { isInAcls: false } },
+        admin: { dashboard: undefined },
+      },
+    ],
+    ['ensembleAuthName=a', { auth: { hasEnsembleScheme: true } }],
+    [`${PROVIDER}.EnsembleAuthenticationProvider`, { auth: { hasEnsembleScheme: true } }],
+    [`${PROVIDER}.X509AuthenticationProvider`, { auth: { x509: { isServed: true } } }],
+    [
+      'client.portUnification=true client.tlsRequired=true ssl.keyStore.location=/a.b.PFX',
+      { auth: { x509: { isServed: true } }, tls: { client: { keyStore: { type: 'PKCS12' } } } },
+    ],
+    [
+      'ssl.trustStore.location=/t.pem ssl.trustStore.type=jks',
+      { tls: { client: { trustStore: { path: '/t.pem', type: 'JKS' } } } },
+    ],
+    [
+      'secureClientPort=9 secureClientPortAddress=h ssl.keyStore.location=/k.pem',
+      { client: { secure: { host: 'h', port: 9 } } },
+    ],
+    [
+      'admin.portUnification=true portUnification=true ssl.quorum.keyStore.location=/k.pem',
+      { admin: { hasTls: true }, quorum: { tls: { portUnification: true } } },
+    ],
+    [
+      'dashboard.enabled=true dashboard.port=0 dashboard.links=2=https://b',
+      { admin: { dashboard: { port: undefined, linkUrls: ['2=https://b'] } } },
+    ],
+    [
+      'admin.enableServer=false dashboard.enabled=true dashboard.port=9 dashboard.credentials=/c',
+      { admin: { dashboard: { port: 9 } } },
+    ],
+    [
+      'enforce.auth.enabled=true enforce.auth.schemes=super',
+      { auth: { enforce: { schemes: ['super'] } } },
+    ],
+    [
+      `${HTTPS} ${SCRAPERS}`,
+      {
+        metrics: {
+          tls: { clientAuth: 'need', trustsPublicAuthorities: false, reloadCertFiles: true },
+        },
+      },
+    ],
+    [`${HTTPS} ${SCRAPERS} ${OPTIONAL}`, { metrics: { tls: { clientAuth: 'want' } } }],
+    [`${HTTPS} ${OPTIONAL}`, { metrics: { tls: { clientAuth: 'none' } } }],
+  ] as const) {
+    partialDeepStrictEqual(parse(QUORUM + lines.replaceAll(' ', '\n')), expected, lines)
+  }
+})
+
+test('an empty dynamic file does not make the member standalone', () => {
+  throws(() => parse(`${BASE}dynamicConfigFile=/d`, { files: { '/d': '' } }), /\/d is empty/)
+})
+
+test('a memory limit in zoo.cfg can only lower that of the machine', () => {
+  const sharesAt = (mb: number) => memoryShares(parse(`${BASE}memoryLimitInMb=${mb}`), 2 ** 30)
+  deepEqual(
+    [0, 512, 4096].map(mb => sharesAt(mb).limitBytes),
+    [2 ** 30, 2 ** 29, 2 ** 30],
+  )
+  equal(limitFor(sharesAt(512).dataBytes), 2 ** 29)
+})
+
+test('a value is hidden if its name sounds secret, or if there are too many unknown names to tell', () => {
+  const many = Array.from({ length: 100 }, (_, i) => `user.${i}=shown\n`).join('')
+  for (const start of [
+    'my.pwd',
+    'my.Token',
+    'my.secret',
+    'my.credential',
+    'my.digest',
+    `${many}last`,
+  ]) {
+    ok(!parse(`${BASE}${start}=hush`).configText.includes('hush'), start)
+  }
 })

@@ -118,3 +118,50 @@ test('a failed record of a commit is logged once, and the member continues', asy
   assert.equal(log.events.length, 1)
   assert.match(log.events[0] ?? '', /cannot be recorded .*EIO/)
 })
+
+test('a lineage is stored with a commit, and a damaged one counts as missing', async () => {
+  const disk = new MemoryDisk()
+  const records = await load(disk)
+  for (const epoch of [1, 2]) {
+    const term = { last: makeZxid(epoch, 0), timeMs: 5, checksum: 6, headerChecksum: 7 }
+    const lineage = { terms: [term], recovery: undefined }
+    records.remember(makeZxid(epoch, 1), lineage)
+    await records.sync()
+    disk.crash()
+    assert.deepEqual([records.lineage, (await load(disk)).lineage], [lineage, lineage])
+  }
+  disk.poke(`${DIR}/${RECORD_FILES.lineage}`, bytes('x'))
+  assert.deepEqual((await load(disk)).lineage.terms, [])
+})
+
+test('the identity is no longer final if the log ends in an epoch that no record knows', async () => {
+  for (const [committedIn, termOf, logEndsIn, id] of [
+    [2, 1, 2, 7n],
+    [1, 2, 2, 7n],
+    [2, 2, 3, 6n],
+  ] as const) {
+    const records = await load(new MemoryDisk())
+    await records.belongTo(3n)
+    await records.belongTo(7n)
+    const terms = [0, termOf].map(epoch => ({ last: makeZxid(epoch, 0), timeMs: 0, checksum: 0 }))
+    records.remember(makeZxid(committedIn, 1), { terms, recovery: undefined })
+    await records.sync()
+    await records.compareWith(makeZxid(logEndsIn, 5))
+    assert.equal(records.ensembleId, id)
+  }
+})
+
+test('the same commit completes the log, and a stop syncs a commit that was only written', async () => {
+  const disk = new MemoryDisk()
+  const records = await load(disk)
+  records.remember(makeZxid(1, 1))
+  await records.lose('a hole')
+  records.remember(makeZxid(1, 1))
+  assert.equal(records.isIncomplete, false)
+  await records.sync()
+  records.remember(makeZxid(1, 2))
+  await new Promise(setImmediate)
+  await records.sync()
+  disk.crash()
+  assert.equal((await load(disk)).committed, makeZxid(1, 2))
+})

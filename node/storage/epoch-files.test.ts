@@ -113,3 +113,16 @@ test('the current epoch is at most the accepted one, and at least that of the la
     }),
   )
 })
+
+test('epoch files with CRLF, a torn leftover or an absurd value do not prevent the start', async () => {
+  for (const [files, accepted, current] of [
+    [{ currentEpoch: '3\r\n', acceptedEpoch: '4\r\n' }, 4, 3],
+    [{ currentEpoch: '2', 'currentEpoch.tmp': '', acceptedEpoch: '3' }, 3, 3],
+    [{ currentEpoch: '2', 'currentEpoch.tmp': '3' }, 10_003, 3],
+    [{ currentEpoch: '7' }, 10_007, 7],
+    [{ currentEpoch: '3', acceptedEpoch: '4000000000' }, 10_003, 3],
+  ] as const) {
+    const epochs = await loadEpochs(diskWith(files), DIR, makeZxid(3, 1), SILENT)
+    assert.deepEqual(epochs, { accepted, current, isPromiseLost: accepted > 10_000 })
+  }
+})

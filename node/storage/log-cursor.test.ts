@@ -153,3 +153,32 @@ test('the log is not read if a snapshot is cheaper; padding does not count', asy
 function range(epoch: number, from: number, to: number): Zxid[] {
   return Array.from({ length: to - from + 1 }, (_, i) => makeZxid(epoch, from + i))
 }
+
+test('a slice ends at its limit of entries or of bytes, and only a gap breaks the cursor', async () => {
+  const log = new Log(0)
+  await log.append(1, 1, 9)
+  await log.append(2, 2, 3)
+  const feed = (await log.feed(makeZxid(1, 1)))!
+  const count = async (entries: number, bytes: number) =>
+    (await feed.next(makeZxid(2, 3), entries, bytes))?.entries.length
+  assert.deepEqual(
+    [await count(3, 1 << 20), await count(99, 2 * ENTRY_BYTES), feed.isBroken],
+    [3, 2, false],
+  )
+  assert.deepEqual(
+    [await count(99, 1 << 20), feed.isBroken, feed.last],
+    [undefined, true, makeZxid(1, 9)],
+  )
+})
+
+test('a snapshot at either side of a change of epochs is no gap, and all needed logs count as cost', async () => {
+  const log = new Log(0)
+  await log.append(1, 1, 3)
+  log.writer.roll()
+  await log.append(2, 1, 3)
+  for (const end of ['100000003', '200000001'])
+    log.disk.poke(`${DIRS.snapshots}/snapshot.${end}`, new Uint8Array(10))
+  assert.equal((await all((await log.feed(makeZxid(1, 1)))!, makeZxid(2, 3))).zxids.length, 5)
+  assert.equal(await log.feed(makeZxid(1, 1), 4 * ENTRY_BYTES), undefined)
+  assert.ok(await log.feed(makeZxid(2, 1), 4 * ENTRY_BYTES))
+})

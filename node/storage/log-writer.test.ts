@@ -492,3 +492,76 @@ test('a write is repeated until no other program takes the new space first', asy
   await settle()
   assert.deepEqual([asked, world.failures.length, counters(world.durable)], [3, 0, [1]])
 })
+
+test('the age of a write and the wait of its first entry are measured', async () => {
+  let nowMs = 100
+  const writes: number[][] = []
+  const world = new World({
+    clock: { ...frozenClock, monotonicMs: () => nowMs },
+    onWrite: (...figures) => writes.push(figures),
+  })
+  world.disk.hold()
+  world.append(1)
+  nowMs += 5
+  world.append(2)
+  world.writer.flush()
+  await settle()
+  nowMs += 30
+  assert.equal(world.writer.writingForMs, 30)
+  world.disk.completeNext()
+  assert.deepEqual([writes, world.writer.writingForMs], [[[30, 35, 2]], 0])
+})
+
+test('entries that arrive during a write are written, even if no request waits for them', async () => {
+  const world = new World()
+  for (const counter of [1, 2]) {
+    world.append(counter)
+    world.writer.flushLater()
+  }
+  await settle()
+  assert.deepEqual(counters(world.durable), [1, 2])
+})
+
+for (const [code, durable] of [
+  ['ENOSPC', 3],
+  ['EDQUOT', 3],
+  ['EIO', 1],
+] as const) {
+  test(`a preallocation that fails with ${code} ${durable > 1 ? 'is skipped' : 'stops the log'}, and no file stays open`, async () => {
+    const world = new World()
+    const openLog = world.disk.openLog.bind(world.disk)
+    const open = new Set<string>()
+    world.disk.openLog = async (path, options) => {
+      open.add(path)
+      return {
+        ...(await openLog(path, options)),
+        extend: (_, done) => done(new Error(code)),
+        close: async () => void open.delete(path),
+      }
+    }
+    for (const counter of [1, 2, 3]) {
+      if (counter === 3) world.writer.roll()
+      world.append(counter)
+      world.writer.flush()
+      await settle()
+    }
+    await world.writer.close()
+    assert.deepEqual([world.durable.length, open.size], [durable, 0])
+  })
+}
+
+test('only a full disk is a reason to repeat a write or the creation of a file', async () => {
+  const world: World = new World({
+    reclaimSpace: async () => {
+      world.disk.capacityBytes = Number.MAX_SAFE_INTEGER
+      world.disk.broken.clear()
+      return true
+    },
+  })
+  world.disk.capacityBytes = -1
+  world.append(1)
+  await world.writer.written()
+  world.disk.broken.add(`${DIR}/log.100000001`)
+  world.append(2)
+  await assert.rejects(world.writer.written())
+})

@@ -87,3 +87,14 @@ test('a nearly full disk keeps one intact snapshot, and the log from there', asy
     assert.deepEqual(await purgeBefore(disk, dirs, kept), [], 'it was truncated meanwhile')
   }
 })
+
+test('snapshots are removed before logs, each oldest first, so that an interruption leaves no gap', async () => {
+  const disk = diskWith(
+    [1, 2, 3, 4, 5].map(n => `snapshot.${n}`),
+    ['log.1', 'log.2', 'log.3'],
+  )
+  assert.deepEqual(
+    await purge(disk, dataDirs('/data'), 3),
+    ['snapshot.1', 'snapshot.2', 'log.1', 'log.2'].map(name => `${DIR}/${name}`),
+  )
+})

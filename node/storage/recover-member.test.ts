@@ -262,3 +262,47 @@ test('after a power loss between any two steps, the loss is recorded and the dat
   })
   assert.ok(crashes > 10, `${crashes} places to crash`)
 })
+
+test('a hole reaches to the last commit, and is closed when the missing logs are put back', async () => {
+  const disk = await memberWith(EPOCHS)
+  const files = disk.paths.map(path => [path, disk.peek(path)] as const)
+  const { records } = await start(disk)
+  records.remember(ENDS[2]!)
+  await records.sync()
+  await disk.remove(`${DIR}/log.200000001`)
+  assert.equal((await start(disk)).holeUpTo, ENDS[2])
+  for (const [path, bytes] of files) disk.poke(path, bytes)
+  assert.equal((await start(disk)).holeUpTo, undefined)
+})
+
+test('a member notices that its newest log is gone', async () => {
+  const disk = await memberWith(EPOCHS)
+  const { records } = await start(disk)
+  records.remember(ENDS[2]!)
+  await records.sync()
+  await disk.remove(`${DIR}/log.300000001`)
+  assert.equal((await start(disk)).records.isIncomplete, true)
+})
+
+test('damage in an older log is a hole, and damage in the newest one may be a torn write', async () => {
+  for (const epoch of [2, 3]) {
+    const disk = await memberWith(EPOCHS)
+    disk.poke(`${DIR}/log.${epoch}00000001`, Uint8Array.of(0xff), 30)
+    assert.equal((await start(disk)).holeUpTo, epoch === 2 ? makeZxid(3, 1) : undefined)
+  }
+})
+
+test('no data is given up for a lack of memory or a failed read of the log', async t => {
+  const disk = await memberWith(EPOCHS)
+  const before = disk.paths
+  const tooSmall = newDatabase()
+  t.mock.method(tooSmall.tree, 'finishLoad', () => {
+    throw new RangeError('allocation failed')
+  })
+  await assert.rejects(start(disk, { newDatabase: () => tooSmall }), /allocation failed/)
+  const read = disk.read.bind(disk)
+  disk.read = (file, ...range) =>
+    file.includes('/log.2') ? Promise.reject(new Error('EIO')) : read(file, ...range)
+  await assert.rejects(start(disk), /EIO/)
+  assert.deepEqual(disk.paths, before)
+})

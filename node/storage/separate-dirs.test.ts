@@ -60,7 +60,9 @@ test('a purge removes old files from both directories', async () => {
 test('data that was set aside on two volumes survives a power loss', async () => {
   const disk = await killedMember()
   const options = recoveryOptions(disk, { dirs })
-  disk.poke(`${dirs.snapshots}/currentEpoch`, Uint8Array.of(0x31))
+  for (const name of ['currentEpoch', 'acceptedEpoch', 'ensembleId', 'lineage']) {
+    disk.poke(`${dirs.snapshots}/${name}`, Uint8Array.of(0x31))
+  }
   const before = new Map(disk.paths.map(path => [path, disk.peek(path)]))
   await setAside(options, 'a test')
   disk.crash()

@@ -266,3 +266,74 @@ test('one snapshot follows a large deletion when it has ended', async () => {
   while (keeper.isWriting) await settle()
   assert.equal(begins(), false)
 })
+
+test('a long replay requires a snapshot, which waits for an exact tree and outlasts a role', async () => {
+  const loaded = await keeperOver(new MemoryDisk(), newDatabase()).take()
+  for (const [txnsReplayed, isExact, expected] of [
+    [9, true, false],
+    [10, false, false],
+    [10, true, true],
+  ] as const) {
+    const keeper = keeperOver(new MemoryDisk(), newDatabase(), {
+      loaded,
+      txnsReplayed,
+      isExact: () => isExact,
+    })
+    for (const role of ['first', 'second']) {
+      keeper.startIfNeeded()
+      assert.equal(keeper.isWriting, expected, role)
+      await keeper.abandon()
+    }
+    await keeper.stop()
+    keeper.startIfNeeded()
+    await assert.rejects(keeper.take(), /cancelled/)
+  }
+})
+
+test('each snapshot waits ten minutes for its turn, and ends the turn when it is written', async t => {
+  const database = newDatabase()
+  t.mock.getter(database.tree, 'nodeCount', () => 1_000_000)
+  let nowMs = 0
+  const turn = { ask: () => false, end: t.mock.fn() }
+  const keeper = keeperOver(new MemoryDisk(), database, {
+    turn,
+    clock: { ...frozenClock, monotonicMs: () => nowMs },
+  })
+  for (const count of [1, 2]) {
+    keeper.require()
+    for (const ms of [0, 600_000, 1]) {
+      assert.equal(keeper.isWriting, false)
+      nowMs += ms
+      keeper.startIfNeeded()
+    }
+    while (keeper.isWriting) await settle()
+    assert.equal(turn.end.mock.callCount(), count)
+  }
+})
+
+test('the size of the log makes a snapshot due, which has no digest while the tree is not exact', async () => {
+  const [disk, database] = [new MemoryDisk(), newDatabase()]
+  database.apply(createTxn(1, '/a'))
+  const keeper = keeperOver(disk, database, { snapSizeLimitBytes: 8192, isExact: () => false })
+  keeper.appended(4096)
+  assert.equal(keeper.isWriting, false)
+  keeper.appended(1)
+  while (keeper.isWriting) await settle()
+  const { digest } = await readSnapshot(
+    snapshotSource(disk, noCompression, keeper.last!),
+    newDatabase(),
+  )
+  assert.equal(digest?.zxid, 0n)
+})
+
+test('a required snapshot that fails is not repeated with every write', async t => {
+  const disk = new MemoryDisk()
+  disk.capacityBytes = 0
+  const onError = t.mock.fn()
+  const keeper = keeperOver(disk, newDatabase(), { txnsReplayed: 10, onError })
+  for (let i = 0; i < 3; i++) {
+    keeper.appended(ENTRY_BYTES)
+    while (keeper.isWriting) await settle()
+  }
+  assert.equal(onError.mock.callCount(), 1)
+})

@@ -23,6 +23,7 @@ import {
   type SnapshotWrite,
   snapshotSource,
   startSnapshot,
+  unnamedSource,
 } from './snapshot.ts'
 import { maybeValid, SnapshotParser } from './snapshot-format.ts'
 import {
@@ -514,3 +515,52 @@ function aclsOf(database: Database): string[] {
   tree.endScan()
   return lines.sort()
 }
+
+test('a restore recognises the compression by the first byte', async () => {
+  for (const suffix of ['', '.gz', '.snappy']) {
+    const database = newDatabase()
+    const stored = sourceOf(bytesOf(`snapshot.100000023${suffix}`), 500)
+    await readSnapshot(await unnamedSource(stored, wholeGzip), database)
+    assert.equal(hex(database.tree.digest), '0x8fd088fb7', suffix)
+  }
+})
+
+test('the digest and the last zxid can each be left out of a snapshot', async () => {
+  for (const hasDigest of [true, false]) {
+    for (const hasZxid of [true, false]) {
+      const disk = new MemoryDisk()
+      const options = snapshotOptions(disk, newDatabase(hasDigest))
+      const file = await startSnapshot({ ...options, serializeLastProcessedZxid: hasZxid }).done
+      const { digest, lastZxid } = await checkSnapshot(disk, wholeGzip, file)
+      assert.deepEqual([digest !== null, lastZxid !== null], [hasDigest, hasZxid])
+    }
+  }
+})
+
+test('a snapshot reports its progress, and can be cancelled while it waits for the log', async t => {
+  const disk = new MemoryDisk()
+  const onProgress = t.mock.fn()
+  const write: SnapshotWrite = startSnapshot({
+    ...snapshotOptions(disk, newDatabase()),
+    onProgress,
+    untilLogged: async () => write.cancel(),
+  })
+  await assert.rejects(write.done, SnapshotCancelled)
+  assert.deepEqual([disk.paths, onProgress.mock.callCount()], [[], 1])
+})
+
+test('a snapshot that fails ends its scan, so that ids of deleted znodes are used again', async t => {
+  const [disk, database] = [new MemoryDisk(), newDatabase()]
+  const { mock } = t.mock.method(database.tree, 'endScan')
+  disk.capacityBytes = 0
+  await assert.rejects(snapshotOf(disk, database).done)
+  assert.equal(mock.callCount(), 1)
+})
+
+test('a znode that spans many chunks survives the reuse of their memory', () => {
+  const database = newDatabase()
+  const parser = new SnapshotParser(databaseTarget(database))
+  const [bytes, scratch] = [bytesOf('snapshot.100000023'), new Uint8Array(1)]
+  for (const byte of bytes) parser.push(scratch.fill(byte))
+  assert.equal(parser.finish().digest?.treeDigest, database.tree.digest)
+})

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { hex, zxid } from '../../lib/wire/ids.ts'
-import { installDatabase } from './discard.ts'
+import { databaseAt, installDatabase } from './discard.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { recover } from './recovery.ts'
 import { startSnapshot } from './snapshot.ts'
@@ -145,4 +145,23 @@ test('a power loss during the installation of a SNAP leaves either the old or th
   })
   assert.ok(crashes >= 10, `${crashes} places to crash`)
   assert.deepEqual([...seen], ['old', 'new'])
+})
+
+test('the data can be set aside when a truncation is certain, and before any file changes', async () => {
+  const disk = await member(6, [3], [0, 5])
+  const before = await files(disk)
+  const fail = () => Promise.reject(new Error('not set aside'))
+  await assert.rejects(truncate(recoveryOptions(disk), at(7), fail), { kind: 'truncate' })
+  await assert.rejects(truncate(recoveryOptions(disk), at(2), fail), /not set aside/)
+  assert.deepEqual(await files(disk), before)
+  assert.equal(await databaseAt(recoveryOptions(disk), at(7)), undefined)
+})
+
+test('a damaged snapshot does not hide an older one with traces of removed transactions', async () => {
+  const disk = await member(9, [], [0, 3, 4, 8])
+  await disk.rename(`${DIR}/snapshot.100000008`, `${DIR}/snapshot.100000002`)
+  disk.poke(`${DIR}/snapshot.100000003`, Uint8Array.of(0))
+  await disk.truncate(`${DIR}/snapshot.100000004`, 50)
+  await truncate(recoveryOptions(disk), at(5))
+  assert.equal(await disk.size(`${DIR}/snapshot.100000002`), undefined)
 })

@@ -287,3 +287,20 @@ test('a log may end with any number of zeros, at any alignment', async () => {
     }
   }
 })
+
+test('a single byte anywhere behind zeros is damage, also behind a header of zeros', async () => {
+  const header = new Writer()
+  writeLogHeader(header)
+  for (const start of [header.copy(), new Uint8Array(16)]) {
+    for (let at = 28; at < 99; at++) {
+      const disk = new MemoryDisk()
+      disk.poke('/d/log.1', new Uint8Array(99).fill(1, at, at + 1))
+      disk.poke('/d/log.1', start)
+      await assert.rejects(
+        scan(disk, () => true, zxid(0n), 31),
+        StorageError,
+        `byte ${at}`,
+      )
+    }
+  }
+})

@@ -63,3 +63,15 @@ test('the CPU limit is the smallest quota, in both versions', () => {
 test('without control groups there is no limit', () => {
   assert.equal(groupOf('', '', {}).limitBytes(), Number.POSITIVE_INFINITY)
 })
+
+test('version 1 tells of a limit that a container cannot see, and the page cache is free', () => {
+  const files: Record<string, string> = {
+    '/proc/self/cgroup': '4:memory:/\n',
+    '/proc/self/mountinfo': '1 2 0:3 / /sys/fs/cgroup/memory rw - cgroup cgroup rw,memory\n',
+    '/sys/fs/cgroup/memory/memory.limit_in_bytes': '1000\n',
+    '/sys/fs/cgroup/memory/memory.stat':
+      'hierarchical_memory_limit 700\ntotal_cache 500\ntotal_rss 100\ntotal_shmem 20\n',
+  }
+  const group = new ControlGroup(path => files[path] ?? '')
+  assert.deepEqual([group.limitBytes(), group.limits()[0]?.freeBytes()], [700, 880])
+})

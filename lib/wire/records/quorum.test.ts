@@ -12,6 +12,7 @@ import {
   encodeInitialMessage,
   encodeLearnerInfo,
   encodeQuorumPacket,
+  encodeRevalidate,
   encodeTouches,
   isLowOnSpace,
   LOW_DISK_SPACE,
@@ -285,5 +286,21 @@ test('a PING reply reports a nearly full disk together with the sessions', () =>
     const ping = { type: PacketType.ping, zxid: zxid(5n), data: touches, authinfo }
     const read = packetsOf(decode(encodeQuorumPacket(ping), []))[0]!
     assert.deepEqual([isLowOnSpace(read), read.data], [authinfo === LOW_DISK_SPACE, touches])
+  }
+})
+
+test('each optional field of a learner arrives, also without the one before it', () => {
+  const base = { serverId: 1n, protocolVersion: 2, configVersion: 3n, features: 4, ensembleId: 0n }
+  for (const more of [
+    {},
+    { ensembleId: 5n },
+    { processId: 6n },
+    { ensembleId: 5n, processId: 6n },
+  ]) {
+    assert.deepEqual(readLearnerInfo(encodeLearnerInfo({ ...base, ...more })), { ...base, ...more })
+  }
+  for (const more of [{ isMove: true }, { isMove: false }, { isMove: false, agoMs: 7 }]) {
+    const sent = { session: sessionId(1n), timeoutMs: 2, ...more }
+    assert.deepEqual(readRevalidate(encodeRevalidate(sent)), sent)
   }
 })

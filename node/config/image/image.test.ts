@@ -1,4 +1,11 @@
-import { deepEqual, doesNotMatch, equal, match, throws } from 'node:assert/strict'
+import {
+  deepEqual,
+  doesNotMatch,
+  equal,
+  match,
+  partialDeepStrictEqual,
+  throws,
+} from 'node:assert/strict'
 import { test } from 'node:test'
 import { parse } from 'yaml'
 import type { Config } from '../config.ts'
@@ -265,4 +272,113 @@ test('foreign variables that change nothing essential do not stop the start', ()
     for (const image of [{}, BITNAMI])
       equal(start({ ...image, ...variables }).client.plain?.port, 2181)
   }
+})
+
+test("each of Bitnami's variables reaches its setting", () => {
+  for (const [variables, expected] of [
+    [{}, { client: { failsRuokInConflict: true }, quorum: { election: { portBindRetries: 0 } } }],
+    [
+      { JVMFLAGS: '-Dzookeeper.ruok.failsInConflict=false -Dzookeeper.electionPortBindRetry=4' },
+      { client: { failsRuokInConflict: false }, quorum: { election: { portBindRetries: 4 } } },
+    ],
+    [
+      { BITNAMI_VOLUME_DIR: '/v', BITNAMI_ROOT_DIR: '/r' },
+      { dataDir: '/v/zookeeper/data', configPath: '/r/zookeeper/conf/zoo.cfg' },
+    ],
+    [
+      { ZOO_SERVER_ID: '3', ZOO_RECONFIG_ENABLED: 'yes' },
+      { quorum: { serverId: 3, listenOnAllIps: false }, features: { reconfigEnabled: true } },
+    ],
+    [{ ZOO_LISTEN_ALLIPS_ENABLED: 'yes' }, { quorum: { listenOnAllIps: true } }],
+    [
+      { ZOO_MAX_CNXNS: '7', ZOO_MAX_CLIENT_CNXNS: '8' },
+      { limits: { maxConnections: 7, maxClientConnections: 8 } },
+    ],
+    [
+      { ZOO_AUTOPURGE_INTERVAL: '1', ZOO_AUTOPURGE_RETAIN_COUNT: '9' },
+      { storage: { purge: { intervalMs: 3_600_000, retainCount: 9 } } },
+    ],
+    [
+      { ZOO_ENABLE_PROMETHEUS_METRICS: 'yes', ZOO_PROMETHEUS_METRICS_PORT_NUMBER: '9' },
+      { metrics: { ports: [{ port: 9 }] } },
+    ],
+    [{ ZOO_ENABLE_ADMIN_SERVER: 'no' }, { admin: { enabled: false } }],
+    [
+      QUORUM_AUTH,
+      {
+        quorum: { sasl: { login: { user: 'peer' } } },
+        tls: { quorum: { hostnameVerification: true } },
+      },
+    ],
+    [
+      {
+        ZOO_TLS_QUORUM_ENABLE: 'yes',
+        ZOO_TLS_QUORUM_KEYSTORE_FILE: '/k.jks',
+        ZOO_TLS_QUORUM_TRUSTSTORE_FILE: '/t.jks',
+      },
+      {
+        quorum: { tls: { enabled: true } },
+        tls: { quorum: { clientAuth: 'need', trustStore: { path: '/t.jks' } } },
+      },
+    ],
+  ] as const) {
+    partialDeepStrictEqual(start({ ...THREE, ...variables }), expected, JSON.stringify(variables))
+  }
+})
+
+test('files with passwords are secret, and zkCli.sh finds its login', () => {
+  const environment = new Map(
+    Object.entries({ ...BITNAMI, ...AUTH, ZOO_CLIENT_USER: 'ann', ZOO_CLIENT_PASSWORD: 'hush' }),
+  )
+  const { files } = configFromEnvironment({
+    environment,
+    javaProperties: new Map(),
+    readFile: () => undefined,
+  })
+  deepEqual(
+    files.filter(file => file.isSecret).map(file => file.path),
+    [`${CONF}/zoo_jaas.conf`, `${CONF}/zoo.cfg`],
+  )
+  match(files[0]!.text, /Client \{[^}]*username="ann"\s+password="hush"/)
+})
+
+test("Confluent's groups, providers and log volume are translated, but a used folder stays", () => {
+  deepEqual(equivalentsOf({ ZOOKEEPER_GROUPS: '1:2;3' }), {
+    ZOO_CFG_EXTRA: 'group.1=1:2 group.2=3',
+  })
+  deepEqual(equivalentsOf({ ZOOKEEPER_AUTH_PROVIDER_SASL: 'x' }), {
+    ZOO_CFG_EXTRA: 'authProvider.sasl=x',
+  })
+  throws(
+    () => start({ KAFKA_OPTS: '-Da=b -Dzookeeper.sessionRequireClientSASLAuth=true' }),
+    /would ignore KAFKA_OPTS/,
+  )
+  const moved = { ZOOKEEPER_DATA_LOG_DIR: '/data/' }
+  deepEqual(equivalentsOf(moved), { ZOO_DATA_LOG_DIR: '/data' })
+  equal(start(moved, { '/datalog/version-2/log.1': '' }).dataLogDir, '/datalog')
+})
+
+test('port unification counts as TLS, and a standalone server needs no protection between members', () => {
+  const tls = { ZOO_TLS_QUORUM_ENABLE: 'yes', ZOO_TLS_QUORUM_KEYSTORE_FILE: '/k.jks' }
+  const step = { ZOO_CFG_sslQuorum: 'false', ZOO_CFG_portUnification: 'true' }
+  equal(start({ ...THREE, ...tls, ...step }).quorum?.tls.portUnification, true)
+  equal(start({ ...BITNAMI, ...tls, ...QUORUM_AUTH }).quorum, undefined)
+  const ZOO_CFG_EXTRA = 'client.portUnification=true ssl.keyStore.location=/k.jks'
+  equal(start({ ZOO_TLS_CLIENT_ENABLE: 'yes', ZOO_CFG_EXTRA }).client.portUnification, true)
+  for (const key of [
+    'audit_enable',
+    'client_tlsRequired',
+    'admin_forceHttps',
+    'admin_needClientAuth',
+    'ssl_clientAuth',
+  ]) {
+    throws(() => start({ [`ZOO_CFG_${key}`]: 'true' }), /would have no effect/, key)
+  }
+})
+
+test('a restored snapshot starts beside other complete data, and variables name further places', () => {
+  const other = { '/mnt/version-2/snapshot.1': '', '/mnt/version-2/log.1': '' }
+  const variables = { ...BITNAMI, ZOO_DATA_DIR: '/mnt' }
+  throws(() => start(variables, other), /would start empty/)
+  equal(start(variables, { ...other, [`${DATA}/version-2/snapshot.5`]: '' }).dataDir, DATA)
 })

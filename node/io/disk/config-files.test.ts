@@ -138,3 +138,27 @@ test('without reconfigEnabled, no file is written', async () => {
     deepEqual([readdirSync(conf), readdirSync(data)], [['zoo.cfg'], []])
   })
 })
+
+test("a client port stays in zoo.cfg unless the member's own line has it", async () => {
+  await withMember(async ({ conf }, start) => {
+    const cfg = join(conf, 'zoo.cfg')
+    const files = configFilesOf(start(), SILENT)
+    for (const [ports, kept] of [
+      [';3', 'secureClientPort=4'],
+      [';;4', 'clientPort=3'],
+    ]) {
+      writeFileSync(cfg, 'clientPort=3\nsecureClientPort=4\n')
+      await files.activate(parseMembership(`server.0=b:1:2;3;4\nserver.1=a:1:2${ports}`, false))
+      match(readFileSync(cfg, 'utf8'), new RegExp(`^${kept}\ndynamicConfigFile=`))
+    }
+  })
+})
+
+test('a reconfig is refused if its only copy fails, and the next one is tried again', async () => {
+  await withMember(async ({ conf }, start) => {
+    const files = new DynamicConfigFiles(join(conf, 'zoo.cfg'), start().quorum!, undefined, SILENT)
+    mkdirSync(join(conf, 'zoo.cfg.dynamic.next.tmp'))
+    await rejects(files.writeNext(RECONFIGURED), /EISDIR/)
+    await files.activate(RECONFIGURED)
+  })
+})

@@ -58,3 +58,54 @@ test('pages of sessions continue with the other members, and name those that are
   deepEqual([answer.total, session, member, watches], [3, '0xfffffffffffffffe', 2, 2])
   deepEqual(answer.missing, [gone])
 })
+
+const answerTo = (fields: object, others: Parameters<typeof answerQuestion>[3]) => {
+  const question = questionOf(JSON.stringify({ id: 1, ...fields }))
+  ok(typeof question !== 'string')
+  const view = fakeView({
+    watchesByPath: () => new Map(['/a', '/ab'].map(path => [path, [1n as SessionId]])),
+    childWatchesBySession: () => new Map([[0x1000020c7ce0002n as SessionId, ['/a/own', '/b']]]),
+    sessionCounts: () => ({ global: 5, local: 0 }),
+  })
+  return JSON.parse([...answerQuestion(view, question, 0, others)].join(''))
+}
+
+test('watches of both kinds and of all members are found in a subtree, one page at a time', () => {
+  const data = new Map([['0x2', ['/ab', '/a/far']]])
+  const others = [data, undefined].map((children, i) => ({
+    member: 2 + i,
+    sessions: [],
+    watches: { data, children },
+  }))
+  const { total, rows, missing } = answerTo(
+    { ask: 'watches', path: '/a', from: 1, count: 3 },
+    others,
+  )
+  deepEqual([total, missing.length], [5, 1])
+  deepEqual(rows, [
+    { member: 0, path: '/a/own', session: '0x1000020c7ce0002', isOfChildren: true },
+    { member: 2, path: '/a/far', session: '0x2' },
+    { member: 2, path: '/a/far', session: '0x2', isOfChildren: true },
+  ])
+})
+
+test('a filter applies to all members, and unconnected sessions are counted only without one', () => {
+  const sessions = [{ sessionId: 5n as SessionId, address: 'far:1', timeoutMs: 9 }]
+  const others = [{ member: 2, sessions, watches: { member: 2, reason: 'late' } }]
+  for (const [filter, ...expected] of [
+    ['', 2, 3, 3, 1],
+    [' C7CE ', 1, undefined, 3, 1],
+    ['far', 1, undefined, null, 0],
+  ]) {
+    const { total, unconnected, rows } = answerTo({ ask: 'sessions', filter }, others)
+    deepEqual([total, unconnected, rows[0].watches, rows[0].ephemerals], expected)
+  }
+})
+
+test('invalid queries are refused, and a page has at most 1000 rows', () => {
+  const parse = (fields: object) => questionOf(JSON.stringify({ ask: 'top', id: 0, ...fields }))
+  for (const name of ['ask', 'id', 'from', 'count', 'filter', 'path', 'by'])
+    equal(typeof parse({ [name]: -1 }), 'string', name)
+  for (const text of ['null', '{']) equal(typeof questionOf(text), 'string')
+  deepEqual(parse({ count: 5000 }), parse({ count: 1000 }))
+})

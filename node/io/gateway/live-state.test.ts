@@ -1,17 +1,22 @@
-import { deepEqual, equal, ok } from 'node:assert/strict'
-import { EventEmitter } from 'node:events'
+import { deepEqual, equal, ok, partialDeepStrictEqual } from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import type { TestContext } from 'node:test'
 import { test } from 'node:test'
 import type { WebSocket } from 'ws'
 import type { Timers } from '../../../lib/base/ports.ts'
 import { Slices } from '../../../lib/base/slices.ts'
-import type { LiveMessage } from '../../../lib/wire/live.ts'
+import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
 import { silentMember } from '../../../lib/wire/live-member.ts'
-import { FAKE_QUORUM, fakeView } from '../../admin/testing/view.ts'
+import { FAKE_CONNECTION, FAKE_QUORUM, fakeView } from '../../admin/testing/view.ts'
 import type { AdminView, QuorumView } from '../../admin/view.ts'
-import { NO_LOG } from '../../pipeline/testing/member.ts'
+import { NO_LOG, testConfig } from '../../pipeline/testing/member.ts'
 import { systemClock, systemTimers } from '../clock.ts'
+import { startAdminServer } from '../http/admin-server.ts'
 import { LiveState } from './live-state.ts'
-import type { MemberProbe } from './member-probe.ts'
+import { MemberProbe } from './member-probe.ts'
+import { ObserverReports } from './observer-reports.ts'
+import { RemoteClients } from './remote-clients.ts'
 
 /** The part of a WebSocket that the tests need. `bufferedAmount`: what the page has not read. */
 class Page extends EventEmitter {
@@ -128,4 +133,124 @@ test('a query that fails is answered with an error, and the page can ask again',
   for (let id = 1; id < 10; id++) {
     deepEqual(ask({ ask: 'watches', id }), { type: 'answer', id, error })
   }
+})
+
+test('a page that answers no ping is disconnected', () => {
+  const { add, alarms } = scene()
+  const [gone, alive] = [add(), add()]
+  Object.assign(gone, { ping: () => {} })
+  Object.assign(alive, { ping: () => {} })
+  for (const expected of [1, 3]) {
+    for (const ring of alarms) ring()
+    alive.emit('pong')
+    deepEqual([gone.readyState, alive.readyState], [expected, 1])
+  }
+})
+
+test('the observers of a voter are forgotten ten seconds after its last report', () => {
+  let nowMs = 0
+  const reports = new ObserverReports({ ...systemClock, monotonicMs: () => nowMs })
+  for (const voter of [1, 2, 1]) {
+    reports.set(voter, [{ id: 20 + voter, host: 'h' }])
+    nowMs += 5000
+  }
+  deepEqual(reports.all(), [{ id: 21, host: 'h' }])
+})
+
+const HOST = '127.0.0.1'
+
+/** The URL of an AdminServer with this view. */
+async function serve(t: TestContext, changes: Partial<AdminView>): Promise<string> {
+  // A busy machine must not turn an answer into a time-out.
+  t.mock.method(AbortSignal, 'timeout', () => new AbortController().signal)
+  const slices = new Slices({ monotonicMs: () => 0 }, systemTimers)
+  const options = { view: fakeView(changes), slices, clock: systemClock, log: NO_LOG }
+  const server = await startAdminServer(
+    { ...options, trustsForwardedFor: false, commandUrl: '/commands' },
+    { host: HOST, port: 0, idleTimeoutMs: 30_000 },
+  )
+  t.after(() => server.close())
+  return `http://${HOST}:${server.port}`
+}
+
+test('the clients of another member have exact ids, and are asked for again after two seconds', async t => {
+  const { sessionId } = FAKE_CONNECTION
+  const url = await serve(t, {
+    connections: isSecure => fakeView().connections(!isSecure),
+    childWatchesBySession: () => new Map([[sessionId, ['/parent']]]),
+  })
+  let nowMs = 0
+  const remote = new RemoteClients({ ...systemClock, monotonicMs: () => nowMs })
+  const clients = await remote.ask(new Map([[2, `${url}/commands`]]))
+  const watching = (path: string) => new Map([['0x1000020c7ce0002', [path]]])
+  deepEqual(clients, [
+    {
+      member: 2,
+      sessions: [{ sessionId, address: '127.0.0.1:43048', timeoutMs: 10_000 }],
+      watches: { data: watching('/'), children: watching('/parent') },
+    },
+  ])
+  equal(await remote.ask(new Map()), clients)
+  nowMs = 2001
+  deepEqual(await remote.ask(new Map()), [])
+})
+
+test('a probe believes only the expected member, and never links to an unlisted observer', {
+  timeout: 30_000,
+}, async t => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const srvr = createServer(socket => socket.resume().end('Mode: follower\n'))
+  t.after(() => srvr.close())
+  await once(srvr.listen(0, HOST), 'listening')
+  const { port } = srvr.address() as AddressInfo
+  // Member 2 leads and serves observer 4. All URLs lead to member 2.
+  const members = [1, 2, 3].map(id => ({
+    ...FAKE_QUORUM.members[0]!,
+    id,
+    clientAddress: { host: '0.0.0.0', port },
+  }))
+  const quorum = { ...FAKE_QUORUM, members, leaderId: 2 }
+  const url = await serve(t, {
+    quorum: () => ({ ...quorum, peerId: 2 }),
+    mode: () => 'leader',
+    configuration: () => ({ ...fakeView().configuration(), serverId: 2 }),
+  })
+  const { admin } = testConfig({
+    'dashboard.enabled': true,
+    'dashboard.members': [1, 2, 3, 4].map(id => `${id}=${url}`).join(),
+    'dashboard.links': '2=http://outside',
+  })
+  const probe = new MemberProbe(
+    fakeView({
+      quorum: () => ({ ...quorum, role: 'following', observers: undefined }),
+      mode: () => 'follower',
+    }),
+    admin,
+  )
+  const states = new Map<number, Member>([[1, probe.self()]])
+  await new Promise<void>(resolve =>
+    probe.others(state => {
+      if (states.set(state.id, state).size === 4) resolve()
+    }),
+  )
+  partialDeepStrictEqual(Object.fromEntries(states), {
+    1: { role: 'following', isVoter: true, address: `${HOST}:${port}` },
+    2: {
+      role: 'leading',
+      znodes: 8,
+      admin: 'http://outside',
+      disk: { freeBytes: 38e9, sizeBytes: 50e9 },
+      memory: { limitBytes: 1000, treeBytes: 100, treeMaxBytes: 600 },
+    },
+    3: { role: 'following', znodes: null, admin: null },
+    4: { role: 'observing', isVoter: false, admin: null },
+  })
+  deepEqual(probe.pageUrls(), [url, 'http://outside', url])
+})
+
+test("another member's AdminServer is expected at its host, with this member's port and scheme", () => {
+  const members = [{ ...FAKE_QUORUM.members[0]!, quorumAddresses: [{ host: 'fd00::1', port: 1 }] }]
+  const { admin } = testConfig({ 'admin.serverPort': 9, 'admin.forceHttps': true })
+  const probe = new MemberProbe(fakeView({ quorum: () => ({ ...FAKE_QUORUM, members }) }), admin)
+  equal(new URL(probe.adminUrls().get(1)!).origin, 'https://[fd00::1]:9')
 })

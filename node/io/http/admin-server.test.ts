@@ -388,3 +388,16 @@ test('shed_connections takes a percentage by POST, with credentials', async t =>
   const looking = await start(t, fakeView({ isServing: () => false }))
   assert.match((await looking.ask('POST', '/commands/shed')).text, /not currently serving/)
 })
+
+test('a restore that the member refuses changes nothing, and may be repeated at once', async t => {
+  const refusals = ['not now']
+  const snapshots = { ...fakeView().snapshots, restoreRefusal: () => refusals.pop() }
+  const { ask } = await start(t, fakeView({ snapshots }))
+  assert.equal((await ask('GET', '/commands/snapshot', { headers: DIGEST })).status, 200)
+  for (const status of [500, 200]) {
+    assert.equal(
+      (await ask('POST', '/commands/restore', { headers: DIGEST, body: 'a' })).status,
+      status,
+    )
+  }
+})

@@ -1,7 +1,7 @@
 import { equal } from 'node:assert/strict'
 import type { IncomingMessage } from 'node:http'
 import { test } from 'node:test'
-import { originRefusal } from './page-origin.ts'
+import { mayBePage, originRefusal } from './page-origin.ts'
 
 test('internal names and those of members are accepted, other names may belong to an attacker', () => {
   const table: readonly (readonly [host: string | undefined, isKnown: boolean])[] = [
@@ -40,4 +40,27 @@ test('behind a proxy that replaces Host, the page needs a name that is known', (
   equal(isAccepted('https://other.example.net', 'ops.example.com'), false)
   equal(isAccepted('https://other.example.net', 'other.example.net'), false)
   equal(isAccepted('null'), false)
+})
+
+test('another site may link to a member, but may load nothing from it, and a port is another origin', () => {
+  const crossSite = { 'sec-fetch-site': 'cross-site' }
+  for (const [headers, socket, isAccepted] of [
+    [{ ...crossSite, 'sec-fetch-mode': 'navigate' }, {}, true],
+    [{ ...crossSite, 'sec-fetch-mode': 'no-cors' }, {}, false],
+    [{ origin: 'http://localhost:81' }, {}, false],
+    [{ host: 'a.svc.example' }, {}, false],
+    [{ host: 'a.svc.example' }, { encrypted: true }, true],
+  ] as const) {
+    const refusal = originRefusal(
+      { headers: { host: 'localhost:8080', ...headers }, socket },
+      () => [],
+    )
+    equal(refusal === undefined, isAccepted, JSON.stringify(headers))
+  }
+})
+
+test('any one header of a browser marks a request as that of a page', () => {
+  for (const name of ['user-agent', 'accept-language', 'origin', 'sec-fetch-site']) {
+    equal(mayBePage({ headers: { [name]: 'Mozilla/5.0' } }), true, name)
+  }
 })

@@ -80,11 +80,14 @@ test('an unsuitable successor is refused, and the present leader needs no hand-o
 test('an unreachable AdminServer is not reported as a missing leader', async () => {
   const printed: string[] = []
   const print = (line: string): void => void printed.push(line)
-  equal(await handOver({ admins: ['127.0.0.1:1'], to: undefined, auth: '', print }), 1)
+  await using hangsUp = createServer(request => request.destroy()).listen(0, '127.0.0.1')
+  await new Promise(resolve => hangsUp.once('listening', resolve))
+  const mute = `127.0.0.1:${(hangsUp.address() as AddressInfo).port}`
+  equal(await handOver({ admins: [mute], to: undefined, auth: '', print }), 1)
   const { admins } = await ensemble(1, -1, 0)
   equal(await handOver({ admins, to: undefined, auth: '', print }), 1)
   deepEqual(printed, [
-    'no AdminServer answers at 127.0.0.1:1',
+    `no AdminServer answers at ${mute}`,
     `no member leads, according to ${admins[0]}`,
   ])
 })

@@ -1,12 +1,14 @@
 /** The image's HEALTHCHECK asks at the addresses where the member listens. */
 import { deepEqual, equal } from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer as createHttp } from 'node:http'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { deferToStandalone } from '../image/growth.ts'
 import { containerArguments, healthProblem } from './health-check.ts'
+import { readMemberConfig } from './member-config.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'health-'))
 const servers: Server[] = []
@@ -32,7 +34,8 @@ test('the health check asks the AdminServer at its configured address', async ()
   equal(await check(`clientPort=1\nadmin.serverPort=${port}`), undefined)
   status = 503
   equal(await check(`admin.serverPort=${port}`), `the AdminServer at 127.0.0.1:${port} says 503`)
-  equal(await check('admin.serverPort=2'), 'no AdminServer answers at 127.0.0.1:2')
+  const mute = await portOf(createServer(socket => socket.destroy()))
+  equal(await check(`admin.serverPort=${mute}`), `no AdminServer answers at 127.0.0.1:${mute}`)
 })
 
 test('the health check asks the client port if the AdminServer is missing or its port is in use', async () => {
@@ -67,4 +70,23 @@ test('the health check uses the configuration of the running member', async () =
     '/d',
   ])
   deepEqual(startedAs('/sbin/init'), [])
+})
+
+test('only an empty member waits for another one that is still standalone', async () => {
+  const answering = (mode: string) =>
+    portOf(createServer(socket => socket.once('data', () => socket.end(`Mode: ${mode}\n`))))
+  const [alone, follower] = [await answering('standalone'), await answering('follower')]
+  const dir = join(folder, 'growing')
+  const waits = async (...ports: number[]): Promise<boolean> => {
+    const ZOO_SERVERS = ports.map((port, i) => `server.${i + 1}=127.0.0.1:1:2;${port}`).join(' ')
+    const variables = { ZOO_SERVERS, ZOO_CONF_DIR: dir, ZOO_DATA_DIR: dir, ZOO_DATA_LOG_DIR: dir }
+    const { quorum } = await deferToStandalone(
+      readMemberConfig([], new Map(Object.entries(variables))),
+    )
+    return quorum?.awaitsAllVoters === true
+  }
+  deepEqual([await waits(follower, follower, alone), await waits(alone, follower)], [true, false])
+  mkdirSync(join(dir, 'version-2'), { recursive: true })
+  writeFileSync(join(dir, 'version-2', 'log.1'), '')
+  equal(await waits(follower, alone), false)
 })

@@ -4,6 +4,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -12,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { unseenEpoch, type Zxid } from '../../../lib/wire/ids.ts'
 import { FAKE_QUORUM } from '../../admin/testing/view.ts'
@@ -213,4 +214,100 @@ test('probes get a status: ready means serving in a quorum', () => {
     certificates: ['own', 'ca'],
     ...space,
   })
+})
+
+function put(folder: string, files: Readonly<Record<string, string>>): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), text)
+  }
+}
+
+const SNAPSHOT = { 'version-2/snapshot.5': 'x' }
+const withVariables = (more: Record<string, string>) =>
+  new Map([...ENVIRONMENT, ...Object.entries(more)])
+
+test('a wipe and a creation are not repeated, but a new log volume makes the data useless', async t => {
+  const paths = volumes(t, true)
+  allowFirstStart(paths)
+  put(paths.ensemble, { wipe: '1=0x5\n', 'first-start-of': 'us\n' })
+  put(paths.data, { 'lost+found/a': '' })
+  const keepsData = async (): Promise<boolean> => {
+    put(paths.data, SNAPSHOT)
+    await preparePod(ENVIRONMENT, paths)
+    return existsSync(join(paths.data, 'version-2'))
+  }
+  deepEqual([await keepsData(), await keepsData()], [false, true])
+  rmSync(join(paths.log, 'zkcluster-member'))
+  deepEqual([await keepsData(), existsSync(join(paths.data, 'lost+found'))], [false, true])
+})
+
+test('the variables of a pod decide its id and role', async t => {
+  const paths = volumes(t, false)
+  put(paths.ensemble, { migrating: 'd\n' })
+  const pod = await preparePod(
+    withVariables({ ZK_POD_ROLE: 'observer', ZK_POD_PINNED: 'true', ZK_POD_FIRST_ID: '20' }),
+    paths,
+  )
+  deepEqual([pod.id, pod.migrating], [20, 'd'])
+  match(readFileSync(pod.configPath, 'utf8'), /peerType=observer\nobserver.pinned=true/)
+})
+
+test('disks of Bitnami, of pravega and of zk restore keep their data where it is', async t => {
+  const logged = { ...SNAPSHOT, 'version-2/log.1': 'x', myid: '1' }
+  const list = {
+    'conf/zoo.cfg': 'skipACL=yes\ndynamicConfigFile=/data/zoo.cfg.dynamic\n',
+    'zoo.cfg.dynamic': 'server.1=a:2888:3888;2181',
+  }
+  for (const [from, folder, files] of [
+    ['Bitnami', 'data', logged],
+    ['Pravega', '', { ...logged, ...list }],
+    ['', '', { ...SNAPSHOT, 'restored-from.json': '{}' }],
+  ] as const) {
+    const paths = volumes(t, false)
+    const data = join(paths.data, folder)
+    put(data, files)
+    const { configPath } = await preparePod(withVariables({ ZK_POD_ADOPT_FROM: from }), paths)
+    deepEqual(
+      [configPath, existsSync(join(data, 'version-2/snapshot.5'))],
+      [join(data, 'conf/zoo.cfg'), true],
+    )
+  }
+})
+
+test('a copy in another namespace forgets the old members, but not a higher promise', async t => {
+  const paths = volumes(t, false)
+  const lineIn = (namespace: string) =>
+    `server.1=zk-0.zk-headless.${namespace}.svc:2888:3888;2181\n`
+  writeFileSync(paths.hosts, '10.0.0.1 zk-0.zk-headless.copy.svc\n')
+  put(paths.ensemble, {
+    members: lineIn('copy'),
+    inherited: '1=a\n',
+    'created-at': String(Date.UTC(2027, 0) / 1000),
+  })
+  put(paths.data, {
+    myid: '1',
+    'version-2/acceptedEpoch': '99000000',
+    'conf/zoo.cfg': 'dynamicConfigFile=/data/conf/zoo.cfg.dynamic.1\n',
+    'conf/zoo.cfg.dynamic.1': lineIn('apps'),
+  })
+  await preparePod(withVariables({ ZK_POD_DOMAIN: 'zk-headless.apps.svc' }), paths)
+  deepEqual(readdirSync(join(paths.data, 'conf')), ['zoo.cfg'])
+  const epochs = ['restored', 'accepted'].map(name =>
+    Number(readFileSync(join(paths.data, `version-2/${name}Epoch`), 'utf8')),
+  )
+  deepEqual(epochs, [unseenEpoch(0, Date.UTC(2027, 0)), 99_000_000])
+})
+
+test('changed settings apply once, and removed ones return to their defaults', t => {
+  const path = join(volumes(t, false).ensemble, 'settings')
+  const heard: string[] = []
+  const hear = (text: string) => void heard.push(text)
+  const log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
+  const settings = new HotSettings(path, { setLogLevel: hear, setFourLetterWords: hear }, log)
+  for (const text of ['logLevel=loud\n4lw.commands.whitelist=*', '', '']) {
+    writeFileSync(path, text)
+    settings.reload()
+  }
+  deepEqual(heard, ['*', 'info', ''])
 })

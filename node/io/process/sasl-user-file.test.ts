@@ -92,17 +92,33 @@ test('previous passwords, the revision and the login of members follow the file'
   const flags = `-Djava.security.auth.login.config=${path}`
   const settings = loadMemberConfig([cfg], new Map([['SERVER_JVMFLAGS', flags]]))
   // While the member starts, so the watch never sees the first content.
-  write('user_bob="two" previous_bob="one" previous_eve="x" revision="2"', 'second')
+  write(
+    'user_bob="two" previous_bob="one" previous_eve="x" subtrees_bob="/b" revision="2"',
+    'second',
+  )
   let tick = (): void => undefined
   const every: Timers['every'] = (_ms, callback) => {
     tick = callback
     return { cancel: () => undefined }
   }
   const log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
-  const { passwordOf, revision, ofMembers } = watchSaslUsers(settings, { every }, log)
+  const { passwordOf, revision, ofMembers, subtreesOf, onChange } = watchSaslUsers(
+    settings,
+    { every },
+    log,
+  )
+  const announced: string[] = []
+  onChange(all => announced.push(...all.keys()))
   equal(revision(), 1)
   tick()
   deepEqual([revision(), passwordOf?.('bob'), passwordOf?.('eve')], [2, ['two', 'one'], undefined])
   const { login, users } = ofMembers() ?? {}
   deepEqual([login?.password.reveal(), users?.get('zk')?.reveal()], ['second', 'second'])
+  deepEqual([subtreesOf('bob'), announced], [['/b'], ['bob']])
+
+  // zoo.cfg is already prepared for a start without SASL between members.
+  writeFileSync(cfg, `dataDir=${folder}\n${ensemble}`)
+  write('user_bob="two" revision="3"', 'third')
+  tick()
+  deepEqual([revision(), ofMembers()?.login], [3, login])
 })
