@@ -196,3 +196,35 @@ for (const [name, isEnabled, changes, serves] of READ_ONLY) {
     assert.equal(pipeline.isServing, false)
   })
 }
+
+test('clients stay for the rest of the lease after the role, and read-only service waits for that', t => {
+  const { leases, member, pass, service } = leading(t, { 'readonlymode.enabled': true })
+  Object.assign(leases, { isRunningOut: true })
+  for (const reason of ['the role ends', 'the election begins']) service.become('looking', reason)
+  assert.deepEqual([pass(8900), member.pipeline.isServing], [[false, true], false])
+  assert.deepEqual(pass(100), [false, false])
+  pass(1000)
+  assert.deepEqual([member.pipeline.role, service.isWithoutLease], ['readOnly', false])
+})
+
+test('clients that outlasted a role wait four seconds for the next one', t => {
+  const { leases, pass, service } = leading(t)
+  Object.assign(leases, { isRunningOut: true })
+  service.become('looking', 'test')
+  pass(2000)
+  service.become('following', 'test')
+  assert.deepEqual([...pass(3900), ...pass(100)], [true, true, false, false])
+})
+
+for (const isDone of [true, false]) {
+  test(`clients ${isDone ? 'stay after a hand-over' : 'leave a hand-over that hangs'}`, t => {
+    const { pass, service } = leading(t)
+    service.stopProposing()
+    assert.deepEqual(pass(3900), [true, true])
+    if (isDone) {
+      for (const role of ['looking', 'following'] as const) service.become(role, 'test')
+      service.serve({ do: 'serve', role: 'following', epoch: 1, isHistoryWhole: true })
+    }
+    assert.deepEqual(pass(1500), [isDone, isDone])
+  })
+}

@@ -105,4 +105,13 @@ test('a learner that met a gap in the log is not sent there again', async () => 
   assert.equal(shell.answers[2], undefined, 'the DIFF would end at the same gap')
   await shell.read(makeZxid(1, 35), makeZxid(1, 40), { token: 3 })
   assert.equal(shell.answers[3]?.entries.length, 5)
+  await shell.read(makeZxid(1, 25), makeZxid(1, 28), { token: 4, isLimited: false })
+  assert.equal(shell.answers[4]?.entries.length, 3, 'a DIFF that has begun goes on')
+})
+
+test('a log that cannot be read is an answer too', async () => {
+  const shell = new Shell(1 << 20)
+  shell.disk.list = () => Promise.reject(new Error('EIO'))
+  await shell.read(makeZxid(1, 20), makeZxid(1, 40))
+  assert.deepEqual(shell.answers, [undefined])
 })

@@ -3,13 +3,14 @@ import { test } from 'node:test'
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { parseMembership } from '../../lib/wire/config-string.ts'
-import { hex, makeZxid, type Zxid, zxid } from '../../lib/wire/ids.ts'
+import { counterOf, hex, makeZxid, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { DiskRecords, RECORD_FILES } from '../storage/disk-records.ts'
 import { dataDirs } from '../storage/file-names.ts'
 import { LogWriter } from '../storage/log-writer.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
+import type { Recovered } from '../storage/recovery.ts'
 import { recover } from '../storage/recovery.ts'
 import { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import type { StorageError } from '../storage/storage-error.ts'
@@ -22,10 +23,15 @@ import {
   recoveryOptions,
   settle,
 } from '../storage/testing/world.ts'
+import type { LogRecord } from '../storage/txn-log.ts'
 import type { Database } from '../tree/database.ts'
 import type { DurableState, Entry } from '../zab/inputs.ts'
+import { termsOf } from '../zab/testing/disks.ts'
+import { TXN } from '../zab/testing/driver.ts'
 import { type Ack, type DiskTaskEvents, DiskTasks } from './disk-tasks.ts'
+import { openMemberDisk, stateOf } from './member-disk.ts'
 import { RecentEntries } from './recent-entries.ts'
+import { ReplayedTerms } from './replayed-terms.ts'
 
 function entries(from: number, to: number): Entry[] {
   return Array.from({ length: to - from + 1 }, (_, i) => {
@@ -472,3 +478,191 @@ for (const step of ['append', 'currentEpoch'] as const) {
     assert.equal(await isIncomplete(), false)
   })
 }
+
+test('a restored history replaces the log, and raises the epochs only if it is ahead of them', async () => {
+  for (const [epoch, acceptedEpoch] of [
+    [2, 3],
+    [5, 5],
+  ] as const) {
+    const settled = Promise.withResolvers<DurableState>()
+    const tasks = await tasksOver(new MemoryDisk(), {
+      settled: (_, state) => settled.resolve(state),
+    })
+    tasks.persist(
+      1,
+      [
+        { step: 'acceptedEpoch', epoch: 3 },
+        { step: 'append', entries: entries(1, 3) },
+      ],
+      [],
+    )
+    const lastZxid = makeZxid(epoch, 7)
+    await tasks.replace(Object.assign(newDatabase(), { lastZxid }))
+    tasks.settle(1, true)
+    assert.partialDeepStrictEqual(await settled.promise, {
+      acceptedEpoch,
+      currentEpoch: epoch,
+      lastLogged: lastZxid,
+      delivered: lastZxid,
+    })
+  }
+})
+
+for (const cause of ['given up for a snapshot that never came', 'ahead of the log'] as const) {
+  test(`a tree that is ${cause} is read again when the role ends`, async () => {
+    const disk = new MemoryDisk()
+    const { database } = await recover(recoveryOptions(disk))
+    const used: Database[] = []
+    const settled = Promise.withResolvers<number>()
+    const tasks = await tasksOver(
+      disk,
+      { settled: settled.resolve, useDatabase: each => void used.push(each) },
+      { database, bufferBytes: 1 },
+    )
+    tasks.append({ do: 'append', entries: entries(1, 1), ackTo: undefined, isRun: false })
+    database.apply(createTxn(1, '/n1'))
+    const incoming = newDatabase()
+    tasks.staged = incoming
+    if (cause === 'ahead of the log') database.apply(createTxn(2, '/n2'))
+    else tasks.releaseTreeFor(incoming)
+    tasks.settle(1, false)
+    await settled.promise
+    assert.deepEqual([used[0]!.isStandIn, used.at(-1)!.isStandIn], [true, false])
+    assert.deepEqual(
+      ['/n1', '/n2'].map(path => used.at(-1)!.tree.find(path) >= 0),
+      [true, false],
+    )
+    assert.deepEqual(
+      [database.tree.isDiscarded, incoming.tree.isDiscarded, tasks.staged],
+      [true, true, undefined],
+    )
+  })
+}
+
+test('a restart finds the epochs, the identity and the recovery, which accepts a loss', async () => {
+  const disk = new MemoryDisk()
+  await (await DiskRecords.load(disk, '/data/version-2', new RecordingLog())).lose('a hole')
+  const tasks = await tasksOver(disk, {})
+  const recovery = { epoch: 4, timeMs: 9, replaced: [2n], voters: [1], observers: [2] }
+  tasks.append({ do: 'append', entries: entries(1, 2), ackTo: undefined, isRun: false })
+  tasks.remember(makeZxid(1, 1))
+  tasks.persist(
+    1,
+    [
+      { step: 'acceptedEpoch', epoch: 5 },
+      { step: 'lineage', lineage: { terms: [], recovery } },
+      { step: 'currentEpoch', epoch: 4 },
+      { step: 'ensembleId', id: 7n },
+    ],
+    [],
+  )
+  await tasks.stop()
+  const state = stateOf(await openMemberDisk(recoveryOptions(disk), { count: 1, bytes: 1000 }))
+  const last = makeZxid(1, 2)
+  assert.partialDeepStrictEqual(state, {
+    acceptedEpoch: 5,
+    currentEpoch: 4,
+    ensembleId: 7n,
+    isIncomplete: false,
+    lastLogged: last,
+    lineage: { recovery, terms: [{ last }] },
+    recent: { base: makeZxid(1, 1), entries: [{ zxid: last }] },
+  })
+})
+
+test('a disk that has lost transactions says so at each start, until the file initialize accepts it', async () => {
+  const disk = new MemoryDisk()
+  await recover(recoveryOptions(disk))
+  await (await DiskRecords.load(disk, '/data/version-2', new RecordingLog())).lose('a hole')
+  const isIncomplete = async () =>
+    stateOf(await openMemberDisk(recoveryOptions(disk), { count: 1, bytes: 1000 })).isIncomplete
+  assert.equal(await isIncomplete(), true)
+  disk.poke('/data/initialize', new Uint8Array(0))
+  assert.deepEqual([await isIncomplete(), await isIncomplete()], [false, false])
+})
+
+test('an ack leaves only for durable entries, and a run never covers another link', async () => {
+  const disk = new MemoryDisk()
+  const batches: number[][] = []
+  const tasks = await tasksOver(disk, {
+    durable: (_, acks) => void batches.push(acks.map(ack => counterOf(ack.zxid))),
+  })
+  tasks.persist(1, [], [])
+  await settle()
+  disk.hold()
+  for (const [n, ackTo] of [
+    [1, 7],
+    [2, 7],
+    [3, 8],
+    [4, 8],
+  ] as const) {
+    tasks.append({ do: 'append', entries: entries(n, n), ackTo, isRun: true })
+    if (n === 3) tasks.flush()
+    await settle()
+  }
+  let isLogged = false
+  void tasks.logged(makeZxid(1, 4)).then(() => (isLogged = true))
+  disk.completeNext()
+  await settle()
+  assert.deepEqual([batches, isLogged], [[[2, 3]], false])
+})
+
+test('entries count as waiting only until they reach the log', async () => {
+  const tasks = await tasksOver(new MemoryDisk(), {})
+  tasks.persist(1, [], [])
+  tasks.append({ do: 'append', entries: entries(1, 2), ackTo: undefined, isRun: false })
+  assert.equal(tasks.waitingBytes, 2 * entries(1, 1)[0]!.bytes.length)
+  await tasks.stop()
+  assert.equal(tasks.waitingBytes, 0)
+})
+
+test('a truncation takes the tree back further than the log, if it is told to', async () => {
+  const disk = new MemoryDisk()
+  let { database } = await recover(recoveryOptions(disk))
+  const tasks = await tasksOver(disk, { useDatabase: each => (database = each) }, { database })
+  for (const n of [1, 2]) database.apply(createTxn(n, `/n${n}`))
+  const [tree, log] = [makeZxid(1, 1), makeZxid(1, 2)]
+  tasks.persist(
+    1,
+    [
+      { step: 'append', entries: entries(1, 3) },
+      { step: 'truncate', log, tree },
+    ],
+    [],
+  )
+  await tasks.stop()
+  assert.deepEqual(
+    [database.lastZxid, (await recover(recoveryOptions(disk))).lastZxid],
+    [tree, log],
+  )
+})
+
+test('each replayed term ends where the next begins, and older ones come from the file', () => {
+  const replayed = new ReplayedTerms()
+  const lastZxid = makeZxid(4, 1)
+  for (const at of [makeZxid(3, 1), makeZxid(3, 2), lastZxid])
+    replayed.add({ zxid: at, bytes: TXN, start: 0, end: TXN.length } as LogRecord)
+  const recovered = { lastZxid, snapshot: { zxid: makeZxid(2, 7) } } as Recovered
+  const { terms } = replayed.lineage(recovered, {
+    terms: termsOf('1a:5 2b:3'),
+    recovery: undefined,
+  })
+  assert.deepEqual(
+    terms.map(({ last }) => last),
+    [makeZxid(1, 5), makeZxid(2, 7), makeZxid(3, 2), lastZxid],
+  )
+})
+
+test('a shorter snapshot lowers the recorded commit, so that the next start sees no loss', async () => {
+  for (const isRestored of [true, false]) {
+    const tasks = await tasksOver(new MemoryDisk(), {})
+    tasks.append({ do: 'append', entries: entries(1, 5), ackTo: undefined, isRun: false })
+    tasks.remember(makeZxid(1, 5))
+    const lastZxid = makeZxid(1, 3)
+    tasks.staged = Object.assign(newDatabase(), { lastZxid })
+    if (isRestored) await tasks.replace(tasks.staged)
+    else tasks.persist(1, [{ step: 'install', zxid: lastZxid }], [])
+    await tasks.stop()
+    assert.equal(tasks.committed, lastZxid)
+  }
+})

@@ -22,6 +22,7 @@ class Scene {
   handOvers = 0
   leadsSinceMs = 0
   hasSuccessor = true
+  isLooking = false
   fullVoters: readonly number[] = []
   readonly log = new RecordingLog()
   readonly writer = { writingForMs: 0, durableZxid: NO_ZXID, pendingBytes: 0 }
@@ -59,7 +60,7 @@ class Scene {
         },
         hasOthers: () => true,
         fullVoters: () => this.fullVoters,
-        isLooking: () => false,
+        isLooking: () => this.isLooking,
         writer: () => this.writer,
       },
     )
@@ -201,7 +202,8 @@ test('data that was set aside is reported again and again, until its folder is r
   scene.disk.poke(`${folder}/about.txt`, VALID)
   await scene.pass(5000)
   assert.deepEqual(scene.housekeeping.setAside.folders, [folder])
-  await scene.pass(600_000)
+  scene.member.clock.nowMs += 590_000
+  await scene.pass(10_000)
   assert.equal(scene.count(/ensemble may not have/), 2)
   await scene.disk.removeDir(folder)
   await scene.pass(5000)
@@ -257,4 +259,77 @@ test('a purge runs at its interval, also without a new snapshot', async () => {
   assert.equal(count(), 6)
   await scene.pass(3000)
   assert.equal(count(), 4)
+})
+
+test('a hanging disk disconnects clients after half of syncLimit, but only between two roles', async () => {
+  for (const isLooking of [true, false]) {
+    const scene = Object.assign(new Scene({}, 1), { isLooking })
+    const client = scene.member.connect(40_000)
+    await scene.hang(4500)
+    assert.ok(client.isOpen)
+    await scene.hang(500)
+    assert.equal(client.isOpen, !isLooking)
+  }
+})
+
+test('a member that waits for disk space says so, and stops waiting when it stops', async () => {
+  const scene = new Scene({}, 1)
+  await settle()
+  scene.freeBytes = 0
+  const wait = scene.housekeeping.space.waitForSpace()
+  await scene.hang(3000)
+  assert.match(scene.housekeeping.diskProblem ?? '', /is full/)
+  assert.deepEqual([scene.count(/does not serve/), scene.count(/does not end/)], [1, 0])
+  scene.housekeeping.stop()
+  assert.equal(await wait, false)
+})
+
+test('a member must not block on its disk if it leads others, or serves clients or observers', () => {
+  for (const [role, observerMasterPort, hasClient, expected] of [
+    ['standalone', 0, true, false],
+    ['leader', 0, false, true],
+    ['learner', 0, false, false],
+    ['learner', 0, true, true],
+    ['learner', 2191, false, true],
+  ] as const) {
+    const { housekeeping, member } = new Scene(
+      observerMasterPort > 0 ? { observerMasterPort } : {},
+      1,
+    )
+    if (hasClient) member.open()
+    member.pipeline.role = role
+    housekeeping.decideOnWrites()
+    assert.equal(housekeeping.servesWithoutDisk, expected, role)
+  }
+})
+
+test('the pause monitor reports a pause once', async () => {
+  const scene = new Scene({ 'jvm.pause.monitor': true })
+  for (const [pauseMs, reports] of [
+    [1000, 0],
+    [1001, 1],
+    [0, 1],
+    [20_000, 2],
+  ] as const) {
+    scene.member.clock.nowMs += pauseMs
+    await scene.pass(1000)
+    assert.equal(scene.count(/has paused/), reports)
+  }
+})
+
+test('a full tree is reported once, and counts as full until it is 5 % below the limit', async () => {
+  const scene = new Scene()
+  const { database, memory } = scene.member.pipeline
+  for (const [factor, problem] of [
+    [1.02, /^none/],
+    [1, /member 3 has memory.*are refused/],
+    [1.02, /will soon be refused/],
+    [1.1, /^none/],
+  ] as const) {
+    memory.tree.ofOthers = { member: 3, bytes: database.tree.footprintBytes * factor }
+    await scene.pass(CHECK_MS)
+    scene.member.settle()
+    assert.match(scene.housekeeping.memory.problem ?? 'none', problem)
+  }
+  assert.deepEqual([scene.count(/memory is short/), scene.count(/free memory again/)], [1, 1])
 })

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { zxid } from '../../lib/wire/ids.ts'
 import { PacketType } from '../../lib/wire/records/quorum.ts'
 import { packet } from '../zab/core.ts'
+import { membership } from '../zab/testing/configs.ts'
 import { InputQueue, packetsFrom } from './input-queue.ts'
 
 const entry = (id: bigint) => ({ zxid: zxid(id), bytes: new Uint8Array(0) })
@@ -42,4 +43,11 @@ test('only consecutive proposals and consecutive requests share an input', () =>
   const packets = types.map(type => packet(type))
   const counts = [0, 2, 3, 4, 7].map(start => packetsFrom(1, packets, start).packets.length)
   assert.deepEqual(counts, [2, 1, 1, 3, 1])
+})
+
+test('a reconfig is known while it waits behind other writes', () => {
+  const [queue, config] = [new InputQueue(), membership(3, 0)]
+  queue.push({ on: 'propose', entries: [] })
+  queue.push({ on: 'propose', entries: [], config })
+  assert.equal(queue.config, config)
 })

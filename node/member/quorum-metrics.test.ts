@@ -95,3 +95,15 @@ test("events of consensus are counted under Apache's metric names", () => {
   assert.equal(metrics.quit_leading_due_to_disloyal_voter.value, 1)
   assert.equal(metrics.inflight_diff_count.max, 3)
 })
+
+test('the time without service includes elections that have failed', t => {
+  const [metrics, clock] = [makeMetrics(), new TestClock()]
+  const observe = t.mock.method(metrics.unavailable_time, 'observe')
+  const quorum = new QuorumMetrics(metrics, clock)
+  for (const role of ['looking', 'leading', 'looking', 'following'] as const) {
+    quorum.became(role)
+    clock.nowMs += 100
+  }
+  quorum.served()
+  assert.equal(observe.mock.calls[0]?.arguments[0], 400)
+})

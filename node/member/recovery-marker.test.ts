@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { mock, test } from 'node:test'
 import { MemoryDisk } from '../storage/memory-disk.ts'
 import { startOrRecover } from './recovery-marker.ts'
 
@@ -10,6 +10,7 @@ const log = { trace: nothing, debug: nothing, info: nothing, warn: nothing, erro
 async function startWith(content: Uint8Array | undefined): Promise<readonly unknown[]> {
   const disk = new MemoryDisk()
   if (content !== undefined) await disk.writeFile('/data/recover', content, { sync: true })
+  const synced = mock.method(disk, 'syncDir')
   const calls: unknown[] = []
   const ensemble = {
     start: async () => void calls.push('start'),
@@ -21,6 +22,10 @@ async function startWith(content: Uint8Array | undefined): Promise<readonly unkn
   }
   await startOrRecover(ensemble, { disk, log }, '/data')
   assert.equal(await disk.size('/data/recover'), undefined)
+  assert.deepEqual(
+    synced.mock.calls.map(call => call.arguments[0]),
+    content ? ['/data'] : [],
+  )
   return calls
 }
 

@@ -128,3 +128,36 @@ test('all members slow their writers down for a voter that falls behind, not for
   leader.pace.set(0)
   assert.deepEqual(rates(), [0])
 })
+
+test("the leader's limits replace all that a learner has stored", () => {
+  const limits = new VoterLimits({ load: () => new Map([[3, 10]]), save: () => {} })
+  limits.replace([1, 30, 2, 20])
+  assert.deepEqual(limits.smallest([1, 2, 3]), { member: 2, bytes: 20 })
+})
+
+test('a leader repeats the limits until a learner reads pings, and again after a change', () => {
+  const { shared } = ensembleOf(3, [1024, 1024, 1024]).leader
+  const areSent = () => [1, 2].map(() => 'tree-rooms' in shared.notesForLearner(2))
+  assert.deepEqual(areSent(), [true, true])
+  for (const bytes of [100, 200]) {
+    shared.onPing(2, { 'tree-room': bytes })
+    assert.deepEqual([...areSent(), shared.notesForLearner(2)['tree-limit']], [true, false, bytes])
+  }
+})
+
+test('turns end with the role, an old grant is void, and an observer needs none', () => {
+  const { answer, leader, members } = ensembleOf(2, [1024, 1024, 1024])
+  leader.shared.onPing(2, { 'snapshot-ticket': 1 })
+  assert.deepEqual(
+    members.map(({ shared }) => shared.ask()),
+    [false, false, true],
+  )
+  leader.shared.became('leading')
+  assert.equal(leader.shared.ask(), true)
+  const { shared } = members[1]!
+  answer(2, {})
+  shared.became('following')
+  assert.equal(shared.ask(), false)
+  answer(2, { 'snapshot-turn': 1 })
+  assert.equal(shared.ask(), false)
+})

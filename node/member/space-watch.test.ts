@@ -148,3 +148,19 @@ test('a write does not wait if the free disk space is unknown', async () => {
   await watch.check()
   assert.equal(await outcome, false)
 })
+
+test('either volume causes a purge, but only that of the log stops writes', async t => {
+  for (const full of ['/data', '/logs']) {
+    const purge = t.mock.fn(async () => {})
+    const { disk, watch } = scene([purge], true, '/logs')
+    t.mock.method(disk, 'space', async (dir: string) => ({
+      sizeBytes: SIZE_BYTES,
+      freeBytes: dir.startsWith(full) ? MIB : SIZE_BYTES,
+    }))
+    await watch.check()
+    assert.deepEqual(
+      [purge.mock.callCount(), watch.isShort, watch.scarcest?.freeBytes],
+      [1, full === '/logs', MIB],
+    )
+  }
+})

@@ -105,3 +105,10 @@ test('a member that joins after the earlier leases have ended does not extend th
   earlier.joined(1, {}, LONGEST_MS + 5000)
   assert.equal(earlier.endMs, LONGEST_MS)
 })
+
+test('a member cannot shorten the wait by joining a second time', () => {
+  const earlier = begin()
+  earlier.joined(1, RESTARTED, 0)
+  earlier.joined(1, informed(7), 0)
+  assert.equal(earlier.endMs, LONGEST_MS)
+})

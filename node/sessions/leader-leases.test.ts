@@ -14,7 +14,7 @@ const MOVE_MS = 6000
 const LINK = 7
 
 /** At the time 0, member 2 has joined the leader and has heard from a session. */
-function begin() {
+function begin(hasObserverMasters = false) {
   const session = new Session(1n as SessionId, TIMEOUT_MS)
   session.heardOn(LINK)
   const learner = new LearnerLease(LEASE_MS, { clock: 0, notices: 1 }, 0)
@@ -29,7 +29,7 @@ function begin() {
   })
   const leases = new LeaderLeases(8, earlier, {
     tickMs: 2000,
-    hasObserverMasters: false,
+    hasObserverMasters,
     learners: new Map([[LINK, learner]]),
     sessions: () => [session],
   })
@@ -89,3 +89,45 @@ for (const [name, happen, expiryMs] of CASES) {
     assert.equal(leases.mayBeServed(session, expiryMs), false)
   })
 }
+
+test('a session waits for each lost observer, until that one has answered after its loss', () => {
+  const { learner, leases, session } = begin()
+  leases.onObservers(LINK, learner, { lost: [8], 'lost-lease': 9000 }, 1000)
+  leases.onObservers(LINK, learner, { lost: [9], 'lost-lease': 1000 }, 2000)
+  for (const [lagMs, isServed] of [
+    [2001, true],
+    [2000, false],
+  ] as const) {
+    learner.pingSent(3000)
+    learner.pingAnswered(3000, lagMs, 3000)
+    leases.onPresent(learner, [8], 3000)
+    session.links = []
+    assert.equal(leases.mayBeServed(session, 3000 + MOVE_MS), isServed)
+  }
+})
+
+test('a lost learner keeps only its own sessions, unless it has reported their silence', () => {
+  for (const [link, reportMs, kept] of [
+    [LINK, 2999, 1],
+    [LINK, 3000, 0],
+    [9, 2999, 0],
+  ] as const) {
+    const { learner, leases, report, session } = begin()
+    session.links = [link, 8]
+    report(reportMs)
+    assert.equal(leases.mayBeServed(session, TIMEOUT_MS), kept > 0)
+    leases.onGone(LINK, learner, true, 4000)
+    assert.deepEqual([session.lostLeases.length, session.links.includes(8)], [kept, true])
+  }
+})
+
+test('the holders of a lease are unknown if an older learner may serve observers', () => {
+  const older = new LearnerLease(LEASE_MS, { clock: 0 }, 0)
+  older.upToDateSent(3, 0)
+  const { learner, leases } = begin(true)
+  for (const observers of [[8], [9]]) leases.onPresent(learner, observers, 0)
+  assert.deepEqual(
+    [leases.holders(older), begin().leases.holders(older), leases.holders(learner)],
+    [undefined, [3], [2, 9]],
+  )
+})

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LearnerLease } from './learner-lease.ts'
+import { leaseMs, serviceMs } from './lease-times.ts'
 
 /** The learner's clock is 50 s ahead. */
 function joined(): LearnerLease {
@@ -35,4 +36,24 @@ test('a follower that acknowledges keeps its lease while pings wait behind propo
 
 test('a learner that tells no clock gets no lease', () => {
   assert.equal(new LearnerLease(11_000, {}, 0).grant(1000), undefined)
+})
+
+test('a lease follows syncLimit between three and five ticks, and service has no upper bound', () => {
+  assert.deepEqual(
+    [1, 4, 9].map(ticks => [leaseMs(ticks, 1000), serviceMs(ticks, 1000)]),
+    [
+      [3500, 3500],
+      [4500, 4500],
+      [5500, 9500],
+    ],
+  )
+})
+
+test('neither a lagging report nor an answer without a ping changes what has been reported', () => {
+  const lease = joined()
+  lease.pingSent(3000)
+  lease.pingAnswered(53_000, 2500, 3000)
+  lease.pingAnswered(54_000, 0, 4000)
+  lease.heard(2500)
+  assert.deepEqual([lease.reportedToMs, lease.followedAtMs, lease.endMs], [2000, 3000, 14_000])
 })

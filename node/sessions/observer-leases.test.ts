@@ -48,3 +48,11 @@ test('a silent observer is lost when its lease ends', () => {
   assert.deepEqual(leases.takeReport(LEASE_MS - 1).lost, [])
   assert.deepEqual(leases.takeReport(LEASE_MS).lost, [4])
 })
+
+test('a silent observer that sends no notices stays in the reports, with its lag', () => {
+  const [leases, older] = [new ObserverLeases(), new LearnerLease(100, {}, 0)]
+  older.newLeaderSent(0)
+  older.upToDateSent(7, 0)
+  leases.add(older, 7)
+  assert.partialDeepStrictEqual(leases.takeReport(500), { observer: [7], 'observer-lag': 500 })
+})

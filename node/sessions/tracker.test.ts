@@ -113,3 +113,18 @@ test('buckets are listed in order of time', () => {
     ],
   )
 })
+
+test('a session that moves to another tracker expires there, without its former links', () => {
+  const [former, next] = [new SessionTracker(1000, 0), new SessionTracker(1000, 0)]
+  const session = former.add(sessionId(1n), 2000, 0)
+  for (const link of [7, 8, 7]) session.heardOn(link)
+  assert.deepEqual(session.links, [7, 8])
+  session.lostLeases = [{ lostAtMs: 0, holders: undefined, endMs: 9000 }]
+  former.remove(session.id)
+  next.adopt(session, 100)
+  assert.deepEqual(
+    [session.isGone, session.links, session.lostLeases, session.heardAtMs],
+    [false, [], [], 100],
+  )
+  assert.deepEqual([next.expire(3000, () => false), next.expire(4000)], [[], [session]])
+})

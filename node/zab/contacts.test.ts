@@ -7,6 +7,7 @@ import { Contacts } from './contacts.ts'
 import { quorumRule } from './quorum.ts'
 import { membership } from './testing/configs.ts'
 import { diskOf } from './testing/disks.ts'
+import { voteFor } from './testing/driver.ts'
 
 const RULES = [quorumRule(membership(3, 0))]
 const VOTE = { leader: 3n, zxid: NO_ZXID, round: 1n, peerEpoch: 1n }
@@ -42,4 +43,13 @@ test('a closed election connection means an exit only for a zkcluster member', (
   contacts.hear(1, OF_APACHE)
   contacts.onPeerDown(1)
   assert.deepEqual(exited(), [])
+})
+
+test('a member is cut off if it hears only members that have no leader either', () => {
+  for (const state of ['looking', 'following'] as const) {
+    const contacts = new Contacts()
+    for (let i = 0; i < 3; i++) contacts.onVoteRepeated()
+    contacts.hear(2, voteFor(3, state))
+    assert.equal(contacts.isCutOff, state === 'looking')
+  }
 })

@@ -120,7 +120,7 @@ test('a learner that received a long history may stay silent longer, with a limi
     return Math.floor(halfTicks / 2)
   }
   assert.equal(ticksOf(20, 100), 10)
-  assert.equal(ticksOf(40, 1 << 20), 10 + 40 * 4)
+  assert.equal(ticksOf(4, 1 << 20), 10 + 4 * 4)
 })
 
 test('if the log on disk is disabled, a learner that falls behind the history in memory must reconnect', () => {

@@ -6,6 +6,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { PacketStream } from '../../lib/wire/packet-stream.ts'
 import { PacketType } from '../../lib/wire/records/quorum.ts'
 import { configOfTxn, Members, parseConfig } from './members.ts'
+import { membership } from './testing/configs.ts'
 
 const THREE = parseMembership(
   [1, 2, 3].map(id => `server.${id}=h${id}:1:2:participant`).join('\n'),
@@ -103,4 +104,35 @@ test("a proposal in the member's own log stays when a learned configuration is r
   assert.equal(members.activate(THREE), true)
   assert.equal(members.proposed, FOUR)
   assert.equal(members.rules.length, 2)
+})
+
+test('an older configuration changes nothing, wherever it comes from', () => {
+  const [older, present] = [
+    { ...membership(5, 0), version: 3n },
+    { ...membership(3, 0), version: 5n },
+  ]
+  const members = new Members(present, present, true)
+  assert.deepEqual(
+    [members.seeLeaders(older), members.hear(older), members.see(older), members.activate(older)],
+    ['nothing', 'nothing', false, false],
+  )
+  members.hear({ ...older, version: 7n })
+  members.activate(older)
+  assert.equal(members.committed, present)
+})
+
+test('members stay known while their removal is hearsay, and a recovery ends all that is open', () => {
+  const members = new Members(membership(3, 0), membership(3, 0), true)
+  members.hear({ ...membership(2, 0), version: 5n })
+  assert.deepEqual(
+    [members.isListed(3), members.isVoter(3), members.mayLead(3), members.hasUnprovenVoters],
+    [true, true, false, true],
+  )
+  members.see({ ...membership(4, 0), version: 6n })
+  assert.deepEqual(
+    [members.isListed(4), members.mayLead(4), members.isCommittedVoter(4)],
+    [true, true, false],
+  )
+  members.impose(membership(1, 2))
+  assert.deepEqual(members.voters, [1])
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
-import { makeZxid, type Zxid, zxid } from '../../../lib/wire/ids.ts'
+import { makeZxid, NO_ZXID, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { type Ancestry, encodeAncestry, PacketType } from '../../../lib/wire/records/quorum.ts'
 import { checksumOf } from '../../../lib/wire/records/txn-identity.ts'
 import { Core, packet } from '../core.ts'
@@ -10,6 +10,7 @@ import type { DurableState } from '../inputs.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
 import { membership } from '../testing/configs.ts'
 import { diskOf, termsOf } from '../testing/disks.ts'
+import { coreOf, voteFor } from '../testing/driver.ts'
 import { emptyState } from '../testing/state.ts'
 import { Admission } from './admission.ts'
 
@@ -198,4 +199,72 @@ test('an Apache leader of other voters gets no acknowledged data, and the former
   // A member that has only missed reconfigs.
   assert.ok(!isRefused(admission => admission.mayInstall('yes')))
   assert.ok(!isRefused(admission => admission.onStart('diff', LAST.zxid)))
+})
+
+test('data of a later epoch than that of the ensemble is refused, set aside or put on trial', () => {
+  for (const [ensembleId, isReported, expected] of [
+    [0n, false, [true, undefined, false]],
+    [ID, false, [false, false, true]],
+    [0n, true, [false, true, false]],
+  ] as const) {
+    const { core } = learner({ ensembleId: ID, acceptedEpoch: 5, currentEpoch: 5 })
+    if (isReported) core.survey.hear(2, diskOf('1a:9'))
+    assert.equal(
+      new Admission(core, { ...voteFor(2), ensembleId, isEstablished: true }).mayObserve(2),
+      false,
+    )
+    const { resync } = core.disk
+    assert.deepEqual(
+      [core.report().staysOut, resync?.isOnTrial, resync?.setAside !== undefined],
+      expected,
+    )
+  }
+})
+
+test('a learner hides its later epoch only from a new leader that was elected for its data', () => {
+  for (const [terms, isEstablished, isOnTrial] of [
+    ['1a:20', false, true],
+    ['1a:20', true, undefined],
+    ['1a:9', false, undefined],
+  ] as const) {
+    const { core } = learner({ ensembleId: ID, acceptedEpoch: 5, currentEpoch: 5 })
+    core.survey.hear(2, diskOf(terms))
+    assert.equal(new Admission(core, { ...voteFor(2), isEstablished }).asksForSnapshot(), false)
+    assert.equal(core.disk.resync?.isOnTrial, isOnTrial)
+  }
+})
+
+test('an oracle overrules acknowledged writes only within one ensemble, and they are set aside', () => {
+  for (const ensembleId of [ID, OTHER_ID]) {
+    const core = coreOf({ hasOracle: true }, undefined, { ensembleId: ID })
+    const admission = new Admission(core, { ...voteFor(2), isEstablished: true })
+    admission.onAncestry(
+      packet(
+        PacketType.ancestry,
+        NO_ZXID,
+        encodeAncestry({ ensembleId, checksum: 0, disk: diskOf('2b:1', { ensembleId }) }),
+      ),
+    )
+    const steps: Step[] = [{ step: 'reset' }]
+    admission.addSteps(steps)
+    assert.deepEqual(
+      [core.isLeaving, steps[0]?.step],
+      ensembleId === ID ? [false, 'setAside'] : [true, 'reset'],
+    )
+  }
+})
+
+test('a snapshot that contradicts the tree is installed only as a repair', () => {
+  for (const [terms, continues, isRepair, expected] of [
+    ['1a:20', 'no', false, false],
+    ['1a:20', 'no', true, 'setAside'],
+    ['1a:20', 'unclear', false, undefined],
+    ['70?:1', 'unclear', false, 'setAside'],
+    ['70?:1', 'yes', false, undefined],
+  ] as const) {
+    const { admission, core, meet, steps } = learner()
+    if (isRepair) core.disk.requireSnapshot({ isOnTrial: false, setAside: undefined })
+    meet(diskOf(terms), UNKNOWN)
+    assert.equal(admission.mayInstall(continues) && steps()[0]?.step, expected)
+  }
 })

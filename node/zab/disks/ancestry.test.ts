@@ -3,7 +3,8 @@ import { test } from 'node:test'
 import { makeZxid, NO_ZXID } from '../../../lib/wire/ids.ts'
 import { UNUSED_ZXID } from '../../../lib/wire/records/quorum.ts'
 import { diskOf } from '../testing/disks.ts'
-import { type AncestryEvidence, judgeAncestry, needsSnapshot } from './ancestry.ts'
+import { coreOf } from '../testing/driver.ts'
+import { type AncestryEvidence, commonPoint, judgeAncestry, needsSnapshot } from './ancestry.ts'
 
 const PREFIX: AncestryEvidence = {
   own: diskOf('1a:9'),
@@ -61,3 +62,12 @@ for (const [name, changes, finding, isDiffRuledOut] of ROWS) {
     assert.deepEqual([judgeAncestry(evidence), needsSnapshot(evidence)], [finding, isDiffRuledOut])
   })
 }
+
+test('the common point is the older of the two ends, and never an open proposal', () => {
+  const [first, second] = [makeZxid(1, 1), makeZxid(1, 2)]
+  const { history } = coreOf()
+  assert.deepEqual(
+    [commonPoint(history, first, second).zxid, commonPoint(history, second, first).zxid],
+    [first, first],
+  )
+})

@@ -1,16 +1,26 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { votersOf } from '../../../lib/wire/config-string.ts'
+import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { parseReport, printReport } from '../../../lib/wire/disk-report.ts'
 import { makeZxid, type PeerId } from '../../../lib/wire/ids.ts'
 import { SenderState } from '../../../lib/wire/notification.ts'
+import { EPOCH_MAX } from '../epochs.ts'
 import { Members } from '../members.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
 import { Peer } from '../peer.ts'
 import { membership } from '../testing/configs.ts'
 import { diskOf, termsOf } from '../testing/disks.ts'
+import { coreOf, voteFor } from '../testing/driver.ts'
 import { emptyState } from '../testing/state.ts'
-import { mustEndSessions, planRecovery, recoveryRefusal, type Situation } from './recovery.ts'
+import {
+  mustEndSessions,
+  planRecovery,
+  recoveryRefusal,
+  type Situation,
+  stateToken,
+  withRoles,
+} from './recovery.ts'
 import { replaces } from './verdict.ts'
 
 const CONFIG = membership(3, 1)
@@ -109,4 +119,109 @@ test('a recovery does not replace a later one with a lower epoch', () => {
   const { recovery } = plan(undefined, false)
   const later = { ...recovery, epoch: recovery.epoch - 1, timeMs: recovery.timeMs + 1 }
   assert.ok(!replaces(diskOf('1a:9', { recovery }), diskOf('1a:20', { recovery: later })))
+})
+
+test('a member writes a recovery between two roles, and reports it once that is durable', () => {
+  const peer = new Peer({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, emptyState(1), membership(3, 0))
+  peer.step({ on: 'start' })
+  peer.step({ on: 'recover', order: { voters: [1], wallMs: 0, sessions: 0, id: 6n } })
+  const settled = (generation: number) =>
+    peer.step({ on: 'settled', generation, state: emptyState(1) }).flatMap((effect): string[] => {
+      if (effect.do === 'persist') return effect.steps.map(({ step }) => step)
+      return ['activate', 'settle', 'recovered'].filter(name => name === effect.do)
+    })
+  assert.deepEqual(settled(1), [
+    'acceptedEpoch',
+    'lineage',
+    'currentEpoch',
+    'ensembleId',
+    'activate',
+    'settle',
+  ])
+  assert.deepEqual([settled(1), settled(2)[0]], [[], 'recovered'])
+  assert.partialDeepStrictEqual(peer.describe(), { role: 'leading', ensembleId: 7n })
+})
+
+test('the voters of a recovery count after a restart, and on the listed members that hear of it', () => {
+  const recovery = { epoch: 20, timeMs: 9, replaced: [], voters: [2], observers: [1, 3] }
+  for (const [from, voters] of [
+    [undefined, 1],
+    [2, 1],
+    [9, 3],
+  ] as const) {
+    const lineage = from === undefined ? { terms: [], recovery } : undefined
+    const peer = new Peer(
+      { ...DEFAULT_ZAB_OPTIONS, me: 1 },
+      { ...emptyState(1), lineage },
+      membership(3, 0),
+    )
+    peer.step({ on: 'start' })
+    if (from !== undefined)
+      peer.step({
+        on: 'vote',
+        from,
+        notification: voteFor(2, 'looking', { disk: diskOf('1a:2', { recovery }) }),
+      })
+    assert.equal(votersOf(peer.describe().committedConfig).length, voters)
+  }
+})
+
+test('a recovery is refused while the Apache members are a quorum', () => {
+  const peer = new Peer({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, emptyState(1), membership(3, 0))
+  peer.step({ on: 'start' })
+  for (const from of [2, 3]) peer.step({ on: 'vote', from, notification: voteFor(from) })
+  assert.match(peer.recoveryRefusal([1]) ?? '', /stop members 2, 3 first/)
+  peer.step({ on: 'peerDown', peer: 3 })
+  assert.equal(peer.recoveryRefusal([1]), undefined)
+})
+
+test('the token of a decision changes with the data that was shown, but not with served writes', () => {
+  const recovery = { epoch: 20, timeMs: 9, replaced: [], voters: [], observers: [] }
+  const shown = diskOf('1a:2')
+  for (const [own, other, isServing, isSame] of [
+    [diskOf('1a:3'), shown, true, true],
+    [diskOf('1a:3'), shown, false, false],
+    [{ ...shown, ensembleId: 7n }, shown, true, false],
+    [shown, { ...shown, recovery }, true, false],
+  ] as const) {
+    const token = (...disks: DiskReport[]) => stateToken(new Map(disks.entries()), isServing)
+    assert.equal(token(own, other) === token(shown, shown), isSame)
+  }
+})
+
+test('groups and weights end when a recovery changes a role', () => {
+  const config = membership(3, 0, 'group.1=1:2:3\nweight.1=0')
+  const after = (voters: number[], observers: number[]) =>
+    withRoles(config, { epoch: 20, timeMs: 9, replaced: [], voters, observers })
+  const { groups, weights } = after([1], [2, 3])
+  assert.deepEqual([groups, weights.size], [[], 0])
+  assert.equal(after([1, 2, 3], []), config)
+  assert.equal(after([9], [1, 2, 3]), config)
+  assert.deepEqual(
+    [undefined, [1]].map(voters => recoveryRefusal(1, voters, config) === undefined),
+    [false, true],
+  )
+})
+
+test('a recovery records what it has heard, and inherits what the previous one replaced', () => {
+  const recovery = { epoch: 5, timeMs: 900_000, replaced: [2n], voters: [], observers: [] }
+  const heard = [
+    diskOf('1a:7', { ensembleId: 5n, acceptedEpoch: 99 }),
+    diskOf('1a:3', { ensembleId: 0n, acceptedEpoch: EPOCH_MAX }),
+  ]
+  const order = {
+    heard,
+    isCutOff: true,
+    isLeading: false,
+    sessions: 0,
+    voters: undefined,
+    wallMs: 0,
+    id: 1n,
+  }
+  const planned = planRecovery(order, diskOf('1a:2', { recovery }), coreOf().members).recovery
+  assert.deepEqual(
+    [planned.timeMs, planned.replaced, planned.scope],
+    [900_000, [0xaan, 4n, 2n], { cutOffAt: makeZxid(1, 7), closings: 1, heard: 2 }],
+  )
+  assert.ok(planned.epoch > 99 && planned.epoch < EPOCH_MAX)
 })

@@ -9,6 +9,7 @@ import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
 import { Peer } from '../peer.ts'
 import { membership } from '../testing/configs.ts'
 import { diskOf } from '../testing/disks.ts'
+import { coreOf, voteFor } from '../testing/driver.ts'
 import { emptyState } from '../testing/state.ts'
 import { Survey } from './survey.ts'
 
@@ -131,4 +132,42 @@ test('a conflict with a member that stays out is no question for the others', ()
     return peer.describe().question?.kind
   }
   assert.deepEqual([questionWith(false), questionWith(true)], ['histories conflict', undefined])
+})
+
+test('a member is of another ensemble only with another identity, history and address', () => {
+  for (const [ensembleId, terms, address, expected] of [
+    [0xcdn, '1b:9', 'other:2888', true],
+    [0xcdn, '1b:9', 'host2:2999', true],
+    [0xcdn, '1b:9', 'host2:2888', false],
+    [0xcdn, '1b:9', '0.0.0.0:2888', false],
+    [0xcdn, '1a:5', 'other:2888', false],
+    [0xabn, '1b:9', 'other:2888', false],
+  ] as const) {
+    const config = printMembership(membership(5, 0)).replace('host2:2888', address)
+    const vote = voteFor(2, 'looking', { config, ensembleId, disk: diskOf(terms) })
+    assert.equal(coreOf().survey.isForeignMember(vote, diskOf('1a:9')), expected, address)
+  }
+})
+
+test('a member says that it differs from a refused leader until either side has moved on', () => {
+  for (const [isDifferent, terms, expected] of [
+    [true, '1a:2', [2]],
+    [true, '1a:3', []],
+    [false, '1a:2', []],
+  ] as const) {
+    for (const end of ['onServing', 'onRecovery'] as const) {
+      const core = coreOf()
+      const { survey } = core
+      survey.hear(2, diskOf(terms))
+      core.stayOut({ ...voteFor(2), isEstablished: false }, 'refused', isDifferent)
+      assert.deepEqual([survey.standing.differsFrom, survey.standing.staysOut], [expected, false])
+      survey[end]()
+      survey.addForeignMember(2)
+      survey.hear(2, undefined)
+      assert.deepEqual(
+        [survey.hasConflicts, survey.question, survey.reports.size],
+        [false, undefined, 0],
+      )
+    }
+  }
 })

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
-import { makeZxid, NO_ZXID, zxid } from '../../../lib/wire/ids.ts'
+import { counterOf, makeZxid, NO_ZXID, zxid } from '../../../lib/wire/ids.ts'
 import { quorumRule } from '../quorum.ts'
 import { membership } from '../testing/configs.ts'
 import { diskOf } from '../testing/disks.ts'
-import { judgeDisks, judgeRecovery, replaces } from './verdict.ts'
+import { acknowledgedOf, judgeDisks, judgeRecovery, replaces } from './verdict.ts'
 
 const OTHER = { ensembleId: 0xcdn }
 const SESSIONS = { znodes: 0, lastWrite: NO_ZXID }
@@ -137,3 +137,12 @@ for (const [row, [finding, isReplaced, disk, scope]] of RECOVERIES.entries()) {
     assert.deepEqual([judgeRecovery(chosen, disk), replaces(chosen, disk)], [finding, isReplaced])
   })
 }
+
+test('towards another history or identity, even the uncommitted end of a log counts', () => {
+  const own = diskOf('1a:9', { committed: makeZxid(1, 5) })
+  const others = [diskOf('1a:5'), diskOf('1b:5'), diskOf('1a:5', { ensembleId: 7n })]
+  assert.deepEqual(
+    others.map(other => counterOf(acknowledgedOf(own, other))),
+    [5, 9, 9],
+  )
+})
