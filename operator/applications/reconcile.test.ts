@@ -1,17 +1,31 @@
 /** What ZkUsers, ZkNodes and tenants get, with one member and a tree that records its calls. */
 
-import { deepEqual, doesNotMatch, equal, match, notEqual } from 'node:assert/strict'
+import {
+  deepEqual,
+  doesNotMatch,
+  equal,
+  match,
+  notEqual,
+  ok,
+  partialDeepStrictEqual,
+} from 'node:assert/strict'
 import { test } from 'node:test'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
+import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
-import { conditionOf, listAt, textAt } from '../api/read.ts'
+import { type Labels } from '../api/manifest.ts'
+import { annotationOf, conditionOf, listAt, textAt } from '../api/read.ts'
 import type { Mutable } from '../controller/testing/kube.ts'
 import { SEED } from '../controller/testing/story.ts'
 import { TestWorld } from '../controller/testing/world.ts'
-import { Annotation, voterSelector } from '../desired/labels.ts'
+import { Annotation, Label, poolSelector, voterSelector } from '../desired/labels.ts'
+import { observeLogins } from '../observe/logins.ts'
+import { readCluster } from '../observe/resources.ts'
 import { secretText } from '../observe/stored-logins.ts'
 import { HEALTHY } from '../plan/testing/cases.ts'
 import type { TreeSession } from '../ports/tree-api.ts'
+import { TreeError } from '../ports/tree-api.ts'
 import { FINALIZER } from './deletion.ts'
 import { secretData } from './passwords.ts'
 import { reconcileApplications } from './reconcile.ts'
@@ -44,8 +58,8 @@ function setUp(wanted: JsonObject = {}) {
     confinesUsers: true,
   }
   ensemble.describe = async () => member
-  /** Returns the arguments of the calls to the tree. */
-  const pass = async () => {
+  /** Returns the arguments of the calls to the tree, and the pause before the next pass. */
+  const pass = async (tree: Partial<TreeSession> = {}) => {
     const calls: Partial<Record<keyof TreeSession, unknown[][]>> = {}
     const noting =
       <T>(name: keyof TreeSession, result: T) =>
@@ -60,9 +74,10 @@ function setUp(wanted: JsonObject = {}) {
       setRootAcl: noting('setRootAcl', undefined),
       remove: noting('remove', true),
       close: () => {},
+      ...tree,
     }
     const clock = { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs }
-    await reconcileApplications(
+    const { againMs } = await reconcileApplications(
       {
         kube,
         ensemble,
@@ -74,7 +89,7 @@ function setUp(wanted: JsonObject = {}) {
       'apps',
       'zk',
     )
-    return calls
+    return { ...calls, againMs }
   }
   const ours = { cluster: 'zk', clusterNamespace: 'apps' }
   return {
@@ -307,3 +322,191 @@ for (const [when, outcome, twist] of DELETIONS) {
     deepEqual(listAt(doomed, 'metadata', 'finalizers'), outcome === 'waits' ? [FINALIZER] : [])
   })
 }
+
+const refusing = () => Promise.reject(new TreeError('no', false))
+const silent = () => Promise.reject(new TreeError('no', true))
+const USAGE = { znodes: 3, bytes: 70 }
+
+test('a ZkNode stays ready through an election, but not after a refusal or an edit', async () => {
+  const { node, pass, kube, member } = setUp()
+  const orders = node('orders', '/orders')
+  const outcome = async (tree: Partial<TreeSession> = {}) => [
+    (await pass(tree)).againMs,
+    reason(orders),
+  ]
+  deepEqual(await outcome({ ensure: refusing }), [30_000, 'ZnodeRefused'])
+  deepEqual(await outcome({ ensure: silent }), [2000, 'ClusterNotReady'])
+  deepEqual(await outcome(), [30_000, 'Applied'])
+  deepEqual(await outcome({ ensure: silent }), [30_000, 'Applied'])
+  member.isServing = false
+  kube.editSpec(orders, { quota: { znodes: 1 } })
+  deepEqual(await outcome(), [2000, 'ClusterNotReady'])
+})
+
+test('a quota that members would only log is reported', async () => {
+  for (const [change, expected] of [
+    [{}, 'Applied'],
+    [{ auth: null }, 'QuotaNotEnforced'],
+    [{ config: { enforceQuota: 'false' } }, 'QuotaNotEnforced'],
+    [{ auth: null, config: { enforceQuota: 'True' } }, 'Applied'],
+  ] as const) {
+    const { node, pass, kube, cluster } = setUp()
+    kube.editSpec(cluster, change)
+    const orders = node('orders', '/orders', { quota: { znodes: 5 } })
+    await pass({ setQuota: async () => USAGE })
+    equal(reason(orders), expected)
+    partialDeepStrictEqual(orders.status, USAGE)
+  }
+})
+
+test('the outermost quota of tenants counts, and no znode is created without it', async () => {
+  const { node, pass } = setUp({
+    tenants: [
+      { namespace: 'c', paths: ['/x/y'] },
+      { namespace: 'a', paths: ['/x/y/z'], quota: { znodes: 1 } },
+      { namespace: 'b', paths: ['/x/y'], quota: { bytes: '1Ki' } },
+      { namespace: 'd', paths: ['/free'] },
+    ],
+  })
+  const above = node('above', '/x', { quota: { znodes: 5 } })
+  const { setTenantQuota, setQuota } = await pass()
+  deepEqual(setTenantQuota, [
+    ['/x/y', { znodes: -1, bytes: 1024 }],
+    ['/free', undefined],
+  ])
+  equal(setQuota, undefined)
+  deepEqual(
+    [(await pass({ setTenantQuota: refusing })).ensure, reason(above)],
+    [undefined, 'ZnodeRefused'],
+  )
+})
+
+test('no ACL names a user while one member runs without spec.auth', async () => {
+  const { user, node, add, pass } = setUp({ auth: { closeRoot: true } })
+  add(KINDS.pod, 'p-observers-0', {}, { labels: poolSelector('zk', 'p') })
+  user('app')
+  const orders = node('orders', '/orders', { acl: [{ user: 'app', permissions: 'r' }] })
+  const { ensure, setRootAcl } = await pass()
+  deepEqual([ensure, setRootAcl, reason(orders)], [undefined, undefined, 'RestartNeeded'])
+})
+
+test('spec.auth counts as applied when the root is set and all members have the passwords', async () => {
+  const { pass, kube, cluster, member } = setUp({ auth: { closeRoot: true } })
+  const state = async (tree: Partial<TreeSession> = {}) => {
+    await pass(tree)
+    const found = await observeLogins(kube, readCluster(cluster))
+    return found?.problem ?? Boolean(found?.applied)
+  }
+  equal(await state({ setRootAcl: refusing }), 'auth.closeRoot: no')
+  equal(await state({ setRootAcl: silent }), false)
+  member.loginRevision = 1
+  equal(await state(), false)
+  ok(annotationOf(kube.find('Pod', 'zk-0')!, Annotation.touchedAt))
+  member.loginRevision = kube.nowMs
+  equal(await state(), true)
+  kube.editSpec(cluster, { auth: { keepExistingAcls: true } })
+  deepEqual((await pass()).setRootAcl, [[[sasl('authenticated', 1)]]])
+  kube.editSpec(cluster, { auth: null })
+  await pass({ setRootAcl: silent })
+  equal((await pass()).setRootAcl?.length, 1, 'the root is opened in a later pass')
+})
+
+test('users keep their passwords while they cannot be listed, or members still need them', async t => {
+  const { user, pass, jaas, kube, cluster } = setUp()
+  const app = user('app')
+  await pass()
+  const before = jaas()
+  t.mock
+    .method(kube, 'list')
+    .mock.mockImplementationOnce(() => Promise.reject(new KubeError('Forbidden', 'no')))
+  await pass()
+  equal(jaas(), before)
+  kube.editSpec(cluster, { auth: null })
+  await pass()
+  deepEqual([jaas(), reason(app)], [before, 'AuthDisabled'])
+})
+
+test('a user is ready only when its present settings are in force', async () => {
+  const { user, pass, kube, cluster, member } = setUp()
+  const app = user('app')
+  for (const [change, expected] of [
+    [
+      () => Object.assign(member, { loginRevision: kube.nowMs, isServing: false }),
+      'ClusterNotReady',
+    ],
+    [() => Object.assign(member, { isServing: true }), 'Accepted'],
+    [() => Object.assign(member, { isServing: false }), 'Accepted'],
+    [() => kube.editSpec(app, { paths: ['/x'] }), 'Delivering'],
+    [() => Object.assign(member, { loginRevision: undefined }), 'UsersNotRead'],
+    [() => kube.editSpec(cluster, { auth: { required: false } }), 'NotConfined'],
+    [() => kube.editSpec(cluster, { kerberos: { secretName: 'keytab' } }), 'KerberosInUse'],
+    [() => kube.editSpec(cluster, { paused: true }), 'Paused'],
+    [() => kube.delete(cluster), 'ClusterNotFound'],
+  ] as const) {
+    change()
+    await pass()
+    equal(reason(app), expected)
+  }
+})
+
+test('a generated password outlasts the removal of rotatedAt, and its loss is announced', async () => {
+  const { user, pass, jaas, kube } = setUp()
+  const app = user('app', { rotatedAt: '2026-01-01T00:00:00Z', overlapSeconds: 0 })
+  await pass()
+  const before = jaas()
+  const warnings = () => kube.events.filter(each => each.about.name === 'app').length
+  kube.editSpec(app, { rotatedAt: null })
+  await pass()
+  deepEqual([jaas(), warnings()], [before, 0])
+  kube.delete(kube.find('Secret', 'app')!)
+  await pass()
+  equal(warnings(), 1)
+  doesNotMatch(jaas(), /previous_/)
+  kube.delete(app)
+  const successor = user('app')
+  await pass()
+  equal(reason(successor), 'ObjectDeleting')
+})
+
+test("another tool's Secret is not overwritten with the logins", async () => {
+  const { user, add, pass, jaas, kube, cluster } = setUp()
+  add(KINDS.secret, 'zk-logins', {})
+  const app = user('app')
+  await pass()
+  deepEqual([jaas(), reason(app)], ['', 'ClusterNotReady'])
+  equal((await observeLogins(kube, readCluster(cluster)))?.isForeign, true)
+})
+
+test('a deletion goes on until the subtree is gone, and keeps the finalizers of others', async () => {
+  const { node, pass, kube } = setUp()
+  const doomed = node('x', '/x', { whenDeleted: 'Delete' })
+  Object.assign(doomed.metadata, { finalizers: ['other'] })
+  node('beside', '/y')
+  await pass()
+  kube.terminate(doomed)
+  for (const remove of [refusing, async () => false]) {
+    equal((await pass({ remove })).againMs, 2000)
+    deepEqual(listAt(doomed, 'metadata', 'finalizers'), ['other', FINALIZER])
+  }
+  await pass()
+  deepEqual(listAt(doomed, 'metadata', 'finalizers'), ['other'])
+  equal((await pass()).remove, undefined)
+})
+
+test("with guardPods, a tenant's Secret must name the cluster's namespace too", () => {
+  const isAdmitted = (namespace: string, more: Labels) =>
+    missingGuardLabels(
+      { namespace, labels: { [Label.cluster]: 'zk', ...more } },
+      HEALTHY.cluster.meta,
+    ) === undefined
+  const key = 'zkcluster.dev/cluster-namespace'
+  deepEqual([isAdmitted('apps', {}), isAdmitted('a', { [key]: 'apps' })], [true, true])
+  deepEqual(
+    [
+      isAdmitted('a', {}),
+      isAdmitted('apps', { [key]: 'a' }),
+      isAdmitted('apps', { [Label.cluster]: 'other' }),
+    ],
+    [false, false, false],
+  )
+})

@@ -17,10 +17,33 @@ import { askMember } from '../observe/members.ts'
 import { readPod } from '../observe/pods.ts'
 import { readClaim } from '../observe/stateful-sets.ts'
 import type { Step } from '../plan/steps.ts'
-import { HEALTHY } from '../plan/testing/cases.ts'
+import {
+  all,
+  answer,
+  archiverWith,
+  down,
+  type Edit,
+  HEALTHY,
+  meta,
+  msAgo,
+  noPod,
+  PAUSED,
+  planOf,
+  pod,
+  pool,
+  seen,
+  set,
+} from '../plan/testing/cases.ts'
+import { type KubeApi } from '../ports/kube-api.ts'
 import type { ObservedClaim } from '../ports/observed.ts'
+import { type Observed } from '../ports/observed.ts'
+import { deliverCertificates } from './deliver-certificates.ts'
+import { markEvictable } from './evictable.ts'
+import { stopOrphans } from './orphans.ts'
+import { retryRefusedPods } from './retry-pods.ts'
 import { SEED, settled } from './testing/story.ts'
 import { TestWorld } from './testing/world.ts'
+import { writeStatuses } from './write-status.ts'
 
 const CLUSTER = testCluster().meta
 
@@ -195,4 +218,164 @@ test('a member that has taken over the address of another pod is not heard', asy
   t.mock.method(ports.ensemble, 'describe', async () => HEALTHY.pods[1]!.answer)
   equal(await askMember(ports, found, 1), undefined)
   ok(await askMember(ports, found, 2))
+})
+
+/** The objects that `work` patches in a healthy cluster with these edits. */
+async function patchedBy(
+  work: (kube: KubeApi, observed: Observed) => Promise<unknown>,
+  ...edits: readonly Edit[]
+): Promise<string> {
+  const { kube } = bare()
+  const patched: string[] = []
+  kube.patch = async ({ name }) => {
+    patched.push(name)
+  }
+  await work(kube, all(...edits)(HEALTHY))
+  return patched.join()
+}
+
+test('a set with a refused pod is touched every five seconds', async () => {
+  const stuck = all(pool(1), noPod(3), seen({ refusedPods: new Map([['p-observers-0', 'quota']]) }))
+  for (const [seconds, expected] of [
+    [4, ''],
+    [5, 'p-observers'],
+    [-900, 'p-observers'],
+  ] as const) {
+    equal(
+      await patchedBy(retryRefusedPods, stuck, set({ retriedAtMs: msAgo(seconds) }, 'p-observers')),
+      expected,
+    )
+  }
+  equal(await patchedBy(retryRefusedPods, stuck, PAUSED), '')
+  equal(await patchedBy(retryRefusedPods, stuck, meta({ isDeleting: true })), '')
+})
+
+test('each observer is marked as evictable once', async () => {
+  equal(
+    await patchedBy(markEvictable, pool(3), pod(3, { namesDisposableVolumes: true })),
+    'p-observers-1,p-observers-2',
+  )
+  equal(await patchedBy(markEvictable, pool(1), PAUSED), '')
+})
+
+test('pods with old certificates are touched for five minutes, and the archiver with them', async () => {
+  const changed = (seconds: number) => {
+    const members = {
+      ...HEALTHY.objects.get('Service/zk')!,
+      name: 'tls',
+      resourceVersion: '1',
+      certificate: undefined,
+      issuer: undefined,
+      domain: undefined,
+      rotatedAt: undefined,
+      trusted: [],
+      changedMs: msAgo(seconds),
+    }
+    return all(
+      archiverWith({}),
+      seen({ certificates: { authority: undefined, members } }),
+      pod(1, { memberTls: { stage: 'required', secretName: 'tls' } }),
+      answer(1, { certificates: ['old'] }),
+    )
+  }
+  equal(await patchedBy(deliverCertificates, changed(300)), 'zk-1,archiver')
+  equal(await patchedBy(deliverCertificates, changed(301)), '')
+  equal(await patchedBy(deliverCertificates, changed(1), PAUSED), '')
+  equal(await patchedBy(deliverCertificates, changed(1), down(1)), '')
+})
+
+test('figures alone are written once a minute, and only to the observed version', async t => {
+  const { ports, kube } = bare()
+  const { mock } = t.mock.method(kube, 'applyStatus', async () => {})
+  const [figures, decided] = [new Map<string, number>(), planOf(HEALTHY)]
+  for (const [nowMs, change, writes] of [
+    [0, {}, 0],
+    [59_999, { load: '1%' }, 0],
+    [59_999, { leader: 'other' }, 1],
+    [60_000, { load: '1%' }, 2],
+    [60_001, { load: '2%' }, 2],
+  ] as const) {
+    const clock = { wallMs: () => 0, monotonicMs: () => nowMs }
+    await writeStatuses({ ports, clock, figures }, HEALTHY, decided, {
+      ...HEALTHY.cluster.status,
+      ...change,
+    })
+    equal(mock.callCount(), writes)
+  }
+  partialDeepStrictEqual(mock.calls[0]?.arguments, [
+    { metadata: { resourceVersion: HEALTHY.cluster.meta.resourceVersion } },
+  ])
+})
+
+const failing = (reason: KubeError['reason']) => () => Promise.reject(new KubeError(reason, 'no'))
+
+test('the outcome of a pass decides when the next one runs', async t => {
+  const world = await settled()
+  const { kube, ensemble } = world
+  deepEqual(await world.reconcile(), { againMs: 20_000, failed: false, isSettled: true })
+
+  await t.test('clients move only in a round that the status has recorded', async ({ mock }) => {
+    const shed = mock.method(ensemble, 'shed', async () => 1)
+    for (const member of ensemble.processes.values()) member.connections = member.id === 1 ? 300 : 0
+    world.edit({ rebalanceClients: true })
+    deepEqual(await world.reconcile(), { againMs: 2000, failed: false, isSettled: false })
+    kube.nowMs += 5000
+    const writing = mock.method(kube, 'applyStatus').mock
+    writing.mockImplementationOnce(failing('Conflict'))
+    equal((await world.reconcile())?.againMs, 100)
+    writing.mockImplementationOnce(failing('Invalid'))
+    await world.reconcile()
+    equal(world.condition('Degraded')['reason'], 'KubernetesInvalid')
+    equal(shed.mock.callCount(), 0)
+    await world.reconcile()
+    equal(shed.mock.callCount(), 1)
+    ok(kube.events.some(each => each.reason === 'Rebalancing'))
+    world.edit({ rebalanceClients: false })
+  })
+
+  await t.test('a refused refresh is reported until it succeeds', async ({ mock }) => {
+    kube.nowMs += 600_000
+    mock.method(kube, 'apply', failing('Forbidden'))
+    for (let pass = 0; pass < 2; pass++) {
+      await world.reconcile()
+      equal(world.condition('Degraded')['reason'], 'KubernetesForbidden')
+    }
+  })
+
+  await t.test('only a failure that blocks the plan causes a back-off', async ({ mock }) => {
+    const applying = mock.method(kube, 'apply', failing('Conflict')).mock
+    world.edit({ image: 'node:next' })
+    deepEqual(await world.reconcile(), { againMs: 100, failed: false, isSettled: false })
+    applying.mockImplementation(failing('Invalid'))
+    equal((await world.reconcile())?.failed, false)
+    equal(world.condition('Ready')['reason'], 'KubernetesInvalid')
+    kube.delete(kube.find('Service', 'zk-headless')!)
+    equal((await world.reconcile())?.failed, true)
+  })
+})
+
+test('a deleted cluster stops only the sets of its own pools, once its voters are gone', async () => {
+  const { kube, add } = bare()
+  const sets = [
+    ['a', 'other', true],
+    ['b', 'zk', false],
+    ['c', 'zk', true],
+  ] as const
+  const running = sets.map(([name, cluster, controller]) => {
+    const { uid } = add(KINDS.pool, name, {}, { spec: { cluster } }).metadata
+    return add(
+      KINDS.statefulSet,
+      `${name}-observers`,
+      { ownerReferences: [{ uid, controller }] },
+      { spec: { replicas: 2 } },
+    )
+  })
+  const outcome = async () => [
+    await stopOrphans(kube, 'apps', 'zk', 0),
+    ...running.map(each => each.spec?.['replicas']),
+  ]
+  const remaining = add(KINDS.statefulSet, 'zk')
+  deepEqual(await outcome(), [false, 2, 2, 2])
+  kube.delete(remaining)
+  deepEqual(await outcome(), [true, 2, 2, 0])
 })

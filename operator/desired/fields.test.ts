@@ -1,6 +1,13 @@
 /** Each field of the spec reaches its place in the objects. services.test.ts has the Services. */
 
-import { deepEqual, doesNotMatch, equal, ok, partialDeepStrictEqual } from 'node:assert/strict'
+import {
+  deepEqual,
+  doesNotMatch,
+  equal,
+  match,
+  ok,
+  partialDeepStrictEqual,
+} from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
@@ -445,4 +452,53 @@ test('a restore gets its moment and source, and may find nothing only without bo
   has(argsOf({ source: { url: 's3://other' } }), ['s3://other'])
   for (const field of ['at', 'before', 'timeline', 'snapshot'])
     deepEqual(argsOf({ [field]: 'x' }).slice(0, 3), ['restore', `--${field}=x`, '--if-missing'])
+})
+
+test('with TLS and passwords, certificates are checked as before, and the archiver has a name', () => {
+  const facts = { auth: 'required', memberTls: { stage: 'required', secretName: 'peers' } } as const
+  const key = 'ssl.quorum.hostnameVerification'
+  const { keys, template } = render({ backup: BACKUP }, facts)
+  for (const found of [keys(), keys('zk-archiver')])
+    has(found, { [key]: 'false', 'fips-mode': 'false' })
+  equal(render({ config: { 'fips-mode': 'false' } }, facts).keys()[key], undefined)
+  has(template(ARCHIVER), {
+    metadata: { labels: { [Label.cluster]: 'zk' } },
+    spec: { hostname: 'zk-archiver', subdomain: 'zk-headless' },
+  })
+})
+
+test('the archiver restarts with a new password or configuration, and soon leaves a lost node', () => {
+  const templateOf = (wanted: JsonObject, facts: Partial<Facts> = {}) =>
+    JSON.stringify(render({ backup: BACKUP, ...wanted }, facts).template(ARCHIVER))
+  equal(
+    new Set([
+      templateOf({}),
+      templateOf({ config: { syncLimit: '77' } }),
+      templateOf({}, { credentialsUid: 'next' }),
+    ]).size,
+    3,
+  )
+  match(templateOf({}), /unreachable[^}]*"tolerationSeconds":15/)
+})
+
+test('ids follow firstId in a restore and in the Services of members', () => {
+  const cluster = testCluster({
+    backup: BACKUP,
+    restore: {},
+    memberServices: { annotations: { id: '$(ID)' } },
+  })
+  const desired = desire(testInput({ ...cluster, firstId: 11 }))
+  match(JSON.stringify(desired.restore?.job), /"--myid=11"/)
+  has(desired.memberService?.(2), { metadata: { annotations: { id: '13' } } })
+})
+
+test('an extra Service does not replace one that the cluster has anyway', () => {
+  const { desired } = render({
+    adoptFrom: 'Pravega',
+    extraServices: ['zk', 'zk-client', 'more'].map(name => ({ name })),
+  })
+  deepEqual(
+    desired.extraServices.map(each => each.metadata.name),
+    ['more'],
+  )
 })

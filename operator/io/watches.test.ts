@@ -1,9 +1,11 @@
 /** Watches over real sockets, against a minimal API server. */
+
 import { deepEqual, ok } from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { http } from '../../lib/base/io/builtin-http.ts'
+import { Label } from '../desired/labels.ts'
 import { KubeClient } from './kube-client.ts'
 import { watchAll } from './watches.ts'
 
@@ -58,4 +60,48 @@ test('a watch resumes from its last version, and backs off and lists after failu
   deepEqual(heard, ['zk'])
   const [first = 0, second = 0] = pausesMs
   ok(500 <= first && first <= 1000 && 1000 <= second && second <= 2000, pausesMs.join())
+})
+
+test('a change of each kind reaches the queue of its cluster', async () => {
+  const ending = new AbortController()
+  const labels = { [Label.cluster]: 'labelled', [Label.backupOf]: 'archived' }
+  const metadata = { name: 'self', namespace: 'a', uid: 'u', resourceVersion: '1', labels }
+  const body = { metadata, spec: { cluster: 'named', clusterNamespace: 'b' } }
+  const heard: Record<string, string[]> = {}
+  let current = ''
+  const note = (target: string) => {
+    heard[target] = [...(heard[target] ?? []), current]
+  }
+  const watch: KubeClient['watch'] = async (kind, _namespace, _selector, onEvent) => {
+    current = kind.kind
+    onEvent('ADDED', { ...kind, ...body })
+    return '1'
+  }
+  const ignore = () => {}
+  const watching = watchAll({
+    client: { watch } as KubeClient,
+    log: { trace: ignore, debug: ignore, info: ignore, error: ignore, warn: ignore },
+    namespaces: ['a'],
+    onCluster: (namespace, name) => note(`${namespace}/${name}`),
+    onApplications: (namespace, name) => note(`applications of ${namespace}/${name}`),
+    signal: ending.signal,
+  })
+  ending.abort()
+  await watching
+  deepEqual(heard, {
+    'a/self': ['ZkCluster'],
+    'a/named': ['ZkObservers', 'ZkBackup'],
+    'a/archived': ['Pod'],
+    'a/labelled': [
+      'StatefulSet',
+      'Pod',
+      'PersistentVolumeClaim',
+      'Service',
+      'ConfigMap',
+      'PodDisruptionBudget',
+      'NetworkPolicy',
+    ],
+    'applications of a/self': ['ZkCluster'],
+    'applications of b/named': ['ZkUser', 'ZkNode'],
+  })
 })

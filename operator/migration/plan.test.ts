@@ -1,13 +1,20 @@
 /** Single decisions of a migration. migration.test.ts has the long histories. */
 
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, equal, match, ok, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { KINDS } from '../api/kinds.ts'
+import { parseMembership } from '../../lib/wire/config-string.ts'
+import { type Zxid } from '../../lib/wire/ids.ts'
+import { type JsonObject } from '../api/crd.ts'
+import { KINDS, type Kind } from '../api/kinds.ts'
 import type { Labels } from '../api/manifest.ts'
+import { parseQuantity } from '../api/quantity.ts'
 import { listAt } from '../api/read.ts'
+import { type ObstacleStatus } from '../api/types.ts'
 import { SEED, voters } from '../controller/testing/story.ts'
 import { TestWorld } from '../controller/testing/world.ts'
+import { Annotation, voterSelector } from '../desired/labels.ts'
 import { networkPolicy } from '../desired/network-policy.ts'
+import { testCluster } from '../desired/testing/input.ts'
 import { serverLine } from '../desired/zoo-cfg.ts'
 import { SETTLED } from '../plan/steps.ts'
 import {
@@ -16,12 +23,15 @@ import {
   answer,
   assertCases,
   brief,
+  down,
   type Edit,
   edited,
   HEALTHY,
   inputOf,
+  object,
   planOf,
   pod,
+  pool,
   seen,
   spec,
   status,
@@ -29,10 +39,14 @@ import {
 import { observedIn } from '../plan/testing/observed.ts'
 import type { ShadowAnswer } from '../ports/ensemble-api.ts'
 import type { Observed, ObservedMigration, OldMember } from '../ports/observed.ts'
+import { nextStep } from './next-step.ts'
+import { withFirstId } from './observe.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 import { goneMembers, obstaclesOf } from './progress.ts'
+import { oldMembersRemedy } from './split-remedy.ts'
 import { migrationStatus } from './status.ts'
 import { TestOldWorkload } from './testing/old-workload.ts'
+import { observeWorkload } from './workload.ts'
 
 const SOURCE = { servers: 'zk-0.zk-headless.old.svc.cluster.local:2181', superUserSecret: 'super' }
 const world = new TestWorld(SEED, { migrateFrom: { ...SOURCE, stage: 'Check' } })
@@ -266,4 +280,269 @@ test('the NetworkPolicy admits exactly the old members and migrateFrom.peers', (
     },
     block('10.9.0.0/16'),
   ])
+})
+
+const SAFE = [1, 2, 3, 11, 12, 13]
+const NEAR = workload({ namespace: 'apps', selector: { app: 'old' } })
+const THREE = migration(({ members }) => ({ members: members.slice(0, 3) }))
+const FORMER = all(
+  ask('Check'),
+  spec({ extraServices: [{ name: 'former', port: 2182 }] }),
+  observed => object('Service/former', { controllerUid: observed.cluster.meta.uid })(observed),
+)
+
+/** The command of the next step, or else its description, with exactly these obstacles. */
+function advice(found: readonly ObstacleStatus['name'][], ...edits: readonly Edit[]): string {
+  const observed = all(SHADOW, ...edits)(HEALTHY)
+  const obstacles = found.map(name => ({
+    name,
+    blocks: 'Switch' as const,
+    message: name,
+    remedy: '',
+  }))
+  const next = nextStep({
+    observed,
+    migration: observed.migration!,
+    input: inputOf(observed),
+    obstacles,
+    step: SETTLED,
+  })
+  return next?.command ?? next?.description ?? ''
+}
+
+test("Bitnami's settings are added without a restart, and replace none of the user's", () => {
+  match(
+    advice(['ReconfigOff'], workload({ isOnDelete: false })),
+    /helm upgrade .*"OnDelete","rollingUpdate":null/,
+  )
+  match(
+    advice(['ReconfigOff', 'SettingsUnknown']),
+    /^kubectl -n old set env statefulset.zk -c zookeeper ZOO_RECONFIG_ENABLED=yes ZOO_ENABLE_ADMIN_SERVER=yes JDK_JAVA_OPTIONS=/,
+  )
+  match(advice(['ReconfigOff'], listing(SAFE, { JDK_JAVA_OPTIONS: 'x' })), /ENABLED=yes$/)
+  match(
+    advice(['NoPermission', 'ReconfigOff']),
+    /-n apps create secret .* label secret .*ENABLED=yes SERVER_JVMFLAGS=".*superDigest=super:\$digest .*"superUserSecret":"zk-old-super-user"/,
+  )
+  match(
+    advice(['NoPermission'], listing(SAFE, { SERVER_JVMFLAGS: '-Xmx1g' })),
+    / JDK_JAVA_OPTIONS=".*superDigest/,
+  )
+  match(advice(['NoPermission'], listing(SAFE, { SERVER_JVMFLAGS: '' })), /^NoPermission/)
+  match(advice(['NoPermission'], listing(SAFE, { JVMFLAGS: 'superDigest=x' })), /^NoPermission/)
+})
+
+test("pravega's probe is replaced, and then confirmed beside earlier acceptances", () => {
+  const pravega = (hasScriptProbe: boolean) => workload({ layout: 'pravega', hasScriptProbe })
+  match(
+    advice(['PravegaProbe'], pravega(true)),
+    /-n old patch statefulset zk .*OnDelete.*"exec":null,"tcpSocket":\{"port":2181/,
+  )
+  match(
+    advice(['PravegaProbe'], pravega(false), ask('Shadow', 'Memory')),
+    /"accept":\["Memory","PravegaProbe"\]/,
+  )
+})
+
+test('no command is offered while it could cost the quorum', () => {
+  match(advice([], pod(2, { isReady: false })), /^Wait until the new members/)
+  match(advice([], listing([1, 2, 3]), spec({ voters: 1 })), /Set voters to at least 3/)
+  match(advice([], NEW_TEMPLATE, oldDown(4), ask('Shadow', 'MemberDown')), /may cost the quorum/)
+  match(advice(['ClientsLeft'], SWITCH, THREE, CLIENT_LEFT), /-n old delete pod zk-1$/)
+  const restarted: Edit = observed =>
+    workload({
+      pods: [
+        {
+          name: 'zk-1',
+          changedMs: observed.nowMs - 59_000,
+          readySinceMs: undefined,
+          needsRestart: false,
+        },
+      ],
+    })(observed)
+  match(advice(['MemberDown'], restarted), /^Wait until zk-1 has restarted/)
+})
+
+test('giving up returns the Services, and then restores the old list of servers', () => {
+  const named = listing([], {
+    ZOO_SERVERS: 'zk-0.zk-headless.apps.svc.cluster.local:2888:3888::11',
+  })
+  match(
+    advice([], FORMER, named, NEAR),
+    /patch service former .*cluster":null.*"ownerReferences":null.*"\$patch":"replace","app":"old".*"port":2182/,
+  )
+  match(advice([], FORMER), /Service former would be deleted/)
+  match(advice([], ask('Check'), named), /helm upgrade .*"zooServers":""/)
+})
+
+test('a takeover keeps the entries that extraServices has', () => {
+  const services = [{ entry: { name: 'second' }, goesWithRelease: false }]
+  match(
+    advice([], SWITCH, FORMER, ask('Switch'), workload({ services })),
+    /"second".*"former".*patch service second --type/,
+  )
+})
+
+test('the remedy for a split depends on who votes', () => {
+  const led = (...leaders: string[]) =>
+    seen({ split: leaders.map(name => ({ name, voters: [], isStray: name === 'zk-2' })) })
+  const remedy = (...edits: Edit[]) => oldMembersRemedy(all(...edits)(HEALTHY)) ?? ''
+  match(remedy(SHADOW, led('old')), /^No new member votes/)
+  match(remedy(LAST_OLD_VOTER, led('old')), /spec.recover/)
+  match(remedy(SWITCH, led('old', 'zk-0')), /stop all old members.*migrateFrom.accept\. /)
+  equal(remedy(SWITCH, led('zk-0', 'zk-1')), '')
+  equal(remedy(SWITCH, led('zk-2')), '')
+})
+
+test('a migration takes no step that belongs to a cluster of its own', () => {
+  const noSecret = migration(({ old }) => ({ old: { ...old, secretProblem: 'gone' } }))
+  assertCases(observed => brief(planOf(APPLIED(observed)).step), [], {
+    'more voters start together': ['run 5 of zk', SHADOW, spec({ voters: 5 })],
+    'fewer voters': ['settled', SWITCH, spec({ voters: 1 })],
+    observers: ['settled', SWITCH, pool(0, { replicas: 3, autoscaling: { maxReplicas: 2 } })],
+    'managed TLS': [
+      'settled',
+      SHADOW,
+      spec({ tls: { members: {} } }),
+      seen({ certificates: { authority: undefined, members: undefined } }),
+    ],
+    'a foreign Service': [
+      'settled',
+      SHADOW,
+      spec({ extraServices: [{ name: 'former' }] }),
+      object('Service/former', { controllerUid: undefined, isManaged: false }),
+    ],
+    'no old configuration': [
+      'wait NotSettled',
+      CHECK,
+      ask('Shadow'),
+      seen({ committed: undefined }),
+    ],
+    'a lost Secret': [BLOCKED, SHADOW, noSecret],
+    'the same without old voters': ['settled', SWITCH, noSecret],
+    'a new member is stopping': [
+      'wait MemberStopping',
+      SHADOW,
+      ask('Switch'),
+      pod(2, { isTerminating: true }),
+    ],
+    'an old member was not asked': ['wait NotSettled', SWITCH, ask('Finish'), THREE],
+    'no route is proven yet': [
+      'wait MemberSyncing',
+      SHADOW,
+      ask('Switch'),
+      shadow({ calledBy: [1] }),
+      observed => pod(0, { changedMs: observed.nowMs - 50_000 })(observed),
+    ],
+    'the way back needs a quorum of the next voters': [
+      '11 leaves',
+      SWITCH,
+      ask('Shadow'),
+      answer('all', { role: 'follower', zxid: 0n as Zxid }),
+      answer(1, { role: 'leader', leader: HEALTHY.pods[0]!.answer!.leader }),
+      down(0),
+    ],
+    'a finished migration': ['settled', ask('Finish')],
+  })
+})
+
+test('the status keeps the last step until migrateFrom is removed', () => {
+  const next = { description: 'last' }
+  const finished = { stage: 'Finish', next } as const
+  const { record } = SWITCH(HEALTHY).migration!
+  assertCases(observed => migrationStatus(observed, inputOf(observed), SETTLED), [], {
+    'just finished': [
+      finished,
+      ask('Finish'),
+      status({ migration: { stage: 'Switch', record, afterFinish: next } }),
+    ],
+    later: [finished, ask('Finish'), status({ migration: finished })],
+    removed: [{ stage: 'Finish' }, status({ migration: finished })],
+  })
+})
+
+test('the status reports the slowest new member, and the largest tree', () => {
+  const at = (place: number | 'all', zxid: bigint) => answer(place, { zxid: zxid as Zxid })
+  const observed = all(
+    SWITCH,
+    at('all', 0x900000009n),
+    answer('all', { role: 'follower' }),
+    answer(0, { role: 'leader' }),
+    at(2, 0x900000002n),
+    shadow({ treeBytes: 2 ** 30 }),
+  )(HEALTHY)
+  const found = migrationStatus(observed, inputOf(observed), SETTLED)
+  equal(found?.lag, 7)
+  ok(parseQuantity(found.memoryNeeded)! > 2 ** 30)
+})
+
+test('only Services that lead clients to the old pods are taken over', async () => {
+  const { kube } = new TestWorld(SEED)
+  const labels = { app: 'old', kind: 'ZookeeperMember' }
+  const add = (kind: Kind, name: string, body: JsonObject) =>
+    kube.create({
+      ...kind,
+      metadata: { name, namespace: 'apps', annotations: { 'meta.helm.sh/release-name': 'old' } },
+      spec: body,
+    })
+  add(KINDS.statefulSet, 'old', { template: { metadata: { labels } } })
+  add(KINDS.networkPolicy, 'old', {})
+  for (const [name, change] of Object.entries<JsonObject>({
+    old: {},
+    secure: { ports: [{ port: 2, targetPort: 2281 }] },
+    headless: { clusterIP: 'None' },
+    metrics: { ports: [{ port: 2181, targetPort: 'metrics' }] },
+    other: { selector: { ...labels, app: 'other' } },
+    manual: { selector: {} },
+  }))
+    add(KINDS.service, name, {
+      selector: labels,
+      ports: [{ port: 1, targetPort: 'client' }],
+      ...change,
+    })
+  const [server] = SHADOW(HEALTHY).migration!.old.servers
+  const at = (...hosts: string[]) => {
+    const { members } = parseMembership(
+      hosts.map((host, i) => serverLine(i + 1, host, 'participant')).join('\n'),
+      true,
+    )
+    return observeWorkload(
+      kube,
+      HEALTHY.cluster.meta,
+      members.map(member => ({ ...server!, member })),
+    )
+  }
+  const found = (await at('old-0.h.apps.svc', 'old-1.h.apps.svc')) as OldWorkload
+  deepEqual(found.services, [
+    { entry: { name: 'old', port: 1 }, goesWithRelease: true },
+    { entry: { name: 'secure', securePort: 2 }, goesWithRelease: false },
+  ])
+  deepEqual([found.layout, found.isIsolated, found.isOnDelete], ['pravega', true, false])
+  add(KINDS.networkPolicy, 'old-from-zk', {})
+  partialDeepStrictEqual(await at('old-0.h.apps.svc'), { isIsolated: false })
+  equal(await at('old-0.h.apps.svc', 'zk.example'), 'unknown')
+  equal(await at('zk.example'), 'machines')
+})
+
+test('a recreated cluster finds the ids of its migration on the claims that hold data', () => {
+  const firstIdWith = (annotations: Labels) => {
+    const metadata = {
+      name: 'data-zk-2',
+      namespace: 'apps',
+      uid: 'u',
+      resourceVersion: '1',
+      labels: voterSelector('zk'),
+      annotations: { [Annotation.id]: '13', ...annotations },
+    }
+    return withFirstId(testCluster(), {
+      sets: [],
+      pods: [],
+      claims: [{ ...KINDS.claim, metadata }],
+      ensembleMap: undefined,
+    }).firstId
+  }
+  deepEqual(
+    [firstIdWith({ [Annotation.initialized]: 'earlier' }), firstIdWith({})],
+    [11, undefined],
+  )
 })

@@ -1,12 +1,39 @@
-import { deepEqual, equal, ok } from 'node:assert/strict'
+import { deepEqual, equal, ok, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
+import { KINDS, type Kind } from '../api/kinds.ts'
+import { type ObjectRef } from '../api/manifest.ts'
+import { formatTime } from '../api/time.ts'
+import { SEED } from '../controller/testing/story.ts'
+import { TestWorld } from '../controller/testing/world.ts'
+import { desire } from '../desired/desired.ts'
+import { backupSelector, clusterSelector, voterSelector } from '../desired/labels.ts'
+import { testCluster, testInput } from '../desired/testing/input.ts'
 import { answerOf } from '../io/member-client.ts'
+import {
+  assertCases,
+  claim,
+  down,
+  HEALTHY,
+  NOTHING,
+  pod,
+  seen,
+  set,
+  spec,
+} from '../plan/testing/cases.ts'
+import { observedIn } from '../plan/testing/observed.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
+import { type Observed } from '../ports/observed.ts'
 import { UserEdits } from '../ports/user-edits.ts'
+import { observeCertificates } from './certificates.ts'
+import { observeClaims, observeStorageClasses } from './claims.ts'
 import { isClosing } from './closing.ts'
 import { crashedMs } from './crashes.ts'
+import { readFootprint } from './footprint.ts'
 import { readPod } from './pods.ts'
-import { readClaim, readStatefulSet } from './stateful-sets.ts'
+import { withSizes } from './sizes.ts'
+import { readClaim, readService, readStatefulSet } from './stateful-sets.ts'
+import { observeSecrets, withSecrets } from './tls.ts'
 
 function live(kind: string, name: string, rest: object): LiveObject {
   return {
@@ -195,4 +222,222 @@ test('a container in a crash loop is distinguished from one that restarted once'
   equal(crashedMs(ended(2, 0, 1, running)), Date.parse(at(1)))
   equal(crashedMs(ended(9, 0, 30, running)), undefined, 'it ran for half an hour')
   equal(readPod(ended(2, 0, 1, running), FIRST)?.problem, 'ended 2 times, exit code 2: no')
+})
+
+test('a first end counts as a crash only if the container failed by itself', () => {
+  for (const [exitCode, reason, restartCount, expected] of [
+    [1, 'Error', 0, true],
+    [137, 'OOMKilled', 0, true],
+    [137, 'Error', 0, false],
+    [0, 'Completed', 5, false],
+  ] as const) {
+    const terminated = {
+      exitCode,
+      reason,
+      startedAt: formatTime(1000),
+      finishedAt: formatTime(30_000),
+    }
+    const state = { initContainerStatuses: [{ restartCount, state: { terminated } }] }
+    equal(crashedMs({ status: state }), expected ? 30_000 : undefined)
+    equal(crashedMs({ status: state, metadata: { deletionTimestamp: 'now' } }), undefined)
+  }
+})
+
+test('the footprint of a pod sums its containers, and takes missing requests from limits', () => {
+  const found = readFootprint({
+    spec: {
+      initContainers: [{ resources: { limits: { cpu: 2 } } }],
+      containers: [{ resources: { requests: { cpu: '500m' }, limits: { cpu: '1' } } }],
+    },
+  })
+  deepEqual(Object.fromEntries(found.amounts), { 'requests.cpu': 2.5, 'limits.cpu': 3 })
+  for (const key of ['nodeSelector', 'affinity'])
+    ok(readFootprint({ spec: { [key]: { a: 'b' } } }).nodeChoice !== found.nodeChoice)
+})
+
+test('a claim tells why it does not grow', () => {
+  const errorOf = (state: object) =>
+    readClaim(live('PersistentVolumeClaim', 'data-zk-0', { status: state }), 'zk')?.growthError
+  for (const type of ['ControllerResizeError', 'NodeResizeError']) {
+    equal(errorOf({ conditions: [{ type, status: 'True', message: 'full' }] }), 'full')
+    equal(errorOf({ conditions: [{ type, status: 'False', message: 'full' }] }), undefined)
+  }
+  equal(
+    errorOf({ allocatedResourceStatuses: { storage: 'NodeResizeInfeasible' } }),
+    'NodeResizeInfeasible',
+  )
+  equal(errorOf({ allocatedResourceStatuses: { storage: 'NodeResizePending' } }), undefined)
+})
+
+test('a Service is reached by its first port, and by its host name before its address', () => {
+  const read = (ingress: object) =>
+    readService(
+      live('Service', 'zk', {
+        spec: { clusterIP: 'None', ports: [{ port: 1, nodePort: 2 }, { port: 3 }] },
+        status: { loadBalancer: { ingress: [ingress] } },
+      }),
+    )
+  partialDeepStrictEqual(read({ ip: 'ip', hostname: 'lb' }), {
+    address: 'lb',
+    port: 1,
+    nodePort: 2,
+    isHeadless: true,
+  })
+  equal(read({ ip: 'ip' }).address, 'ip')
+})
+
+test('a volume without a size in the spec keeps that of its template, or of its smallest claim', () => {
+  const sizes = ({ cluster, sets, claims }: Observed) => {
+    const { data, log } = withSizes(cluster, sets.get('zk'), claims).spec.storage
+    return [data.size, log?.size]
+  }
+  assertCases(
+    sizes,
+    [
+      seen({ cluster: testCluster({ storage: { log: {} } }) }),
+      set({ claimSizes: new Map([['data', '5Gi']]) }),
+      claim(0, { requested: '10Gi' }),
+      claim(1, { requested: '9Gi' }),
+      claim(2, { volume: 'log', requested: '1Gi' }),
+    ],
+    {
+      'a template': [['5Gi', '1Gi']],
+      'only claims': [['9Gi', '1Gi'], seen({ sets: new Map() })],
+      given: [['7Gi', '2Gi'], spec({ storage: { data: { size: '7Gi' }, log: { size: '2Gi' } } })],
+    },
+  )
+})
+
+function emptyKube() {
+  const world = new TestWorld(SEED)
+  const add = (kind: Kind, name: string, body: object = {}, more: object = {}) =>
+    world.kube.create({ ...kind, metadata: { name, namespace: 'apps', ...more }, ...body })
+  return { world, kube: world.kube, add }
+}
+
+test("an event explains a claim's growth only if it is about the present attempt", async t => {
+  const { kube } = emptyKube()
+  const errorAfter = async (eventMs: number, storage: string) => {
+    const event = live('Event', 'e', {
+      reason: 'VolumeResizeFailed',
+      message: 'full',
+      lastTimestamp: formatTime(0),
+      series: { lastObservedTime: formatTime(eventMs) },
+    })
+    t.mock.method(kube, 'eventsAbout', async ({ name }: ObjectRef) =>
+      name === 'zk-1' ? [event] : [],
+    )
+    const growing = live('PersistentVolumeClaim', 'data-zk-1', {
+      spec: { resources: { requests: { storage: '2Gi' } } },
+      status: {
+        capacity: { storage },
+        conditions: [{ type: 'Resizing', lastTransitionTime: formatTime(5000) }],
+      },
+    })
+    const [found] = await observeClaims(
+      kube,
+      testCluster(),
+      [growing],
+      [live('Pod', 'zk-0', {}), live('Pod', 'zk-1', {})],
+    )
+    return found?.growthError
+  }
+  deepEqual(
+    [await errorAfter(5000, '1Gi'), await errorAfter(4000, '1Gi'), await errorAfter(5000, '2Gi')],
+    ['full', undefined, undefined],
+  )
+})
+
+test('a class is missing only if a claim needs it, and the operator may look', async () => {
+  const { kube } = emptyKube()
+  const cluster = testCluster({ storage: { log: { storageClassName: 'fast' } } })
+  const missingFor = (storageClassName: string) =>
+    observeStorageClasses(
+      kube,
+      cluster,
+      claim(1, { volume: 'log', storageClassName })(HEALTHY).claims,
+    )
+  deepEqual([await missingFor('slow'), await missingFor('fast')], ['fast', undefined])
+  kube.get = () => Promise.reject(new KubeError('Forbidden', 'no'))
+  equal(await missingFor('slow'), undefined)
+})
+
+test('Secrets are read as long as pods mount them, without their empty keys', async () => {
+  const { world, kube, add } = emptyKube()
+  const memberTls = { stage: 'spoken', secretName: 'zk-managed-tls' } as const
+  const input = testInput(testCluster())
+  const facts = {
+    ...input.facts,
+    memberTls,
+    kerberos: { secretName: 'keytab', krb5Conf: '', members: undefined },
+  }
+  const running = kube.create(desire({ ...input, facts }).voterSet(3))
+  for (const name of ['zk-managed-tls', 'keytab'])
+    add(KINDS.secret, name, { data: { a: 'YQ==', b: '' } })
+  deepEqual(Object.fromEntries(await observeSecrets(kube, input.cluster, [running], [])), {
+    'zk-managed-tls': new Set('a'),
+    keytab: new Set('a'),
+  })
+  const setups = [readStatefulSet(running)]
+  ok((await observeCertificates(world, input.cluster, setups))?.members)
+  equal(
+    await observeCertificates(
+      world,
+      testCluster({ tls: { members: { secretName: memberTls.secretName } } }),
+      setups,
+    ),
+    undefined,
+  )
+  assertCases(({ pods }) => withSecrets(pods[0]!, new Map()).problem, [pod(0, { memberTls })], {
+    running: [NOTHING],
+    down: ['Secret zk-managed-tls does not exist', down(0)],
+  })
+})
+
+test('a pod gets the state and the outer address of its node', async () => {
+  const { world, add } = emptyKube()
+  const addresses = ['Hostname', 'InternalIP', 'ExternalIP'].map(type => ({ type, address: type }))
+  add(
+    KINDS.node,
+    'n',
+    {
+      spec: { unschedulable: true },
+      status: { addresses, conditions: [{ type: 'Ready', status: 'Unknown' }] },
+    },
+    { namespace: '' },
+  )
+  add(KINDS.pod, 'zk-0', { spec: { nodeName: 'n' } }, { labels: voterSelector('zk') })
+  add(KINDS.pool, 'p', { spec: { cluster: 'other' } })
+  const { pods, pools } = await observedIn(world)
+  partialDeepStrictEqual(pods, [
+    { isNodeClosed: true, nodeAddress: 'ExternalIP', problem: 'its node n is not ready' },
+  ])
+  deepEqual(pools, [])
+})
+
+test('neither a stopping archiver nor the pod of an earlier restore counts', async () => {
+  const { world, add } = emptyKube()
+  add(KINDS.account, 'zk-backup', {}, { labels: clusterSelector('zk') })
+  add(KINDS.job, 'zk-restore', {}, { labels: clusterSelector('zk') })
+  add(
+    KINDS.pod,
+    'earlier',
+    { status: { phase: 'Succeeded' } },
+    { labels: backupSelector('zk', 'restore') },
+  )
+  world.kube.terminate(
+    add(
+      KINDS.pod,
+      'stopping',
+      { status: { phase: 'Running', podIP: 'there' } },
+      { labels: backupSelector('zk', 'archiver') },
+    ),
+  )
+  add(KINDS.backup, 'b', { spec: { cluster: 'other' } })
+  const { backups } = await observedIn(world)
+  partialDeepStrictEqual(backups, {
+    restore: { hasPod: true, result: undefined },
+    archiver: { address: undefined, pods: [{ name: 'stopping' }] },
+  })
+  deepEqual(backups.requests, [])
 })

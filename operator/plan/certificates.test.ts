@@ -1,7 +1,10 @@
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { formatTime } from '../api/time.ts'
+import { Annotation } from '../desired/labels.ts'
 import type { CertificateSecret, Observed, ObservedPod } from '../ports/observed.ts'
-import { awaitCertificates, certificates, DELIVERY_MS } from './certificates.ts'
+import { awaitCertificates, certificates, DELIVERY_MS, reportCertificates } from './certificates.ts'
+import { spec } from './testing/cases.ts'
 import { observedWhenSettled, worldOf } from './testing/observed.ts'
 
 const DAY_MS = 86_400_000
@@ -78,4 +81,33 @@ test('other changes wait for a voter with old certificates, but not for an obser
   equal(stepWith(LAGGING)?.step, 'wait')
   equal(stepWith({ ...LAGGING, isVoter: false }), undefined)
   equal(stepWith({}), undefined)
+})
+
+test('members that do not load their certificates are reported', () => {
+  const stepWith = (change: Partial<CertificateSecret>, first: Partial<ObservedPod>) =>
+    reportCertificates(worldOf(withSecret(change, first)))?.step
+  equal(stepWith({}, { ...LAGGING, isVoter: false }), 'wait')
+  equal(stepWith({ changedMs: healthy.nowMs - DELIVERY_MS }, LAGGING), 'refused')
+  equal(stepWith({}, { ...LAGGING, memberTls: undefined }), undefined)
+  equal(stepWith({}, { answer: undefined }), undefined)
+  equal(stepWith({ trusted: [OLD_CA, CA] }, { answer: undefined }), 'wait')
+})
+
+test('a restored Secret is adopted as it is, and a shorter lifetime applies at once', () => {
+  deepEqual(written(withSecret({ controllerUid: undefined })), {})
+  const shorter = spec({ tls: { members: { lifetimeSeconds: 3 * 86_400 } } })(healthy)
+  deepEqual(written(shorter, DAY_MS), { issuer: CA, days: 3 })
+})
+
+test('new certificates are backdated, and record why and when they were made', () => {
+  const fromMs = healthy.nowMs - DAY_MS
+  const time = formatTime(healthy.nowMs)
+  partialDeepStrictEqual(
+    certificates(worldOf(spec({ tls: { members: { rotatedAt: time } } })(healthy))),
+    { create: { fromMs }, annotations: { [Annotation.rotatedAt]: time } },
+  )
+  partialDeepStrictEqual(certificates(worldOf(withSecret({ certificate: undefined }))), {
+    create: { fromMs, member: { host: '*.zk-headless.apps.svc.cluster.local' } },
+    annotations: { [Annotation.changedAt]: time },
+  })
 })

@@ -1,19 +1,26 @@
 /** What new pods get while the spec and the running members differ. */
 
+import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkObserversStatus } from '../api/types.ts'
 import type { Facts } from '../desired/settings.ts'
 import { testPool } from '../desired/testing/input.ts'
 import type { Observed, PodSetup } from '../ports/observed.ts'
+import { type CertificateSecret } from '../ports/observed.ts'
 import { memberStage } from './auth.ts'
 import { configRefused } from './held-values.ts'
-import { memberTlsOf } from './member-tls.ts'
+import { reportObserversWithoutKerberos } from './kerberos.ts'
+import { memberTlsOf, reportOldObservers } from './member-tls.ts'
+import { restartsOf } from './restarts.ts'
+import { SETTLED } from './steps.ts'
 import {
+  ago,
   all,
   assertCases,
   BRAND_NEW,
   claim,
+  config,
   down,
   type Edit,
   HEALTHY,
@@ -21,16 +28,18 @@ import {
   NO_MEMBERS,
   NOTHING,
   noPod,
+  object,
   pod,
   pool,
   secret,
   seen,
   set,
+  since,
   spec,
   status,
   stepOf,
 } from './testing/cases.ts'
-import { awaitSecrets, clientTlsOf } from './tls-secrets.ts'
+import { awaitSecrets, clientTlsOf, whenPodsCanStart } from './tls-secrets.ts'
 
 const facts = (observed: Observed) => inputOf(observed).facts
 const running = (setup: Partial<PodSetup>) => all(set(setup), pod('all', setup))
@@ -219,4 +228,120 @@ test('pools never share ids', () => {
     'a pool that lost its set': [[80, 20], newPool({ firstId: 80 })],
     'its block was taken meanwhile': [[40, 20], newPool({ firstId: 20 })],
   })
+})
+
+test('observers without a pool are named when they hold up a switch', () => {
+  for (const [rule, wanted, setup] of [
+    [reportOldObservers, tlsFrom('peers'), tlsAt('accepted')],
+    [reportObserversWithoutKerberos, KERBEROS, kerberosAt('accepted')],
+  ] as const) {
+    assertCases(
+      stepOf(rule),
+      [SECRETS, wanted, running(setup), set({ controllerUid: undefined }, 'left')],
+      {
+        behind: ['refused ObserversLeft'],
+        'with a pool': [NOTHING, set({ controllerUid: 'p' }, 'left')],
+        'without pods': [NOTHING, set({ replicas: 0 }, 'left')],
+      },
+    )
+  }
+})
+
+test('stages are skipped only if no other member has to understand them', () => {
+  const single = all(spec({ voters: 1 }), set({ replicas: 1 }), noPod(2), noPod(1))
+  assertCases(observed => memberTlsOf(observed)?.stage, [SECRETS, tlsFrom('peers'), config([1])], {
+    'one voter that will be three': ['accepted', single, spec({ voters: 3 })],
+    'one that will get an observer': ['accepted', single, pool(0, { replicas: 1 })],
+    'one beside pods that are left': ['accepted', spec({ voters: 1 }), set({ replicas: 1 })],
+    'a stopping pod lags': [
+      'spoken',
+      running(tlsAt('accepted')),
+      pod(2, { memberTls: undefined, isTerminating: true }),
+    ],
+    'an ensemble that is down': [NOTHING, down('all')],
+  })
+})
+
+test('managed TLS does not begin with a Secret of someone else', () => {
+  const managed = all(spec({ tls: { members: {} } }), secret('zk-managed-tls', ...KEYS))
+  const members = { kind: 'Secret', name: 'zk-managed-tls' } as CertificateSecret
+  assertCases(memberTlsOf, [managed, seen({ certificates: { authority: undefined, members } })], {
+    ours: [{ stage: 'accepted', secretName: members.name }],
+    foreign: [
+      NOTHING,
+      object('Secret/zk-managed-tls', { controllerUid: undefined, isManaged: false }),
+    ],
+  })
+})
+
+test('a template that a user has edited does not count as what members run', () => {
+  const clientTls = { secretName: 'server', clientAuth: 'need', plaintext: true } as const
+  const observed = all(
+    clients('need'),
+    spec({ image: 'zk:1.0.0' }),
+    pod('all', { image: 'zk:2.0.0' }),
+    pod(2, { clientTls }),
+    set({ isEdited: true, image: 'zk:1.5.0' }),
+  )(HEALTHY)
+  deepEqual([clientTlsOf(observed), facts(observed).heldImage], [clientTls, 'zk:2.0.0'])
+})
+
+test('no pod restarts without its keytab, or from an edited template', () => {
+  assertCases(
+    stepOf(whenPodsCanStart(() => SETTLED)),
+    [SECRETS, KERBEROS, running(kerberosAt('required'))],
+    {
+      complete: ['settled'],
+      'an empty keytab': [NOTHING, secret('keytab')],
+      edited: [NOTHING, set({ isEdited: true })],
+    },
+  )
+})
+
+test('a Secret that never comes becomes a refusal', () => {
+  assertCases(
+    stepOf(awaitSecrets),
+    [BRAND_NEW, KERBEROS, spec({ update: { progressDeadlineSeconds: 90 } })],
+    {
+      'at the deadline': ['wait SecretMissing', since(90, 'Ready', 'False')],
+      later: ['refused SecretMissing', since(91, 'Ready', 'False')],
+    },
+  )
+})
+
+test('the permission to start empty is renewed after half its time, by the fastest clock', () => {
+  const now = HEALTHY.nowMs / 1000
+  assertCases(observed => facts(observed).firstStartUntil, [BRAND_NEW], {
+    early: [now + 301, seen({ firstStartUntil: now + 301 })],
+    due: [now + 600, seen({ firstStartUntil: now + 300 })],
+    'a node is ahead': [now + 1500, seen({ pods: HEALTHY.pods }), down('all', -900)],
+    'the marked set of an earlier cluster': [now + 600, set({ controllerUid: 'earlier' })],
+  })
+})
+
+test('a member is told only the marks of its data claim', () => {
+  const { wipes, restored } = facts(
+    all(
+      claim(0, { restored: 'uid' }),
+      claim(1, { leftAt: '0x1' }),
+      claim(2, { volume: 'log', leftAt: '0x2' }),
+    )(HEALTHY),
+  )
+  deepEqual([[...wipes], [...restored]], [[[2, '0x1']], [[1, 'uid']]])
+})
+
+test('the latest request for a restart counts, for each set', () => {
+  assertCases(
+    observed => Object.fromEntries(restartsOf(observed)),
+    [pool(1), pod(1, { restartedAt: ago(5) })],
+    {
+      'a rollback': [{ zk: ago(5) }, set({ restartedAt: ago(9) })],
+      'a later one': [{ zk: ago(1) }, set({ restartedAt: ago(1) })],
+      'any text': [{ zk: 'now' }, set({ restartedAt: 'now' })],
+      'a pool': [
+        { zk: ago(5), 'p-observers': ago(1) },
+        set({ restartedAt: ago(1) }, 'p-observers'),
+      ],
+    },
+  )
 })

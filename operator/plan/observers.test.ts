@@ -1,29 +1,40 @@
 /** Pools: their size and restarts, the moves of their clients, and the room that they take. */
 
+import { deepEqual, equal, ok, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { type Zxid } from '../../lib/wire/ids.ts'
+import { type JsonObject } from '../api/crd.ts'
 import type { DrainStatus } from '../api/types.ts'
+import { type AutoscalingStatus } from '../api/types.ts'
+import { testPool } from '../desired/testing/input.ts'
 import type { MemberLoad } from '../ports/ensemble-api.ts'
 import type { Observed } from '../ports/observed.ts'
-import { autoscalingStatus } from './autoscale.ts'
-import { drainOf } from './drain-observers.ts'
+import { autoscalingStatus, nextLookMs } from './autoscale.ts'
+import { clientGroups } from './demand.ts'
+import { drainOf, keptReplicas } from './drain-observers.ts'
+import { waitingForRoom } from './no-room.ts'
 import { autoscale, dynamicObservers, pools } from './observers.ts'
 import { rebalancings } from './rebalance.ts'
-import { roll } from './roll.ts'
-import { roomStatus } from './room.ts'
+import { reportHeldObservers, roll } from './roll.ts'
+import { awaitRoom, roomStatus } from './room.ts'
 import {
+  APPLIED,
   ago,
   all,
   answer,
+  archiverWith,
   assertCases,
   config,
   down,
   type Edit,
   HEALTHY,
+  inputOf,
   load,
   msAgo,
   NO_CPU,
   NOTHING,
   noPod,
+  ON_DELETE,
   PAUSED,
   planOf,
   pod,
@@ -278,4 +289,245 @@ test('autoscaled observers, and then the archiver, make room for a voter', () =>
       paused: [NOTHING, PAUSED],
     },
   )
+})
+
+test('only pods that are really starting hold back new observers', () => {
+  assertCases(stepOf(pools), [pool(1, { replicas: 9 }), IDLE, leaderAt(50, 32 * MI)], {
+    'not created yet': [run(2), noPod(3)],
+    'without room': [run(3), noRoom(3)],
+    late: [run(3), down(3, 9000)],
+    'a voter': [run(3), down(1)],
+    'a set that is being deleted': [NOTHING, set({ isDeleting: true }, 'p-observers')],
+  })
+})
+
+test('an observer that cannot be drained stops at once', () => {
+  assertCases(observed => keptReplicas(observed, observed.pools[0]!), [leaving(9)], {
+    'just after the last round': [2, leaving(9, { roundsLeft: 0, time: ago(3) })],
+    'too old': [1, answer(4, { load: undefined })],
+    'not serving': [1, answer(4, { isServing: false })],
+    stopping: [1, pod(4, { isTerminating: true })],
+  })
+})
+
+test('a draining observer leaves its Services, but stays in the configuration', () => {
+  const observed = all(
+    pool(2, { ...DYNAMIC, replicas: 1 }),
+    IDLE,
+    answer(4, { connections: 1 }),
+    config([1, 2, 3], [20, 21]),
+  )(HEALTHY)
+  equal(stepOf(dynamicObservers)(observed), NOTHING)
+  partialDeepStrictEqual(drainOf(observed, observed.pools[0]!), {
+    isActive: true,
+    sheds: [{ unreadySeconds: 30 }],
+  })
+})
+
+test('observers hold up a restart only for a reason, which is reported', () => {
+  const elsewhere = { footprint: { ...footprint(1).footprint, nodeChoice: 'other' } }
+  assertCases(
+    stepOf(world => roll(world) ?? reportHeldObservers(world)),
+    [pool(4, { maxUnavailable: '1' }), pod(3, { revision: 'old' })],
+    {
+      'one never stops': [
+        'refused ObserverNotReady',
+        down(3, 9000),
+        pod(3, { isTerminating: true }),
+      ],
+      'an old one has long been broken': ['restart p-observers-0', down(3, 9000), noPod(6)],
+      'a pod is refused': [
+        'refused ObserverRefused',
+        noPod(6),
+        seen({ refusedPods: new Map([['p-observers-3', 'no']]) }),
+      ],
+      'no room on other nodes': [
+        'refused ObserverNotReady',
+        CROWDED,
+        set(elsewhere, 'p-observers'),
+      ],
+      'no room with OnDelete': [NOTHING, CROWDED, ON_DELETE],
+      'nothing is left to restart': [NOTHING, renewed(3)],
+    },
+  )
+})
+
+test('missing pods behind one that a quota refuses wait for room too', () => {
+  assertCases(
+    observed => waitingForRoom(observed, 'p-observers'),
+    [pool(1), set({ replicas: 4 }, 'p-observers')],
+    {
+      'a quota': [
+        ['p-observers-2', 'p-observers-3'],
+        seen({
+          refusedPods: new Map([['p-observers-2', 'pods "p" is forbidden: exceeded quota']]),
+        }),
+      ],
+      'full nodes': [['p-observers-0'], pod(3, { problem: 'Unschedulable: 3 Too many pods' })],
+    },
+  )
+})
+
+test('a dedicated pool shares its clients with no other member', () => {
+  assertCases(
+    observed =>
+      clientGroups(observed).map(each => `${each.service}: ${each.pods.length} of ${each.size}`),
+    [],
+    {
+      shared: [['zk: 4 of 5'], pool(1, { replicas: 2 })],
+      dedicated: [['zk: 3 of 3', 'p-observers: 1 of 2'], pool(1, { replicas: 2, dedicated: true })],
+    },
+  )
+})
+
+const scaled = (targets: JsonObject, before: Partial<AutoscalingStatus> = {}) =>
+  all(
+    pool(
+      2,
+      { autoscaling: { minReplicas: 0, maxReplicas: 9, ...targets } },
+      { autoscaling: { wantedReplicas: 2, connections: 0, ...before } },
+    ),
+    IDLE,
+    answer('all', { connections: 100 }),
+  )
+const CPU = { targetUtilizationPercent: 60 }
+const BASELINE = { members: 4, utilizationPercent: 95, readsPerSecond: 5000 }
+const JUDGING = scaled(CPU, { highSince: ago(900), baseline: BASELINE })
+
+test('the autoscaler judges its last step before it takes the next', () => {
+  const slow = (seconds: number) =>
+    all(
+      scaled({ readLatencyMs: 10 }, { highSince: ago(seconds), baseline: BASELINE }),
+      answer('all', { readLatencyMs: 11 }),
+    )
+  assertCases(scaling, [JUDGING], {
+    'the same load': ['NoEffect', busy({ readsPerSecond: 1000 })],
+    'the same with a silent voter': [
+      7,
+      busy({ readsPerSecond: 1100 }),
+      pod(1, { answer: undefined }),
+    ],
+    'another kind of load': [7, busy({ readsPerSecond: 500 })],
+    'lower utilization': [4, busy({ readsPerSecond: 1000, utilizationPercent: 80 })],
+    'latency from before the step': ['HighLoad', slow(59), busy()],
+    'latency from after it': [3, slow(60), busy()],
+    'slow reads of idle observers': ['NotBusy', slow(60)],
+    'one slow disk': ['NotBusy', slow(60), load(0, { flushMs: 11 })],
+    'a quorum of slow disks': [
+      'SlowDisk',
+      slow(60),
+      load(0, { flushMs: 11 }),
+      load(1, { flushMs: 11 }),
+    ],
+    'nearly only writes': ['WriteHeavy', busy({ writePercent: 90 })],
+    'exempt clients of older members': ['ClientsExempt', busy({ ephemeralOwners: 76 }), EXEMPT],
+    'owners that may move': [7, busy({ ephemeralOwners: 76 }), spec({ rebalanceClients: true })],
+    'an observer is leaving': ['Settling', busy(), pod(4, { ordinal: 2 })],
+    'an unneeded observer without room': ['LowLoad', noRoom(4)],
+  })
+})
+
+test('the baseline lasts from a step until its observers serve a calm load', () => {
+  const calm = busy({ utilizationPercent: 65 })
+  assertCases(observed => autoscalingStatus(observed, observed.pools[0]!)?.baseline, [JUDGING], {
+    'a step': [
+      { members: 5, utilizationPercent: 95, readsPerSecond: 50 },
+      busy({ readsPerSecond: 10 }),
+    ],
+    starting: [BASELINE, calm, down(4)],
+    calm: [NOTHING, calm],
+  })
+})
+
+test('the autoscaler keeps its timers from pass to pass', () => {
+  const timers = (observed: Observed) => {
+    const found = autoscalingStatus(observed, observed.pools[0]!)
+    return [found?.highSince, found?.lowSince]
+  }
+  assertCases(timers, [scaled(CPU, { highSince: ago(1), lowSince: ago(2) })], {
+    high: [[ago(1), NOTHING], busy()],
+    low: [[NOTHING, ago(2)]],
+  })
+})
+
+test('the autoscaler looks again the sooner, the nearer its next step is', () => {
+  assertCases(observed => String(nextLookMs(observed, observed.pools[0]!)), [scaled(CPU)], {
+    'a step': ['100', JUDGING, busy()],
+    'high load': ['5000', busy()],
+    idle: ['10000'],
+    paused: ['Infinity', PAUSED],
+  })
+})
+
+test('a new pool begins with minReplicas', () => {
+  assertCases(stepOf(autoscale), [pool(1, { autoscaling: { minReplicas: 0, maxReplicas: 9 } })], {
+    new: ['scale p to 0', seen({ sets: HEALTHY.sets })],
+    running: [NOTHING],
+  })
+})
+
+test('overloaded members rebalance although they lag, and again after ten minutes', () => {
+  const lagging = answer(0, { zxid: ((1n << 48n) + 1n) as Zxid })
+  const skewed = all(
+    spec({ rebalanceClients: true }),
+    scaled(CPU),
+    answer(1, { connections: 900 }),
+    APPLIED,
+    begun(4),
+  )
+  assertCases(observed => rebalancing(observed)?.status.state, [seen(skewed(HEALTHY))], {
+    'lag without load': ['Waiting', lagging],
+    'lag under load': ['Moving', lagging, busy()],
+    'the same during a rollout': ['Waiting', lagging, busy(), pod(1, { revision: 'old' })],
+    'an observer without room': ['Moving', down(4), pod(4, { problem: 'ErrImagePull' }), begun(4)],
+    'an observer is starting': ['Waiting', down(4), begun(4)],
+    'an observer is leaving': ['Waiting', pod(4, { ordinal: 2 })],
+    even: ['Balanced', answer(1, { connections: 100 })],
+    'ended a short time ago': ['Balanced', busy(), begun(599, 'Balanced')],
+    'ended long ago': ['Moving', busy(), status({ rebalance: [] }), begun(600, 'Balanced')],
+  })
+})
+
+test('a rebalancing keeps its progress through an interruption', () => {
+  const due = all(
+    spec({ rebalanceClients: true }),
+    IDLE,
+    answer(1, { connections: 300 }),
+    begun(4),
+  )(HEALTHY)
+  const first = rebalancing(due)!.status
+  ok(first.progress)
+  deepEqual(
+    rebalancing(all(status({ rebalance: [first] }), PAUSED)(due))?.status.progress,
+    first.progress,
+  )
+})
+
+test('only pods whose place a voter could take give way', () => {
+  const stopping = pod(2, { isTerminating: true, node: 'n' })
+  const crowded = all(
+    pool(2, { autoscaling: { minReplicas: 0, maxReplicas: 9 } }),
+    archiverWith({}),
+    pod(3, { node: 'a' }),
+    pod(4, { node: 'b' }),
+    noRoom(2),
+  )
+  const dedicatedFirst: Edit = observed => ({
+    ...set({ replicas: 7 }, 'a-observers')(observed),
+    pools: [testPool('a', { dedicated: true }, 40).resource, ...observed.pools],
+  })
+  assertCases(observed => roomStatus(observed)?.limits?.map(each => each.replicas), [crowded], {
+    'the last one is on a cordoned node': [[0, 1], pod(4, { isNodeClosed: true })],
+    'a waiting archiver': [[2, 0], archiverWith({ problem: NO_CPU })],
+    'a restart beside running pods': [NOTHING, stopping],
+    'a restart beside waiting pods': [[0, 1], stopping, noRoom(3), noRoom(4)],
+    'the second waiting voter lacks room': [[1, 1], noPod(1)],
+    'a new pod of the voter gets its own time': [[1, 1], after(900), pod(2, { uid: 'next' })],
+    'a dedicated pool comes last': [[1, 7, 1], dedicatedFirst],
+  })
+  equal(stepOf(awaitRoom)(crowded(HEALTHY)), 'wait MakingRoom')
+  assertCases(observed => inputOf(observed).facts.isArchiverDisplaced, [crowded], {
+    spared: [false, after(0)],
+    displaced: [true, archiverWith({ problem: NO_CPU }), after(0)],
+  })
 })

@@ -1,20 +1,30 @@
 /** The order of the rules, their guards, and the conditions that follow from them. */
 
+import { equal, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { Annotation } from '../desired/labels.ts'
 import type { Observed, ObservedService } from '../ports/observed.ts'
+import { type ObservedLogins } from '../ports/observed.ts'
 import { findings } from './conditions.ts'
+import { firstQuorum, voterSet } from './create.ts'
 import { extraServices } from './extra-services.ts'
 import { externalEndpoint, memberServices } from './member-services.ts'
 import { prune } from './prune.ts'
+import { restartUnreadyFirst } from './repair.ts'
+import { roll } from './roll.ts'
 import {
   APPLIED,
   all,
   answer,
   assertCases,
+  BRAND_NEW,
   brief,
   claim,
+  config,
   down,
   HEALTHY,
+  LEADERLESS,
+  load,
   meta,
   msAgo,
   NOTHING,
@@ -27,7 +37,9 @@ import {
   pool,
   seen,
   set,
+  since,
   spec,
+  status,
   stepOf,
 } from './testing/cases.ts'
 
@@ -264,4 +276,283 @@ test('MemoryShort repeats what a member reports', () => {
     nothing: ['False EnoughMemory'],
     'a follower at its limit': ['True AtLimit', answer(2, { memoryProblem: 'full' })],
   })
+})
+
+const FAST = all(
+  spec({ storage: { data: { storageClassName: 'fast' } } }),
+  claim('all', { annotations: { [Annotation.movesTo]: 'data=fast' } }),
+)
+const MOVING = all(
+  FAST,
+  set({ claimSettings: new Map([['data', { storageClassName: 'fast', annotations: undefined }]]) }),
+)
+const JOINING = all(
+  config([1, 2]),
+  answer(2, { role: 'observer' }),
+  answer(0, {
+    leader: {
+      ...HEALTHY.pods[0]!.answer!.leader!,
+      syncedObservers: 1,
+      syncedNonVotingFollowers: 0,
+    },
+  }),
+)
+const DRAINING = all(pod('all', { isNodeClosed: false }), pod(0, { isNodeClosed: true }))
+const RESIZING = all(down(1, 200), claim(1, { capacityBytes: 1, resizePendingSinceMs: msAgo(200) }))
+const NO_PASSWORD = 'refused PasswordUnknown'
+const refusal = (name: string, text: string = 'forbidden') =>
+  seen({ refusedPods: new Map([[name, text]]) })
+const logins = (change: Partial<ObservedLogins>) =>
+  all(
+    spec({ auth: {} }),
+    seen({
+      logins: {
+        isForeign: false,
+        applied: undefined,
+        problem: undefined,
+        userNames: [],
+        ...change,
+      },
+    }),
+  )
+const decision = (observed: Observed) => brief(planOf(APPLIED(observed)).step)
+
+test('a change waits for the password and the Secrets that it needs', () => {
+  assertCases(decision, [DEADLINE], {
+    'a join': ['3 becomes participant', JOINING],
+    'a join without the password': [NO_PASSWORD, JOINING, NEW_PASSWORD],
+    'a drain before a restart': ['hand over to 3', DRAINING, stale(1)],
+    'a drain without the password': [NO_PASSWORD, DRAINING, NEW_PASSWORD],
+    'an observer without the password': [
+      NO_PASSWORD,
+      pool(1, { membership: 'Dynamic' }),
+      NEW_PASSWORD,
+    ],
+    'a demoted voter without the password': [NO_PASSWORD, config([1, 2, 3], [4]), NEW_PASSWORD],
+    'a dead voter without the password': [
+      NO_PASSWORD,
+      spec({ voters: 1 }),
+      down(2, 701),
+      NEW_PASSWORD,
+    ],
+    'it may still come back': ['wait MemberStarting', spec({ voters: 1 }), down(2), NEW_PASSWORD],
+    'a move': ['2 leaves', MOVING],
+    'a move without the password': [NO_PASSWORD, MOVING, NEW_PASSWORD],
+    'a move without a Secret': ['refused SecretMissing', MOVING, SECRET_GONE],
+    'its second step': ['markLeft data-zk-2', MOVING, JOINING, down(2)],
+    'its second step without a Secret': [
+      'wait MemberStarting',
+      MOVING,
+      JOINING,
+      down(2),
+      SECRET_GONE,
+    ],
+    'a resize': ['restart zk-1', RESIZING],
+    'a resize without a Secret': ['wait MemberStarting', RESIZING, SECRET_GONE],
+    'a leader that leaves without a Secret': [
+      'hand over to 2',
+      spec({ voters: 1 }),
+      pod(0, { id: 3 }),
+      pod(2, { id: 1 }),
+      SECRET_GONE,
+    ],
+  })
+})
+
+test('a change that cannot proceed says why', () => {
+  assertCases(decision, [], {
+    'a joiner with a full disk': [
+      'refused LittleRoom',
+      JOINING,
+      answer(2, { space: { freeBytes: 1, snapshotBytes: 9 } }),
+    ],
+    'a joiner that has just synced': [
+      'wait MemberSyncing',
+      JOINING,
+      pod(2, { changedMs: msAgo(0) }),
+    ],
+    'a joiner that is counted in another role': [
+      'wait MemberSyncing',
+      JOINING,
+      answer(2, { role: 'follower' }),
+    ],
+    'growth behind a joiner': [
+      'refused LittleRoom',
+      JOINING,
+      spec({ voters: 5 }),
+      answer(2, { space: { freeBytes: 1, snapshotBytes: 9 } }),
+    ],
+    'growth onto a deleted claim': [
+      'wait ClaimDeleting',
+      spec({ voters: 5 }),
+      claim(2, { ordinal: 3, isDeleting: true }),
+    ],
+    'a missing class': ['refused MoveRefused', FAST, seen({ missingClass: 'fast' })],
+    'a move with OnDelete': ['refused MoveRefused', MOVING, ON_DELETE],
+    'a move of two voters': [
+      'refused MoveRefused',
+      MOVING,
+      spec({ voters: 2 }),
+      set({ replicas: 2 }),
+      config([1, 2]),
+      noPod(2),
+    ],
+    'a refused voter': ['refused MemberRefused', noPod(2), refusal('zk-2')],
+    'a refusal of a pod that exists': ['wait MemberMissing', noPod(2), refusal('zk-1')],
+    'a refusal for a claim that is gone': [
+      'wait MemberMissing',
+      noPod(2),
+      refusal('zk-2', 'pvc is being deleted'),
+    ],
+    'a refused observer': ['refused ObserverRefused', pool(2), noPod(4), refusal('p-observers-1')],
+    'an observer with clients': [
+      'wait ObserversDraining',
+      pool(2, { replicas: 1 }),
+      load(4, {}),
+      answer(4, { connections: 1 }),
+    ],
+    'a stopping observer': ['wait ObserversStarting', pool(1), pod(3, { isTerminating: true })],
+    'fixed observers in the way': [
+      'refused ObserversInTheWay',
+      pool(1),
+      noPod(2),
+      refusal('zk-2', 'pods "zk-2" is forbidden: exceeded quota'),
+    ],
+    'a slow tick': [
+      'wait NotSettled',
+      spec({ config: { tickTime: '9000' } }),
+      answer(0, { leader: { ...HEALTHY.pods[0]!.answer!.leader!, leadingForMs: 26_999 } }),
+    ],
+    'passwords on their way': ['wait AuthPending', logins({ applied: 'earlier' })],
+    'passwords that fail': ['refused AuthFailed', logins({ problem: 'no such key' })],
+    'foreign passwords': ['refused NameTaken', logins({ isForeign: true })],
+    'a new ensemble without passwords': ['wait AuthPending', BRAND_NEW, spec({ auth: {} })],
+  })
+})
+
+test('a refusal may be skipped only for steps that repairs do not need', () => {
+  const changed = (key: string) => object(key, { applied: 'other' })
+  const skippable = (observed: Observed) => {
+    const { rule, isSkippable } = planOf(observed)
+    return isSkippable ? rule : NOTHING
+  }
+  assertCases(skippable, [], {
+    'the headless Service': [NOTHING, changed('Service/zk-headless')],
+    'the first StatefulSet': [NOTHING, BRAND_NEW, APPLIED, changed('StatefulSet/zk')],
+    'a template': ['voterSet', changed('StatefulSet/zk')],
+    'the policy': ['extras', changed('NetworkPolicy/zk')],
+    'the Service': ['admitClients', changed('Service/zk')],
+    "members' Services": [
+      'memberServices',
+      spec({ memberServices: {} }),
+      APPLIED,
+      changed('Service/zk-1-external'),
+    ],
+    'another Service': ['extraServices', spec({ extraServices: [{ name: 'old' }] })],
+    'the size of a pool': ['autoscale', pool(3, { autoscaling: { maxReplicas: 2 } })],
+    'the archiver': ['archiver', object('Deployment/zk-archiver')],
+    'a larger claim': ['growClaims', claim(1, { requested: '1Mi' })],
+    annotations: ['annotateClaims', spec({ storage: { annotations: { a: 'b' } } })],
+    'marks for a move': ['markMoves', FAST, claim(1, { annotations: undefined })],
+    'claim templates': ['renewClaimTemplates', FAST],
+    'their sizes': ['recreateSet', spec({ storage: { data: { size: '1Gi' } } })],
+  })
+})
+
+test('a step carries the versions that it was decided on', () => {
+  partialDeepStrictEqual(planOf(APPLIED(JOINING(HEALTHY))).step, { ifVersion: 0xff00000001n })
+  const observed = all(set({ generation: 9 }), spec({ image: 'other' }))(HEALTHY)
+  partialDeepStrictEqual(planOf(observed).step, { generations: new Map([['zk', 9]]) })
+})
+
+test('the ensemble exists once all wanted voters serve', () => {
+  assertCases(
+    stepOf(firstQuorum),
+    [
+      status({ initialized: false }),
+      set({ isMarkedInitialized: false }),
+      claim('all', { initialized: undefined }),
+    ],
+    {
+      'an interrupted marking': [
+        'markInitialized data-zk-0 data-zk-1 data-zk-2',
+        claim(0, { initialized: HEALTHY.cluster.meta.uid }),
+      ],
+      'only a quorum': ['wait Creating', down(2)],
+      'the absent voter is not wanted': [
+        'markInitialized data-zk-0 data-zk-1',
+        down(2),
+        spec({ voters: 2 }),
+      ],
+      'a disk of an earlier attempt': ['markLeft data-zk-2', set({ replicas: 2 })],
+      'a refused pod': ['refused MemberRefused', noPod(2), refusal('zk-2')],
+      'a corrected template': ['restart zk-2', stale(1), down(2), stale(2)],
+      'its old pod is stopping': [
+        'wait Creating',
+        down(2),
+        stale(2),
+        pod(2, { isTerminating: true }),
+      ],
+      'Velero fills it': ['wait Creating', down(2), stale(2), pod(2, { isBeingRestored: true })],
+    },
+  )
+})
+
+test('the set has a pod for each voter that can start', () => {
+  assertCases(stepOf(voterSet), [set({ replicas: 1 })], {
+    'a voter without a disk': ['run 3 of zk', seen({ claims: [] })],
+    'no leader, and one has left': ['run 2 of zk', LEADERLESS, claim(2, { leftAt: '0x1' })],
+    'a voter from elsewhere': ['run 3 of zk', config([1, 2, 3, 19])],
+    'no set, and the last voter is gone': [
+      'run 3 of zk',
+      seen({ sets: new Map(), objects: new Map(), claims: [] }),
+      noPod(2),
+    ],
+  })
+})
+
+test('an outdated voter that answers gets time to find a leader', () => {
+  const looking = (seconds: number) =>
+    all(pod(1, { isReady: false, changedMs: msAgo(seconds) }), answer(1, { isServing: false }))
+  assertCases(stepOf(restartUnreadyFirst), [DEADLINE, stale(1)], {
+    'it serves': [NOTHING, pod(1, { isReady: false })],
+    'a minute': [NOTHING, looking(60)],
+    longer: ['restart zk-1', looking(61)],
+    'no leader': [NOTHING, LEADERLESS, looking(700)],
+    'no leader past the deadline': ['restart zk-1', LEADERLESS, looking(701)],
+    'a lost disk says nothing about the template': ['restart zk-1', looking(61), LOST_DISK],
+  })
+})
+
+test('a canary on a node with a fast clock is timed by the start of the upgrade', () => {
+  assertCases(
+    stepOf(roll),
+    [
+      spec({ update: { canarySeconds: 90 } }),
+      stale(0),
+      stale(2),
+      pod(1, { changedMs: msAgo(-999) }),
+    ],
+    {
+      early: ['wait Canary', since(89, 'UpgradeInProgress', 'True')],
+      over: ['restart zk-2', since(90, 'UpgradeInProgress', 'True')],
+      'not recorded yet': ['wait Canary', since(90, 'UpgradeInProgress', 'False')],
+    },
+  )
+})
+
+test('observers keep their own Services while their pool asks for them', () => {
+  const exposed = (replicas: number) => pool(replicas, { memberServices: {} })
+  assertCases(stepOf(memberServices), [exposed(2), APPLIED], {
+    'a new one': ['apply p-observers-2-external', exposed(3)],
+    'a stopped pool': [NOTHING, set({ replicas: 0 }, 'p-observers')],
+    'a removed one': [
+      'remove p-observers-1-external',
+      exposed(1),
+      object('Service/p-observers-1-external', { controllerUid: 'p-uid' }),
+    ],
+    'a similar name': [NOTHING, object('Service/other-0-external')],
+  })
+  const observed = all(exposed(1), service('p-observers-0-external', { address: 'lb' }))(HEALTHY)
+  equal(externalEndpoint(observed, observed.pods), 'lb:2181')
 })

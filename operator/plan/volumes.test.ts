@@ -1,15 +1,21 @@
 /** Decisions about claims: growth, moves to another class, and claims that exist already. */
 
+import { partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { Annotation } from '../desired/labels.ts'
 import type { ObservedPredecessor } from '../ports/observed.ts'
+import { type Observed } from '../ports/observed.ts'
 import { checkAdoptedClaims } from './adopt.ts'
+import { restoreBackup } from './backups.ts'
 import { annotateClaims, markMoves, renewClaimTemplates } from './claim-settings.ts'
 import { awaitEarlierCluster, deleteUnboundClaims, refuseMovedLog, voterSet } from './create.ts'
 import { beginMove, finishMove } from './move.ts'
+import { restartUnreadyFirst } from './repair.ts'
+import { restore } from './restore.ts'
 import { roll } from './roll.ts'
 import {
   all,
+  archiverWith,
   assertCases,
   BRAND_NEW,
   claim,
@@ -22,11 +28,15 @@ import {
   ON_DELETE,
   object,
   pod,
+  pool,
   seen,
   set,
+  since,
   spec,
+  status,
   stepOf,
 } from './testing/cases.ts'
+import { worldOf } from './testing/observed.ts'
 import { growClaims, recreateSet, restartToGrow, volumesGrown } from './volumes.ts'
 
 const GI = 2 ** 30
@@ -265,4 +275,133 @@ test('an adoption that could lose data or settings is refused', () => {
       'quotas that would begin to count': [DIFFER, spec({ auth: {} })],
     },
   )
+})
+
+test('logs grow to their own size, unless another claim has failed or they are moving', () => {
+  assertCases(
+    stepOf(growClaims),
+    [
+      TO_20,
+      spec({ storage: { log: { size: '15Gi' } } }),
+      claim(0, ASKED),
+      claim(2, { volume: 'log', name: 'log-zk-2' }),
+    ],
+    {
+      'beside the data': ['grow log-zk-2 to 15Gi'],
+      'after a failure': [NOTHING, FAILED],
+      moving: [NOTHING, claim(2, { annotations: { [Annotation.movesTo]: 'data=,log=' } })],
+      'a lowered claim goes first': ['grow data-zk-1 to 20Gi', claim(1, { requested: '11Gi' })],
+      "a user's request that fails": [
+        'grow data-zk-1 to 20Gi',
+        claim(1, { requested: '30Gi', growthError: 'full' }),
+      ],
+    },
+  )
+})
+
+test('an error counts as stuck when no restart can help', () => {
+  const offline = all(pending(1), claim(1, { growthError: 'code = FailedPrecondition' }))
+  const [waits, stuck] = ['wait VolumeGrowing', 'refused VolumeNotGrown']
+  assertCases(stepOf(volumesGrown), [TO_20, spec({ update: { progressDeadlineSeconds: 700 } })], {
+    'a restart is to come': [waits, offline],
+    OnDelete: [stuck, offline, ON_DELETE],
+    'after the restart': [
+      stuck,
+      offline,
+      claim(1, { restartedFor: { size: '20Gi', podUid: 'gone' } }),
+    ],
+    'a withdrawn size': [NOTHING, FAILED, size('10Gi')],
+    'one that still blocks the mount': [
+      stuck,
+      pending(1),
+      claim(1, { growthError: 'broken' }),
+      size('10Gi'),
+    ],
+    "a user's old request": [
+      stuck,
+      claim(1, { requested: '20Gi' }),
+      since(700, 'StorageHealthy', 'False', 'Growing'),
+    ],
+    "a user's new request": [
+      waits,
+      claim(1, { requested: '20Gi' }),
+      since(700, 'StorageHealthy', 'True', 'Healthy'),
+    ],
+  })
+})
+
+test('every restart of a voter names the claims that grow with it', () => {
+  const growing = (observed: Observed) => {
+    const world = worldOf(observed)
+    const step = restartToGrow(world) ?? restartUnreadyFirst(world) ?? roll(world)
+    return step && 'growing' in step && step.growing?.map(each => each.name)
+  }
+  assertCases(growing, [TO_20, pending(120)], {
+    'a follower': [['data-zk-1']],
+    'the leader': [['data-zk-1'], claim(1, { ordinal: 0 })],
+    'a voter that is down': [['data-zk-1'], down(1, 120)],
+    'a broken one': [['data-zk-1'], down(1), pod(1, { revision: 'old' })],
+    'retries reset the time': [
+      ['data-zk-1'],
+      pending(1),
+      claim(1, { growthError: 'code = FailedPrecondition' }),
+    ],
+    'an observer with the same ordinal': [[], pool(2), pod(4, { revision: 'old' })],
+  })
+})
+
+test('a mark for a move covers both claims of a voter, and keeps earlier marks', () => {
+  const observed = all(
+    FAST,
+    WITH_LOG,
+    claim(0, {
+      volume: 'log',
+      ordinal: 1,
+      annotations: { [Annotation.movesTo]: 'data=slow,log=' },
+    }),
+  )(HEALTHY)
+  partialDeepStrictEqual(markMoves(worldOf(observed)), {
+    claim: { volume: 'log' },
+    annotations: { [Annotation.movesTo]: 'data=slow,log= data=fast,log=' },
+  })
+})
+
+test('moves do not overlap, and restart only their own pod', () => {
+  assertCases(
+    stepOf(world => finishMove(world) ?? beginMove(world)),
+    [MOVING],
+    {
+      'another voter is joining': [
+        NOTHING,
+        spec({ voters: 5 }),
+        pool(1),
+        pod(3, { isVoter: true, ordinal: 3, id: 4 }),
+      ],
+      'the pod is stopping': [
+        'wait Moving',
+        LEFT,
+        claim(2, { isDeleting: true }),
+        pod(2, { isTerminating: true }),
+      ],
+      'a user has deleted the claim': [
+        NOTHING,
+        LEFT,
+        claim(2, { isDeleting: true, annotations: undefined }),
+      ],
+      'the voter is being removed': [NOTHING, LEFT, spec({ voters: 2 })],
+      'it is still an observer': [NOTHING, config([1, 2], [3])],
+    },
+  )
+})
+
+test('a cluster that has lost all disks is not restored without an administrator', () => {
+  for (const [rule, wanted] of [
+    [restore, spec({ storage: { data: { restoreFrom: 'snapshot' } } })],
+    [restoreBackup, all(archiverWith({}), spec({ restore: {} }))],
+  ] as const) {
+    assertCases(stepOf(rule), [BRAND_NEW, wanted], {
+      new: ['apply data-zk-0'],
+      'it has existed': [NOTHING, status({ initialized: true })],
+    })
+  }
 })

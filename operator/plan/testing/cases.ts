@@ -7,6 +7,7 @@ import type { ObjectMeta, ZkCluster } from '../../api/objects.ts'
 import { annotationOf, numberAt, objectAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
 import type { ZkClusterStatus, ZkObserversStatus } from '../../api/types.ts'
+import { type Condition } from '../../api/types.ts'
 import { desire } from '../../desired/desired.ts'
 import { Annotation } from '../../desired/labels.ts'
 import type { DesiredInput } from '../../desired/settings.ts'
@@ -20,6 +21,7 @@ import type {
   ObservedPod,
   ObservedStatefulSet,
 } from '../../ports/observed.ts'
+import { type ObservedArchiver } from '../../ports/observed.ts'
 import { desiredInput } from '../facts.ts'
 import { gate } from '../gate.ts'
 import { allObjects } from '../name-taken.ts'
@@ -275,3 +277,39 @@ export const BRAND_NEW: Edit = all(NO_MEMBERS, seen({ claims: [] }))
 export const ON_DELETE: Edit = spec({ update: { strategy: 'OnDelete' } })
 export const PAUSED: Edit = spec({ paused: true })
 export const NO_CPU = 'Unschedulable: 0/3 nodes are available: 3 Insufficient cpu.'
+
+/** The status has had this condition for `seconds`. */
+export function since(
+  seconds: number,
+  type: string,
+  value: Condition['status'],
+  reason: string = '',
+): Edit {
+  const time = { lastTransitionTime: ago(seconds), observedGeneration: 1 }
+  return status({ conditions: [{ type, status: value, reason, message: '', ...time }] })
+}
+
+export function archiverWith(change: Partial<ObservedArchiver>): Edit {
+  const running = {
+    pods: [{ name: 'archiver', uid: 'a', node: 'n' }],
+    image: 'zk',
+    address: 'there',
+    answer: undefined,
+    problem: undefined,
+  }
+  return all(
+    spec({ backup: { destination: { url: 's3://bucket/zk' } } }),
+    seen({ backups: { requests: [], archiver: { ...running, ...change } } }),
+  )
+}
+
+export const LEADERLESS: Edit = all(
+  seen({ committed: undefined }),
+  pod('all', { isReady: false }),
+  answer('all', { role: 'looking', isServing: false }),
+)
+export const STOPPED: Edit = all(
+  spec({ stopped: true }),
+  set({ replicas: 0 }),
+  seen({ pods: [], committed: undefined }),
+)
