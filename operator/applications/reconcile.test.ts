@@ -20,6 +20,7 @@ import type { Mutable } from '../controller/testing/kube.ts'
 import { SEED } from '../controller/testing/story.ts'
 import { TestWorld } from '../controller/testing/world.ts'
 import { Annotation, Label, poolSelector, voterSelector } from '../desired/labels.ts'
+import { ownerOf } from '../desired/manifest.ts'
 import { observeLogins } from '../observe/logins.ts'
 import { readCluster } from '../observe/resources.ts'
 import { secretText } from '../observe/stored-logins.ts'
@@ -27,6 +28,7 @@ import { HEALTHY } from '../plan/testing/cases.ts'
 import type { TreeSession } from '../ports/tree-api.ts'
 import { TreeError } from '../ports/tree-api.ts'
 import { FINALIZER } from './deletion.ts'
+import { applyChanged } from './owned.ts'
 import { secretData } from './passwords.ts'
 import { reconcileApplications } from './reconcile.ts'
 
@@ -509,4 +511,27 @@ test("with guardPods, a tenant's Secret must name the cluster's namespace too", 
     ],
     [false, false, false],
   )
+})
+
+test('an object is applied again if it has a surplus key, other values or no owner', async t => {
+  const { kube } = setUp()
+  const { mock } = t.mock.method(kube, 'apply', async () => {})
+  const metadata = {
+    name: 'a',
+    namespace: 'apps',
+    annotations: { a: 'b' },
+    ownerReferences: [ownerOf('ZkCluster', HEALTHY.cluster.meta)],
+  }
+  const wanted = { ...KINDS.configMap, metadata, data: { a: 'b' } }
+  const changes = [
+    {},
+    { data: { a: 'b', gone: 'c' } },
+    { data: { a: 'c' } },
+    { metadata: { ...metadata, ownerReferences: [] } },
+    { metadata: { ...metadata, annotations: {} } },
+  ]
+  for (const [i, change] of changes.entries()) {
+    await applyChanged(kube, wanted, { ...wanted, ...change })
+    equal(mock.callCount(), i)
+  }
 })

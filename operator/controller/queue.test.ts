@@ -172,3 +172,17 @@ test('a cluster with work does not wait for hundreds of settled clusters', async
   }
   ok(new Set(seen.slice(-700)).size > 300, 'settled clusters are reconciled, too')
 })
+
+test('after a success, a rejection gets the first back-off again', async () => {
+  const { time, queue, seen } = bench((_name, count) => {
+    if (count === 4 || count === 6) return { againMs: undefined, failed: false }
+    throw new Error('no')
+  })
+  queue.add('a')
+  await time.pass(5000)
+  queue.add('a')
+  await time.pass(99)
+  equal(seen.length, 5)
+  await time.pass(51)
+  equal(seen.length, 6)
+})

@@ -379,3 +379,49 @@ test('a deleted cluster stops only the sets of its own pools, once its voters ar
   kube.delete(remaining)
   deepEqual(await outcome(), [true, 2, 2, 0])
 })
+
+test('a claim records when it was asked to grow', async () => {
+  const { ports, kube, add } = bare()
+  const found = add(KINDS.claim, 'data-zk-0')
+  kube.patch = async (_key, patch) => {
+    Object.assign(found.metadata, patch['metadata'])
+  }
+  const askedFor = { size: '9Gi', atMs: 5000 }
+  await act(
+    ports,
+    { step: 'growClaim', claim: { ...found.metadata, id: 1 }, ...askedFor, message: '' },
+    CLUSTER,
+  )
+  deepEqual(readClaim(found, 'zk')?.askedFor, askedFor)
+})
+
+test('a change of the trusted CAs keeps the key and the annotations of the Secret', async t => {
+  const { ports, kube, add } = bare()
+  const [data, annotations] = [secretData({ 'tls.key': 'key' }), { a: 'b' }]
+  const { metadata } = add(KINDS.secret, 'zk-managed-tls', { annotations }, { data })
+  const { mock } = t.mock.method(kube, 'apply', async () => {})
+  const trusted = ['old', 'new'].map(pem => ({ pem, fingerprint: pem, fromMs: 0, untilMs: 1 }))
+  await writeCertificates(ports, { secret: metadata, trusted }, CLUSTER)
+  partialDeepStrictEqual(mock.calls[0]?.arguments, [
+    {
+      metadata: { annotations, resourceVersion: metadata.resourceVersion },
+      data: { ...data, ...secretData({ 'ca.crt': 'oldnew' }) },
+    },
+  ])
+  const create = { fromMs: 0, untilMs: 1, member: { host: '', issuer: trusted[0]! } }
+  await rejects(writeCertificates(ports, { secret: metadata, create }, CLUSTER), {
+    reason: 'Conflict',
+  })
+})
+
+test('a recovery reaches its member with the voters and the token, and a refusal is an error', async t => {
+  const { ports, add } = bare()
+  add(KINDS.secret, 'zk-operator', {}, { data: secretData({ digest: 'super:x' }) })
+  const { mock } = t.mock.method(ports.ensemble, 'recover', async () => 'no')
+  const member = { name: 'zk-1', uid: 'u', address: 'there', isReady: false }
+  await rejects(
+    act(ports, { step: 'recover', member, voters: [2], token: 't', message: '' }, CLUSTER),
+    { reason: 'RecoverRefused' },
+  )
+  deepEqual(mock.calls[0]?.arguments, ['there', { digest: 'super:x' }, [2], 't'])
+})

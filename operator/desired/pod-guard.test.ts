@@ -64,3 +64,12 @@ test('Secrets are found wherever a pod may name them', () => {
   })
   deepEqual([...secretsOf(pod)].sort(), ['a', 'b', 'c', 'd', 'e', 'zk-operator'])
 })
+
+test('the guard knows each way to name an existing disk, and to gain privileges', () => {
+  for (const field of ['dataSourceRef', 'volumeName']) {
+    const volumes = [{ name: 'v', ephemeral: { volumeClaimTemplate: { spec: { [field]: 'x' } } } }]
+    match(podViolation(podOf({ pod: { volumes } })) ?? '', new RegExp(`has a ${field};`))
+  }
+  const escalating = sidecar({ securityContext: { allowPrivilegeEscalation: true } })
+  match(podViolation(podOf({ pod: escalating })) ?? '', /allowPrivilegeEscalation/)
+})

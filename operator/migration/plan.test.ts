@@ -546,3 +546,17 @@ test('a recreated cluster finds the ids of its migration on the claims that hold
     [11, undefined],
   )
 })
+
+test('security between members must match the old ensemble, except for managed TLS', () => {
+  assertCases(
+    observed =>
+      obstaclesOf(observed, observed.migration!).some(({ name }) => /Tls|Sasl/.test(name)),
+    [CHECK],
+    {
+      'managed TLS, which begins afterwards': [false, spec({ tls: { members: {} } })],
+      'a given certificate': [true, spec({ tls: { members: { secretName: 'peers' } } })],
+      passwords: [true, spec({ auth: { members: {} } })],
+      Kerberos: [true, spec({ kerberos: { members: {} } })],
+    },
+  )
+})

@@ -11,9 +11,12 @@ import { backupSelector, clusterSelector, voterSelector } from '../desired/label
 import { testCluster, testInput } from '../desired/testing/input.ts'
 import { answerOf } from '../io/member-client.ts'
 import {
+  answer,
   assertCases,
   claim,
+  config,
   down,
+  type Edit,
   HEALTHY,
   NOTHING,
   pod,
@@ -30,6 +33,7 @@ import { observeClaims, observeStorageClasses } from './claims.ts'
 import { isClosing } from './closing.ts'
 import { crashedMs } from './crashes.ts'
 import { readFootprint } from './footprint.ts'
+import { isChosen } from './leaders.ts'
 import { readPod } from './pods.ts'
 import { withSizes } from './sizes.ts'
 import { readClaim, readService, readStatefulSet } from './stateful-sets.ts'
@@ -440,4 +444,23 @@ test('neither a stopping archiver nor the pod of an earlier restore counts', asy
     archiver: { address: undefined, pods: [{ name: 'stopping' }] },
   })
   deepEqual(backups.requests, [])
+})
+
+test('other voters count after one reconfiguration, or if most recorded voters follow them', () => {
+  const silent = (place: number) => answer(place, { membership: undefined })
+  const fromFile: Edit = observed => ({
+    ...observed,
+    committed: { ...observed.committed!, version: 1n << 32n },
+  })
+  assertCases(
+    ({ cluster, committed, pods }) => isChosen(cluster, committed!, pods, HEALTHY.committed),
+    [],
+    {
+      'two follow': [true, config([1]), silent(2)],
+      'one follows': [false, config([1]), silent(1), silent(2)],
+      'one vote has moved': [true, config([1, 2]), down('all')],
+      'the same from a file': [false, config([1, 2]), down('all'), fromFile],
+      'the same voters from a file': [true, down('all'), fromFile],
+    },
+  )
 })

@@ -531,3 +531,39 @@ test('only pods whose place a voter could take give way', () => {
     displaced: [true, archiverWith({ problem: NO_CPU }), after(0)],
   })
 })
+
+test('a group at most doubles in one step, and a restart adds no observer', () => {
+  assertCases(scaling, [scaled({ targetUtilizationPercent: 20 }, { highSince: ago(900) })], {
+    'four times the target': [7, busy({ utilizationPercent: 80 })],
+    'four members carry the load of five': ['Settling', busy({ utilizationPercent: 25 }), down(1)],
+  })
+})
+
+test('the pause between attempts to make room grows with the time spent, up to six hours', () => {
+  const failed =
+    (triedSeconds: number, pausedSeconds: number): Edit =>
+    observed =>
+      status({
+        room: {
+          ...ROOM,
+          situation: roomStatus(observed)!.situation,
+          lastStopped: 'a',
+          since: ago(triedSeconds + pausedSeconds),
+          time: ago(pausedSeconds),
+        },
+      })(observed)
+  assertCases(
+    observed => roomStatus(observed)?.limits !== undefined,
+    [archiverWith({}), noRoom(2)],
+    {
+      early: [false, failed(900, 899)],
+      due: [true, failed(900, 900)],
+      'after days': [true, failed(900_000, 6 * 3600)],
+      'a node has been cordoned': [
+        true,
+        failed(900, 1),
+        pod(2, { problem: `${NO_CPU} 1 node(s) were unschedulable` }),
+      ],
+    },
+  )
+})

@@ -1,7 +1,8 @@
 /** The order of the rules, their guards, and the conditions that follow from them. */
 
-import { equal, partialDeepStrictEqual } from 'node:assert/strict'
+import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { type Zxid } from '../../lib/wire/ids.ts'
 import { Annotation } from '../desired/labels.ts'
 import type { Observed, ObservedService } from '../ports/observed.ts'
 import { type ObservedLogins } from '../ports/observed.ts'
@@ -9,9 +10,12 @@ import { findings } from './conditions.ts'
 import { firstQuorum, voterSet } from './create.ts'
 import { extraServices } from './extra-services.ts'
 import { externalEndpoint, memberServices } from './member-services.ts'
+import { unsupportedFields } from './old-members.ts'
 import { prune } from './prune.ts'
+import { recover, recoveryStatus } from './recover.ts'
 import { restartUnreadyFirst } from './repair.ts'
 import { roll } from './roll.ts'
+import { stop } from './stop.ts'
 import {
   APPLIED,
   all,
@@ -35,6 +39,7 @@ import {
   planOf,
   pod,
   pool,
+  STOPPED,
   seen,
   set,
   since,
@@ -42,6 +47,7 @@ import {
   status,
   stepOf,
 } from './testing/cases.ts'
+import { worldOf } from './testing/observed.ts'
 
 const stale = (place: number) => pod(place, { revision: 'old' })
 const LOST_DISK = all(down(2), claim(2, { initialized: undefined }))
@@ -555,4 +561,61 @@ test('observers keep their own Services while their pool asks for them', () => {
   })
   const observed = all(exposed(1), service('p-observers-0-external', { address: 'lb' }))(HEALTHY)
   equal(externalEndpoint(observed, observed.pods), 'lb:2181')
+})
+
+test('each field that an old member ignores is named', () => {
+  const fields = ['encryption', 'kmsKeyId', 'proxy', 'proxySecretName', 'stsEndpoint']
+  const destination = Object.fromEntries(fields.map(field => [field, 'x']))
+  const wanted = spec({ auth: {}, kerberos: {}, backup: { takeOver: 'x', destination } })
+  const namedFor = (text: string) =>
+    unsupportedFields(all(wanted, version(text, false))(HEALTHY))?.match(/(?<=\.)\w+\b(?!\.\w)/g)
+  const newer = ['rebalanceClients', 'takeOver', ...fields]
+  deepEqual(namedFor('0.1.0'), ['auth', 'backup', 'kerberos', ...newer])
+  deepEqual(namedFor('0.2.0'), newer)
+})
+
+test('a changed selector is restored only on a Service that the cluster owns', () => {
+  assertCases(
+    stepOf(extraServices),
+    [spec({ extraServices: [{ name: 'old' }] }), service('old', { selector: {} })],
+    {
+      ours: ['apply old', object('Service/old')],
+      "another controller's": [NOTHING, object('Service/old', { controllerUid: 'x' })],
+    },
+  )
+})
+
+test('a stop follows whenDeleted, and covers pods without a set', () => {
+  assertCases(
+    observed => stepOf(stop)(APPLIED(observed)),
+    [STOPPED, claim(1, { ownerUid: 'set' })],
+    {
+      Retain: ['keepClaim data-zk-1'],
+      Delete: ['settled', spec({ storage: { whenDeleted: 'Delete' } })],
+      'a deleted claim': ['settled', claim(1, { isDeleting: true })],
+      'no set': ['run 0 of zk', seen({ sets: new Map(), pods: HEALTHY.pods })],
+    },
+  )
+})
+
+test("a recovery carries the member's own token, and keeps only voters that its disk lists", () => {
+  const disks = [1, 2, 3].map(id =>
+    pod(id - 1, {
+      disk: {
+        id,
+        znodes: 1,
+        zxid: 5n as Zxid,
+        lastWrite: undefined,
+        ensembleId: 'e',
+        epochRecovered: 0,
+        voters: [1, 2, 4],
+        isConflict: false,
+        token: `of ${id}`,
+      },
+    }),
+  )
+  const lost = all(LEADERLESS, ...disks)(HEALTHY)
+  const decided = spec({ recover: { member: 'zk-1', token: recoveryStatus(lost)!.token } })(lost)
+  const step = recover(worldOf(decided))
+  deepEqual(step?.step === 'recover' && [step.token, step.voters], ['of 2', [1, 2]])
 })

@@ -405,3 +405,32 @@ test('a cluster that has lost all disks is not restored without an administrator
     })
   }
 })
+
+test('each remedy lets an adoption proceed', () => {
+  const foreign = before({ claimWithFixedOwner: 'data-zk-0' })
+  assertCases(
+    stepOf(checkAdoptedClaims),
+    [
+      NO_MEMBERS,
+      spec({ adoptFrom: 'Bitnami' }),
+      claim('all', { initialized: 'adopted' }),
+      before({}),
+    ],
+    {
+      'an init container': [
+        NOTHING,
+        foreign,
+        spec({ pod: { initContainers: [{ name: 'chown' }] } }),
+      ],
+      root: [NOTHING, foreign, spec({ pod: { securityContext: { runAsUser: 0 } } })],
+      'a decision about quotas': [NOTHING, spec({ auth: {}, config: { enforceQuota: 'false' } })],
+      "pravega's label on another chart": [NOTHING, claim(1, { hasUidLabel: true })],
+      'a backup instead of disks': [NOTHING, BRAND_NEW, spec({ restore: {} })],
+      'a snapshot instead of disks': [
+        NOTHING,
+        BRAND_NEW,
+        spec({ storage: { data: { restoreFrom: 'a' } } }),
+      ],
+    },
+  )
+})
