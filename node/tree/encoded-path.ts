@@ -30,7 +30,7 @@ export class EncodedPath {
     return this.ofRange(this.#ownView, 0, encodeUtf8(path, this.#ownBytes, 0))
   }
 
-  /** Refers to well-formed bytes, without copying them. */
+  /** Refers to the bytes without copying or checking them. */
   ofRange(view: DataView, start: number, length: number): this {
     this.view = view
     this.start = start
@@ -39,10 +39,15 @@ export class EncodedPath {
     return this
   }
 
-  /** Refers to the bytes that a client sent. Malformed UTF-8 is replaced, as Apache does it. */
+  /** Refers to the bytes that a client sent. */
   ofRequest(view: DataView, start: number, length: number): EncodedPath {
-    this.ofRange(view, start, length)
-    return isAscii(view, start, start + length) ? this : this.of(this.text)
+    this.ofRange(view, start, length).repair()
+    return this
+  }
+
+  /** Replaces malformed UTF-8, as Apache does it. */
+  repair(): void {
+    if (!isAscii(this.view, this.start, this.start + this.length)) this.of(this.text)
   }
 
   get text(): string {

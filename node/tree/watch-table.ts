@@ -146,11 +146,11 @@ export class WatchTable {
     const found = this.#findPath(encoded)
     const pathId = found === NONE ? this.#addPath(encoded) : found
     const holder = this.#holderOf.get(watcher) ?? this.#addHolder(watcher)
-    let id = found === NONE ? NONE : this.#findWatch(pathId, holder)
-    if (id === NONE) id = this.#addWatch(pathId, holder)
-    const before = this.#watches.get(id, Watch.modes)
-    this.#watches.set(id, Watch.modes, before | mode)
-    if ((mode & ~before & WatchMode.recursive) !== 0) this.#countRecursive(id, 1)
+    const id = found === NONE ? NONE : this.#findWatch(pathId, holder)
+    const before = id === NONE ? 0 : this.#watches.get(id, Watch.modes)
+    if (id === NONE) this.#addWatch(pathId, holder, mode)
+    else this.#watches.set(id, Watch.modes, before | mode)
+    if ((mode & ~before & WatchMode.recursive) !== 0) this.#countRecursive(pathId, 1)
   }
 
   /** Modes that this connection has at exactly this path. */
@@ -327,36 +327,49 @@ export class WatchTable {
     return id
   }
 
-  #addWatch(pathId: number, holder: Holder): number {
-    const paths = this.#paths
+  /** A reconnect storm spends its time here and in `#removeModes`, so each page is found once. */
+  #addWatch(pathId: number, holder: Holder, mode: number): void {
     const watches = this.#watches
     const id = watches.allocate()
-    watches.set(id, Watch.path, pathId)
-    watches.set(id, Watch.holder, holder.slot)
-    this.#link(id, Watch.nextOfPath, paths.get(pathId, Path.first))
-    paths.set(pathId, Path.first, id)
-    paths.set(pathId, Path.count, paths.get(pathId, Path.count) + 1)
-    this.#link(id, Watch.nextOfHolder, holder.first)
+    const watch = watches.page(id)
+    const at = watches.base(id)
+    const path = this.#paths.page(pathId)
+    const pathAt = this.#paths.base(pathId)
+    const firstOfPath = path[pathAt + Path.first]!
+    watch[at + Watch.path] = pathId
+    watch[at + Watch.holder] = holder.slot
+    watch[at + Watch.modes] = mode
+    watch[at + Watch.nextOfPath] = firstOfPath
+    watch[at + Watch.previousOfPath] = NONE
+    watch[at + Watch.nextOfHolder] = holder.first
+    watch[at + Watch.previousOfHolder] = NONE
+    if (firstOfPath !== NONE) watches.set(firstOfPath, Watch.previousOfPath, id)
+    if (holder.first !== NONE) watches.set(holder.first, Watch.previousOfHolder, id)
+    path[pathAt + Path.first] = id
+    path[pathAt + Path.count]!++
     holder.first = id
-    this.#weigh(holder, pathId, 1)
+    this.#weigh(holder, path[pathAt + Path.length]!, 1)
     if (holder.count++ === 0) this.#watcherCount++
-    if (holder.index !== undefined) this.#index(holder.index, id)
-    else if (holder.count > UNINDEXED_MAX) {
-      holder.index = new PathIndex()
-      for (const each of this.#listed(id, Watch.nextOfHolder)) this.#index(holder.index, each)
-    }
-    return id
+    if (holder.index !== undefined) this.#index(holder.index, pathId, id)
+    else if (holder.count > UNINDEXED_MAX) this.#buildIndex(holder)
   }
 
-  #index(index: PathIndex, id: number): void {
+  #buildIndex(holder: Holder): void {
+    holder.index = new PathIndex()
+    for (const id of this.#listed(holder.first, Watch.nextOfHolder)) {
+      this.#index(holder.index, this.#watches.get(id, Watch.path), id)
+    }
+  }
+
+  #index(index: PathIndex, pathId: number, id: number): void {
     const { bytes } = index
-    index.insert(this.#keyOf(this.#watches.get(id, Watch.path)), id)
+    index.insert(this.#keyOf(pathId), id)
     this.#indexBytes += index.bytes - bytes
   }
 
-  #unindex(index: PathIndex, id: number): void {
+  #unindex(index: PathIndex, pathId: number, id: number): void {
     const { bytes } = index
-    index.remove(this.#keyOf(this.#watches.get(id, Watch.path)), id)
+    index.remove(this.#keyOf(pathId), id)
     this.#indexBytes += index.bytes - bytes
   }
 
@@ -367,55 +380,53 @@ export class WatchTable {
   }
 
   #removeModes(id: number, modes: number): void {
-    const paths = this.#paths
-    const watches = this.#watches
-    const before = watches.get(id, Watch.modes)
-    if ((before & modes & WatchMode.recursive) !== 0) this.#countRecursive(id, -1)
-    watches.set(id, Watch.modes, before & ~modes)
+    const watch = this.#watches.page(id)
+    const at = this.#watches.base(id)
+    const pathId = watch[at + Watch.path]!
+    const before = watch[at + Watch.modes]!
+    if ((before & modes & WatchMode.recursive) !== 0) this.#countRecursive(pathId, -1)
+    watch[at + Watch.modes] = before & ~modes
     if ((before & ~modes) !== 0) return
-    const pathId = watches.get(id, Watch.path)
-    const holder = this.#holder(id)
+    const path = this.#paths.page(pathId)
+    const pathAt = this.#paths.base(pathId)
+    const length = path[pathAt + Path.length]!
+    const holder = this.#holders[watch[at + Watch.holder]!]!
     if (holder.index !== undefined) {
-      if (holder.count > UNINDEXED_MAX / 2) this.#unindex(holder.index, id)
+      if (holder.count > UNINDEXED_MAX / 2) this.#unindex(holder.index, pathId, id)
       else this.#dropIndex(holder)
     }
-    holder.first = this.#unlink(id, Watch.nextOfHolder, holder.first)
-    this.#weigh(holder, pathId, -1)
+    holder.first = this.#unlink(watch, at, Watch.nextOfHolder, holder.first)
+    this.#weigh(holder, length, -1)
     if (--holder.count === 0) this.#watcherCount--
-    paths.set(pathId, Path.first, this.#unlink(id, Watch.nextOfPath, paths.get(pathId, Path.first)))
-    watches.free(id)
-    const left = paths.get(pathId, Path.count) - 1
-    paths.set(pathId, Path.count, left)
-    if (left > 0) return
-    this.#pathIndex.remove(paths.get(pathId, Path.hash), pathId)
-    this.#slabs.free(paths.get(pathId, Path.ref), paths.get(pathId, Path.length))
-    paths.free(pathId)
+    const first = path[pathAt + Path.first]!
+    path[pathAt + Path.first] = this.#unlink(watch, at, Watch.nextOfPath, first)
+    this.#watches.free(id)
+    if (--path[pathAt + Path.count]! > 0) return
+    this.#pathIndex.remove(path[pathAt + Path.hash]!, pathId)
+    this.#slabs.free(path[pathAt + Path.ref]!, length)
+    this.#paths.free(pathId)
   }
 
-  #countRecursive(id: number, change: 1 | -1): void {
-    const length = this.#paths.get(this.#watches.get(id, Watch.path), Path.length)
+  #countRecursive(pathId: number, change: 1 | -1): void {
+    const length = this.#paths.get(pathId, Path.length)
     this.#recursive += change
     this.#recursiveByLength[length & LENGTH_MASK]! += change
   }
 
-  #weigh(holder: Holder, pathId: number, sign: 1 | -1): void {
-    const bytes = sign * (WATCH_BYTES + blockBytes(this.#paths.get(pathId, Path.length)))
+  #weigh(holder: Holder, pathLength: number, sign: 1 | -1): void {
+    const bytes = sign * (WATCH_BYTES + blockBytes(pathLength))
     holder.bytes += bytes
     this.#allBytes += bytes
     if (holder.isLeaving) this.#leavingBytes += bytes
   }
 
-  /** Puts a watch in front of `first`. The link to the previous watch follows `nextField`. */
-  #link(id: number, nextField: number, first: number): void {
-    this.#watches.set(id, nextField, first)
-    this.#watches.set(id, nextField + 1, NONE)
-    if (first !== NONE) this.#watches.set(first, nextField + 1, id)
-  }
-
-  /** Returns the first watch of the list without this one. */
-  #unlink(id: number, nextField: number, first: number): number {
-    const next = this.#watches.get(id, nextField)
-    const previous = this.#watches.get(id, nextField + 1)
+  /**
+   * Returns the first watch of the list without the one at `page[at]`. The link to the previous
+   * watch follows `nextField`.
+   */
+  #unlink(page: Int32Array, at: number, nextField: number, first: number): number {
+    const next = page[at + nextField]!
+    const previous = page[at + nextField + 1]!
     if (next !== NONE) this.#watches.set(next, nextField + 1, previous)
     if (previous === NONE) return next
     this.#watches.set(previous, nextField, next)

@@ -152,9 +152,12 @@ function rearm(
   const { subtrees } = connection
   for (const { wanted, mode, may, missed } of lists) {
     for (let left = reader.int(); left > 0 && connection.isOpen; left--) {
-      const path = readPath(reader)
-      if (subtrees !== undefined && !may(subtrees, path.text)) continue
+      const length = reader.range()
+      const path = requested.ofRange(reader.view, reader.rangeStart, length)
       const node = missed === undefined ? NOT_FOUND : tree.find(path)
+      // The path of a znode is well-formed, and never contains the replacement character.
+      if (node === NOT_FOUND) path.repair()
+      if (subtrees !== undefined && !may(subtrees, path.text)) continue
       const event = missed?.(tree, node, since)
       if (event !== undefined) {
         if (node === NOT_FOUND || connection.mayRead(tree.acl(node)))
