@@ -1,6 +1,7 @@
 /** Runs a member in this process: opens its data and its ports, and stops it on a signal. */
 
 import { statSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { type Audit, NO_AUDIT } from '../../lib/base/audit.ts'
 import { LineLog, parseLogLevel } from '../../lib/base/line-log.ts'
@@ -64,6 +65,13 @@ import type { MemberSecurity } from './tls/member-tls.ts'
 
 /** The version in the answers to `srvr` and similar commands. */
 const PROTOCOL_VERSION = '3.9.6'
+
+/**
+ * Clients reconnect at once, while kube-proxy still sends some of them to the stopping pod. As long
+ * as the pod exists, they are refused and try again. Afterwards they would get no answer, and a
+ * client that knows only the Service's address would wait for its whole session timeout.
+ */
+const POD_STAYS_MS = 3000
 
 const FOREIGN: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN'])
 
@@ -185,7 +193,11 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   stop = () => {
     stop = () => {}
     audit.record({ operation: 'serverStop', result: 'invoked' })
-    finish(member, listeners, closeAudit).then(
+    const isBehindService = settings.pod !== undefined && 'KUBERNETES_SERVICE_HOST' in process.env
+    Promise.all([
+      finish(member, listeners, closeAudit),
+      isBehindService && pause(POD_STAYS_MS),
+    ]).then(
       () => process.exit(0),
       (error: unknown) => {
         log.error('stopping failed', { error: String(error) })

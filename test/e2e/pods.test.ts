@@ -1,6 +1,7 @@
 /** What users put into spec.pod, and what a namespace or the operator refuses. */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
 import { apply, awaitSettled, isReady, kubectl } from './kube.ts'
 import { awaitCondition, kept, removeEnsemble, replaced, uids } from './members.ts'
 import { createEnsemble, installOperator, member, NAME, patch, READY_MS, ready } from './scene.ts'
@@ -8,6 +9,21 @@ import { createEnsemble, installOperator, member, NAME, patch, READY_MS, ready }
 /** The StatefulSet controller's own back-off is longer by then. */
 const REFUSED_MS = 45_000
 const BACK_MS = 30_000
+
+/**
+ * Connects to the Service every 10 ms for 8 s, and prints how many attempts got no answer. TCP
+ * repeats an attempt after a second, so 2.5 s aren't exceeded by a single lost packet.
+ */
+const KNOCK = `
+  const { address } = await dns.promises.lookup('${NAME}')
+  const counts = { connect: 0, refused: 0, unanswered: 0 }
+  process.on('exit', () => console.log(JSON.stringify(counts)))
+  for (const endMs = Date.now() + 8000; Date.now() < endMs; await timers.promises.setTimeout(10)) {
+    const socket = net.connect({ host: address, port: 2181, timeout: 2500 })
+    const end = outcome => (counts[outcome]++, socket.destroy())
+    socket.on('connect', () => end('connect')).on('timeout', () => end('unanswered'))
+    socket.on('error', ({ code }) => end(code.startsWith('ECONN') ? 'refused' : 'unanswered'))
+  }`
 
 void describe('pods', () => {
   before(async () => {
@@ -33,6 +49,16 @@ void describe('pods', () => {
     assert.match(flags, /^-Dzookeeper\.snapCount=5000 -D\S*superDigest=/)
   })
 
+  void test('no connection to the Service hangs while a pod stops', async () => {
+    const node = ['node', '-e', `(async () => {${KNOCK}})()`]
+    const [printed] = await Promise.all([
+      kubectl('exec', `${NAME}-0`, '-c', 'zookeeper', '--', ...node),
+      pause(2000).then(() => kubectl('delete', 'pod', `${NAME}-1`)),
+    ])
+    assert.match(printed, /"connect":[1-9].*"unanswered":0/)
+    await ready(3)
+  })
+
   void test('a voter returns within seconds after a quota that prevented it', async () => {
     const metadata = { name: 'none', namespace: 'default' }
     await apply({
@@ -43,7 +69,7 @@ void describe('pods', () => {
     })
     await kubectl('delete', 'pod', `${NAME}-1`)
     await awaitCondition('Degraded', 'True', /^demo-1 cannot be created: .*exceeded quota: none/)
-    await new Promise(resolve => setTimeout(resolve, REFUSED_MS))
+    await pause(REFUSED_MS)
     await kubectl('delete', 'quota', 'none')
     await kubectl('wait', '--for=create', `pod/${NAME}-1`, `--timeout=${BACK_MS}ms`)
     await ready(3)
