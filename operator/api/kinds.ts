@@ -23,6 +23,7 @@ type KindName =
   | 'secret'
   | 'budget'
   | 'networkPolicy'
+  | 'quota'
   | 'node'
   | 'storageClass'
   | 'volume'
@@ -47,6 +48,7 @@ export const KINDS: Readonly<Record<KindName, Kind>> = {
   secret: { apiVersion: 'v1', kind: 'Secret' },
   budget: { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget' },
   networkPolicy: { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' },
+  quota: { apiVersion: 'v1', kind: 'ResourceQuota' },
   node: { apiVersion: 'v1', kind: 'Node' },
   storageClass: { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass' },
   volume: { apiVersion: 'v1', kind: 'PersistentVolume' },

@@ -3,7 +3,7 @@ import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { refusedPod } from '../plan/world.ts'
 import { annotate, type KubeApi } from '../ports/kube-api.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { Observed, ObservedStatefulSet } from '../ports/observed.ts'
 
 /** The StatefulSet controller's own back-off grows to 16 minutes. */
 export const POD_RETRY_MS = 5000
@@ -12,11 +12,18 @@ export const POD_RETRY_MS = 5000
 export async function retryRefusedPods(kube: KubeApi, observed: Observed): Promise<boolean> {
   const { meta, spec } = observed.cluster
   if (spec.paused || meta.isDeleting) return false
-  const stuck = [...observed.sets.values()].filter(set => refusedPod(observed, set) !== undefined)
+  const stuck = [...observed.sets.values()].filter(set => mayBeRefused(observed, set))
   for (const set of stuck) {
     if (Math.abs(observed.nowMs - (set.retriedAtMs ?? 0)) < POD_RETRY_MS) continue
     const marks = { [Annotation.touchedAt]: formatTime(observed.nowMs) }
     await annotate(kube, { ...set, namespace: meta.namespace }, marks)
   }
   return stuck.length > 0
+}
+
+/** Kubernetes stops reporting repeated refusals, so an earlier one makes a missing pod suspect. */
+function mayBeRefused(observed: Observed, set: ObservedStatefulSet): boolean {
+  if (refusedPod(observed, set) !== undefined) return true
+  const pods = observed.pods.filter(pod => pod.set === set.name)
+  return set.retriedAtMs !== undefined && pods.length < set.replicas
 }

@@ -19,12 +19,17 @@ const SPEC = {
   observers: { ...cpus(1), autoscaling: AUTOSCALING },
 }
 
-/** Both leave room for three voters, two observers and an archiver. */
+/** All leave room for three voters, two observers and an archiver. */
 const LIMITS = {
   nodes: ({ nodes }: TestWorld) => nodes.add(2.2, 2.2, 1.7),
   quota: ({ nodes }: TestWorld) => {
     nodes.add(8, 8, 8)
     nodes.quota = 5.2
+  },
+  'quota without events': ({ kube, nodes }: TestWorld) => {
+    nodes.add(8, 8, 8)
+    nodes.quota = 5.2
+    kube.dropsEvents = true
   },
 }
 
@@ -115,6 +120,19 @@ for (const [name, limit] of Object.entries(LIMITS)) {
     match(traffic.world.plan.step.message, /no room for observers with the new resources/)
   })
 
+  test(`${name}: a waiting observer of a fixed pool leaves a voter room to roll back`, async () => {
+    const traffic = await crowded(limit, { observers: { ...cpus(1), replicas: 2 } })
+    const { world } = traffic
+    world.edit({ observers: { replicas: 3 } })
+    await traffic.run(20)
+    world.edit(cpus(2))
+    await traffic.run(150)
+    deepEqual(placed(world), [2, 2, 0])
+    world.edit(cpus(1))
+    await traffic.run(80)
+    deepEqual([placed(world), world.cluster.status?.['room']], [[3, 2, 0], undefined])
+  })
+
   test(`${name}: a fixed number of observers stays, and the status explains`, async () => {
     const traffic = await crowded(limit, { observers: { ...cpus(1), replicas: 2 } })
     const { world } = traffic
@@ -194,6 +212,7 @@ const EVENTS: readonly ((world: TestWorld) => unknown)[] = [
   world => world.edit({ backup: cpus(world.random.pick([0.1, 1])) }),
   world => world.edit({ observers: { autoscaling: { maxReplicas: world.random.between(1, 6) } } }),
   world => (world.nodes.quota = world.random.pick([4.5, 5.2, 100])),
+  world => (world.kube.dropsEvents = true),
   world => (world.crashIn = world.random.int(6)),
   world => {
     world.nodes.uncordon()

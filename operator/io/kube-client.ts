@@ -41,6 +41,7 @@ const PLURALS: Readonly<Record<string, string>> = {
   Secret: 'secrets',
   PodDisruptionBudget: 'poddisruptionbudgets',
   NetworkPolicy: 'networkpolicies',
+  ResourceQuota: 'resourcequotas',
   Node: 'nodes',
   StorageClass: 'storageclasses',
   PersistentVolume: 'persistentvolumes',

@@ -12,6 +12,7 @@ import { parseTime } from '../api/time.ts'
 import { names } from '../desired/names.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedPod } from '../ports/observed.ts'
+import { quotaRefusals } from './quotas.ts'
 
 /** Maximum length of a quoted API server message. */
 const MESSAGE_MAX = 1000
@@ -70,7 +71,8 @@ export async function observeRefusals(
   sets: readonly LiveObject[],
 ): Promise<ReadonlyMap<string, string>> {
   const found = await Promise.all(sets.map(async set => eventsAbout(kube, set)))
-  return refusedPods(found.flat())
+  const byQuotas = await Promise.all(sets.map(async set => quotaRefusals(kube, set)))
+  return new Map([...refusedPods(found.flat()), ...byQuotas.flat()])
 }
 
 /**

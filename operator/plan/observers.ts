@@ -171,7 +171,7 @@ export const observersReady: Rule = ({ observed, desired }) => {
     }
     const count = `${ready.length} of ${spec.replicas} observers of ${meta.name} are ready`
     const set = observed.sets.get(names.pool(meta.name))
-    const refusal = set === undefined ? undefined : refusedPod(observed, set)
+    const refusal = set && pods.length < expected ? refusedPod(observed, set) : undefined
     if (refusal !== undefined) return refused('ObserverRefused', `${count}: ${refusal}`)
     const late = pods.find(pod => !pod.isReady && isLate(observed, pod))
     return late === undefined

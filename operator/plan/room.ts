@@ -55,10 +55,24 @@ interface Workload {
 }
 
 /** How many pods a pool's StatefulSet or the archiver's Deployment may have now. */
-export function roomLimit({ cluster }: Observed, workload: string): number {
-  const limits = cluster.status.room?.limits
-  if (limits === undefined) return Number.POSITIVE_INFINITY
+export function roomLimit(observed: Observed, workload: string): number {
+  const limits = observed.cluster.status.room?.limits
+  if (limits === undefined) return heldReplicas(observed, workload) ?? Number.POSITIVE_INFINITY
   return limits.find(each => each.workload === workload)?.replicas ?? 0
+}
+
+/**
+ * The size of a pool that must not grow even after a failed attempt. Its next observer is part of
+ * a fixed number, so it would never give the voter's place back.
+ */
+function heldReplicas(observed: Observed, workload: string): number | undefined {
+  const pool = observed.pools.find(each => names.pool(each.meta.name) === workload)
+  const set = observed.sets.get(workload)
+  if (observed.cluster.status.room === undefined || !pool || !set) return undefined
+  const mayNeedRoom = waitingVoters(observed).some(
+    ({ problem }) => problem === undefined || shortageIn(problem) !== undefined,
+  )
+  return mayNeedRoom && set.replicas < fixedReplicas(pool) ? set.replicas : undefined
 }
 
 /** The next `status.room`. It is the same object as before if nothing changes. */
@@ -85,7 +99,9 @@ export function roomStatus(observed: Observed): RoomStatus | undefined {
   if (isSame) {
     return stop !== undefined && mayRetry(observed, before) ? { ...before, time, ...stop } : before
   }
-  const hasWaitingPods = workloads.some(each => each.placed < each.replicas)
+  const hasWaitingPods = workloads.some(
+    each => each.placed < each.replicas || heldReplicas(observed, each.name) !== undefined,
+  )
   return hasWaitingPods
     ? { ...fresh, limits: workloads.map(limitOf) }
     : stop && { ...fresh, ...stop }

@@ -67,6 +67,10 @@
 - apiGroups: [networking.k8s.io]
   resources: [networkpolicies]
   verbs: [get, list, watch, create, patch, delete]
+# Shows whether observers have used up the quota that a voter needs.
+- apiGroups: [""]
+  resources: [resourcequotas]
+  verbs: [list]
 # Reports steps, and shows why Kubernetes refuses to create a pod.
 - apiGroups: [""]
   resources: [events]

@@ -46,6 +46,9 @@ export class TestKube implements KubeApi {
   refusePod: (name: string) => string | undefined = () => undefined
   /** The same for a quota that counts the pod's resources (nodes.ts). */
   checkQuota: (name: string, template: JsonObject) => string | undefined = () => undefined
+  listQuotas: () => readonly LiveObject[] = () => []
+  /** Kubernetes drops most events about an object that has had many. */
+  dropsEvents: boolean = false
   /** Why applying an object is refused, by `Kind/name`; undefined: it is allowed. */
   refuseObject: (what: string) => string | undefined = () => undefined
   /** The answer to every eviction; undefined: the budgets decide. */
@@ -81,6 +84,7 @@ export class TestKube implements KubeApi {
     namespace: string,
     selector: string,
   ): Promise<readonly LiveObject[]> {
+    if (kind.kind === 'ResourceQuota') return Promise.resolve(this.listQuotas())
     const wanted = selector.split(',').filter(term => term !== '')
     const found = [...this.#visibleObjects(kind.kind).values()].filter(
       object =>
@@ -413,6 +417,7 @@ export class TestKube implements KubeApi {
   }
 
   #tell({ uid }: { readonly uid: string }, message: string, reason: string = ''): void {
+    if (this.dropsEvents) return
     const at = formatTime(this.nowMs)
     const metadata = { name: 'event', namespace: '', uid: '', resourceVersion: '' }
     const about = { involvedObject: { uid }, lastTimestamp: at, type: 'Warning', reason, message }

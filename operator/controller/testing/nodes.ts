@@ -24,6 +24,12 @@ export class TestNodes {
       this.quota < Number.POSITIVE_INFINITY && cpusOf([...kube.all('Pod'), template]) > this.quota
         ? `pods "${name}" is forbidden: exceeded quota: compute, limited: requests.cpu=${this.quota}`
         : undefined
+    kube.listQuotas = () => {
+      if (this.quota === Number.POSITIVE_INFINITY) return []
+      const metadata = { name: 'compute', namespace: '', uid: '', resourceVersion: '' }
+      const status = { hard: { cpu: `${this.quota}` }, used: { cpu: `${cpusOf(kube.all('Pod'))}` } }
+      return [{ ...KINDS.quota, metadata, status }]
+    }
   }
 
   /** Until a test adds nodes, pods run without one. */

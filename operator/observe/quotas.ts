@@ -1,0 +1,50 @@
+/**
+ * Finds the pods that a ResourceQuota has no room for. Events aren't enough for that: after 25 of
+ * them about a StatefulSet, Kubernetes records only one every five minutes.
+ */
+import { unless } from '../../lib/kubernetes/errors.ts'
+import { KINDS } from '../api/kinds.ts'
+import { parseQuantity } from '../api/quantity.ts'
+import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
+import { podName } from '../desired/names.ts'
+import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
+import { readFootprint } from './footprint.ts'
+
+/** The refusals that the missing pods of a StatefulSet get, in the words of the API server. */
+export async function quotaRefusals(
+  kube: KubeApi,
+  set: LiveObject,
+): Promise<readonly (readonly [pod: string, refusal: string])[]> {
+  const { name, namespace } = set.metadata
+  const quotas = (await unless('Forbidden', kube.list(KINDS.quota, namespace, ''))) ?? []
+  const [excess] = quotas.flatMap(quota => excessOf(quota, objectAt(set, 'spec', 'template')))
+  if (excess === undefined) return []
+  // Pods are read after the quotas, which already count a pod that has just been created.
+  const labels = objectAt(set, 'spec', 'selector', 'matchLabels')
+  const selector = Object.keys(labels).map(key => `${key}=${textAt(labels, key)}`)
+  const pods = await kube.list(KINDS.pod, namespace, selector.join())
+  return Array.from({ length: numberAt(set, 'spec', 'replicas') ?? 1 }, (_, i) => podName(name, i))
+    .filter(pod => !pods.some(each => each.metadata.name === pod))
+    .map(pod => [pod, `pods "${pod}" is forbidden: exceeded quota: ${excess}`])
+}
+
+/**
+ * Describes the limits that one more pod would certainly exceed. A pod may need more than its
+ * containers request, and a quota with scopes may not apply to it. Those cases are left to events.
+ */
+export function excessOf(quota: LiveObject, template: unknown): readonly string[] {
+  const selectors = listAt(quota, 'spec', 'scopeSelector', 'matchExpressions')
+  const scopes = [...listAt(quota, 'spec', 'scopes'), ...selectors]
+  if (scopes.some(scope => scope !== 'NotTerminating')) return []
+  const containers = listAt(template, 'spec', 'containers')
+  const { amounts } = readFootprint({ spec: { containers } })
+  return Object.keys(objectAt(quota, 'status', 'hard')).flatMap(key => {
+    const isCount = key === 'pods' || key === 'count/pods'
+    const needed = isCount ? 1 : (amounts.get(key) ?? amounts.get(`requests.${key}`) ?? 0)
+    const [used, hard] = ['used', 'hard'].map(field => textAt(quota, 'status', field, key))
+    const free = (parseQuantity(hard) ?? Number.POSITIVE_INFINITY) - (parseQuantity(used) ?? 0)
+    // Kubernetes counts in thousandths, and sums of such fractions aren't exact here.
+    if (needed === 0 || Math.round((needed - free) * 1000) <= 0) return []
+    return `${quota.metadata.name}, used: ${key}=${used}, limited: ${key}=${hard}`
+  })
+}
