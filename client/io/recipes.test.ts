@@ -248,6 +248,16 @@ void test('a group has the members that are up', async () => {
   assert.equal((await group.members()).get('one')?.text, 'new')
 })
 
+void test('a busy loop over the members notices that one has replaced another', async () => {
+  const group = new Group(await client(), '/groups/replaced')
+  const old = await group.join('old')
+  const changes = group.follow({ signal: AbortSignal.timeout(10_000) })
+  assert.deepEqual((await changes.next()).value, ['old'])
+  await group.join('new')
+  await old.leave()
+  assert.deepEqual((await changes.next()).value, ['new'])
+})
+
 void test('barriers', async () => {
   const [one, two] = [await client(), await client()]
   const barrier = new Barrier(one, '/barriers/single')

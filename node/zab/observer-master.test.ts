@@ -37,3 +37,18 @@ test('an Apache observer gets the answer to each sync at its place among the com
   })
   deepEqual(sent, ['INFORM 1', 'SYNC 0', 'INFORM 2', 'SYNC 0', 'INFORM 3', 'INFORM 4'])
 })
+
+test('a master accepts an observer that is level with it, but not one that is ahead', () => {
+  const isAccepted = (counter: number) => {
+    const config = membership(3, 1)
+    const core = new Core({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, emptyState(1), config, config)
+    core.history.append({ zxid: makeZxid(1, 1), bytes: new Uint8Array(32) })
+    core.history.deliverNext()
+    const master = new ObserverMaster(core, 1, LEADER)
+    master.onAccepted(OBSERVER)
+    master.onPacket(OBSERVER, packet(PacketType.observerInfo))
+    master.onPacket(OBSERVER, packet(PacketType.ackEpoch, makeZxid(1, counter)))
+    return [...master.learners].length === 1
+  }
+  deepEqual([1, 2].map(isAccepted), [true, false])
+})

@@ -3,7 +3,13 @@ import { test } from 'node:test'
 import type { JsonObject, Manifest } from '../api/manifest.ts'
 import { SERVICE } from '../api/service-fields.ts'
 import { clusterSelector, poolSelector, SERVES_ALL } from './labels.ts'
-import { clientService, extraServices, headlessService, poolService } from './services.ts'
+import {
+  clientService,
+  extraServices,
+  headlessService,
+  observerServices,
+  poolService,
+} from './services.ts'
 import { testCluster, testInput, testPool } from './testing/input.ts'
 
 const FAMILIES = { ipFamilyPolicy: 'RequireDualStack', ipFamilies: ['IPv6', 'IPv4'] }
@@ -66,4 +72,11 @@ test('the Service of a pool that may be empty also leads to the voters', () => {
     selectorOf(servicesOf({}, { autoscaling: { minReplicas, maxReplicas: 3 } }).pool)
   deepEqual(withMinimum(0), SERVING)
   deepEqual(withMinimum(1), poolSelector('zk', 'p'))
+})
+
+test("the annotations of an observer's Service get its pod name and id", () => {
+  const pool = testPool('p', { memberServices: { annotations: { member: '$(POD) $(ID)' } } }, 20)
+  partialDeepStrictEqual(observerServices(testInput(testCluster(), [pool]), pool)?.(2), {
+    metadata: { annotations: { member: 'p-observers-2 22' } },
+  })
 })

@@ -143,6 +143,17 @@ test('an observer leaves its Services, and then sheds its clients in rounds', ()
     'still in the Service': ['0% of p-observers-1, 4 left', leaving(90, {})],
     'for too long': ['25% of p-observers-1, 3 left', leaving(90, { since: ago(45) })],
     'out of the Service': ['25% of p-observers-1, 3 left', leaving(90, {}), UNREADY],
+    'one of two is still in the Service': [
+      '0% of p-observers-0, 4 left,0% of p-observers-1, 4 left',
+      pool(
+        2,
+        { replicas: 0 },
+        { drain: { replicas: 0, roundsLeft: 4, since: ago(9), time: ago(4) } },
+      ),
+      IDLE,
+      answer('all', { connections: 90 }),
+      UNREADY,
+    ],
     'between rounds': [NOTHING, leaving(90, { time: ago(3) }), UNREADY],
     'the last round': ['100% of p-observers-1, 0 left', leaving(90, { roundsLeft: 1 }), UNREADY],
     'after it': [NOTHING, leaving(90, { roundsLeft: 0 })],
