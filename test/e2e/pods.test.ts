@@ -1,8 +1,12 @@
-/** What users put into spec.pod, and what a namespace or the operator refuses. */
+/**
+ * What users put into spec.pod, how a pod stops, and what a namespace or the operator refuses.
+ *
+ * Add-ons: nodes.
+ */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
-import { apply, awaitSettled, isReady, kubectl } from './kube.ts'
+import { apply, awaitSettled, command, isReady, kubectl } from './kube.ts'
 import { awaitCondition, kept, removeEnsemble, replaced, uids } from './members.ts'
 import { createEnsemble, installOperator, member, NAME, patch, READY_MS, ready } from './scene.ts'
 
@@ -24,6 +28,21 @@ const KNOCK = `
     socket.on('connect', () => end('connect')).on('timeout', () => end('unanswered'))
     socket.on('error', ({ code }) => end(code.startsWith('ECONN') ? 'refused' : 'unanswered'))
   }`
+
+/** Deletes a pod while the first voter's kube-proxy lags by two seconds, as in a busy cluster. */
+async function deleteUnnoticed(pod: string): Promise<void> {
+  const node = await kubectl('get', 'pod', `${NAME}-0`, '-o=jsonpath={.spec.nodeName}')
+  const proxy = [node.replace('node-', ''), 'kube-proxy']
+  const script = 'test/e2e/cluster/node.sh'
+  await command('env', 'E2E_SIGNAL=STOP', script, 'stop', ...proxy)
+  try {
+    await kubectl('delete', 'pod', pod, '--wait=false')
+    await pause(2000)
+  } finally {
+    await command('env', 'E2E_SIGNAL=CONT', script, 'stop', ...proxy)
+    await command(script, 'go', ...proxy)
+  }
+}
 
 void describe('pods', () => {
   before(async () => {
@@ -53,7 +72,7 @@ void describe('pods', () => {
     const node = ['node', '-e', `(async () => {${KNOCK}})()`]
     const [printed] = await Promise.all([
       kubectl('exec', `${NAME}-0`, '-c', 'zookeeper', '--', ...node),
-      pause(2000).then(() => kubectl('delete', 'pod', `${NAME}-1`)),
+      pause(2000).then(() => deleteUnnoticed(`${NAME}-1`)),
     ])
     assert.match(printed, /"connect":[1-9].*"unanswered":0/)
     await ready(3)
