@@ -26,7 +26,7 @@ test('paired rounds count instead of the short ones, also where they are worse',
   const run = RUNS.find(({ loads, isBusy }) => loads.length > 20 && isBusy !== true)!
   const rounds = { ours: { p99Us: [90, 90] }, Apache: { p99Us: [10, 10] } }
   const runs = [{ ...run, paired: [{ name: 'set-at-500', command: '', rounds }] }]
-  assert.match(headline(runs), /worst 9\.00 times .*\nat 500 writes per second/)
+  assert.match(headline(runs), /worst 9\.00 times .*, at 500 writes per second/)
   assert.match(missedGoals(runs), /set-at-500: p99 latency \| 9\.00 \(9\.00 to 9\.00\)/)
 })
 

@@ -135,7 +135,7 @@ const RESULT_ROWS: readonly (readonly [string, string, Field, (n: number) => str
   ['Pipelined writes from 16 clients', 'set-d16', 'operationsPerSecond', perSecond],
   ['Writes from one client, one at a time', 'set-1x1', 'operationsPerSecond', perSecond],
   ['CPU time per write, at 500 writes per second', 'set-at-500', 'cpuUs', milliseconds],
-  ['Memory per server, at 500 writes per second', 'set-at-500', 'rssBytes', perMember],
+  ['Memory per server, after these loads', 'set-at-500', 'rssBytes', perMember],
 ]
 
 /** Plain words for the loads that come close to being the worst. */
@@ -146,16 +146,13 @@ const LOAD_WORDS: Readonly<Record<string, string>> = {
   'set-at-500': 'at 500 writes per second',
 }
 
-function worstLatency(runs: readonly Run[]): string {
+function worstOf(runs: readonly Run[], field: NumberField): string {
   const [worst] = loadsOf(runs.filter(run => HEADLINES.includes(configurationOf(run))))
-    .map(({ run, workload: { name } }) => ({ run, name, ratio: ratioOf(run, name, 'p99Us') }))
+    .map(({ run, workload: { name } }) => ({ run, name, ratio: ratioOf(run, name, field) }))
     .sort((a, b) => b.ratio - a.ratio)
   if (worst === undefined) throw new Error('results/ has no loads for the README')
   const words = LOAD_WORDS[worst.name] ?? `under the load \`${worst.name}\``
-  return (
-    `With small requests, our 99th-percentile latency was at worst ${digits(worst.ratio)} times Apache's,\n` +
-    `${words} (${configurationOf(worst.run)}).`
-  )
+  return `at worst ${digits(worst.ratio)} times Apache's, ${words} (${configurationOf(worst.run)})`
 }
 
 /** The README's results for small requests. */
@@ -173,7 +170,11 @@ export function headline(runs: readonly Run[]): string {
       `${rounded(apache)} ms`,
     ])
   const head = ['Three servers, 100-byte values', 'zkcluster', 'Apache']
-  return `${tableOf(head, [...loads, ...failover])}\n\n${worstLatency(runs)}`
+  return [
+    `${tableOf(head, [...loads, ...failover])}\n`,
+    `With small requests, our CPU time was ${worstOf(runs, 'cpuUs')}.`,
+    `Our 99th-percentile latency was ${worstOf(runs, 'p99Us')}.`,
+  ].join('\n')
 }
 
 const CHART = 'docs/performance.svg'
