@@ -445,7 +445,7 @@ test('a fuzzy snapshot and the log after it give the same tree', async () => {
 
 for (const numRuns of [20, 200]) {
   const tags = numRuns > 20 ? ['slow'] : []
-  test(`a consistent snapshot shows the tree at one moment, whatever changes meanwhile (runs: ${numRuns})`, {
+  test(`a consistent snapshot shows the tree at one moment, even while znodes change (runs: ${numRuns})`, {
     tags,
   }, async () => {
     let changed = 0

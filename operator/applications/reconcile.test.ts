@@ -112,7 +112,7 @@ const reason = (resource: Mutable) => textAt(conditionOf(resource, 'Ready'), 're
 const sasl = (id: string, perms: number) => ({ scheme: 'sasl', id, perms })
 const TENANT = { tenants: [{ namespace: 'a' }] }
 
-test('nobody gets a name or a path that belongs to someone else', async () => {
+test('no application gets the name or path of another', async () => {
   const { user, node, add, pass, jaas } = setUp(TENANT)
   add(KINDS.secret, 'foreign', {})
   const rows = [
@@ -197,7 +197,7 @@ test('a password changes with rotatedAt, and the old one works for overlapSecond
   doesNotMatch(jaas(), /user_app/)
 })
 
-test('a given password is quoted, and an unusable one locks nobody out', async () => {
+test('a given password is quoted, and an unusable one locks no user out', async () => {
   const { user, add, pass, jaas, kube } = setUp({
     auth: { members: { username: 'peer', password: { secretName: 'list', key: 'all', index: 1 } } },
   })

@@ -66,7 +66,7 @@ const CONDITIONS: Record<string, Parameters<typeof assertCases>[2]> = {
   QuorumAvailable: {
     'one voter is down': ['True LeaderServes', down(1)],
     'a new ensemble': ['Unknown Creating', BRAND_NEW],
-    'nobody answers': ['Unknown MembersUnheard', SILENT],
+    'no member answers': ['Unknown MembersUnheard', SILENT],
     'a silent quorum is ready': [
       'Unknown MembersUnheard',
       SILENT,

@@ -207,7 +207,7 @@ test('kept disks neither gain nor lose a log volume', () => {
   })
 })
 
-test('all kept disks start, whatever the spec says', () => {
+test('all kept disks start, regardless of the spec', () => {
   assertCases(stepOf(voterSet), [NO_MEMBERS], {
     fewer: ['run 3 of zk', spec({ voters: 1 })],
     more: ['run 3 of zk', spec({ voters: 5 })],
