@@ -1,7 +1,8 @@
 /** Which member connects to which on the election port. */
 import { deepEqual, equal } from 'node:assert/strict'
+import { on, once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
-import { after, test } from 'node:test'
+import { after, type TestContext, test } from 'node:test'
 import type { Log, LogValue } from '../../../lib/base/ports.ts'
 import { type Membership, parseMembership } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
@@ -17,7 +18,7 @@ import { Secret } from '../../config/secret.ts'
 import type { NetworkEvents } from '../../member/ports.ts'
 import { ElectionLinks } from './election-links.ts'
 import { type LinkAuth, NO_AUTH, SaslAuth } from './link-auth.ts'
-import { PLAINTEXT } from './link-security.ts'
+import { type LinkSecurity, PLAINTEXT } from './link-security.ts'
 
 const NOTHING = (): void => {}
 const QUIET: Log = {
@@ -58,12 +59,13 @@ function links(
   auth: LinkAuth = NO_AUTH,
   handshakeTimeoutMs: number = 5000,
   log: Log = QUIET,
+  security: LinkSecurity = PLAINTEXT,
 ): ElectionLinks {
   const options = {
     me,
     listenOnAllIps: false,
     connectTimeoutMs: 5000,
-    security: PLAINTEXT,
+    security,
     auth,
     handshakeTimeoutMs,
     portBindRetries: 1,
@@ -465,4 +467,115 @@ test('with one wildcard address, another host in the server line does not move t
   equal(await takes(port), true)
   one.stop()
   await until('it ends', async () => !(await takes(port)))
+})
+
+/**
+ * A member whose connections take as long as the test wants, as on a slow network. The test plays
+ * the other member.
+ */
+async function distantPair(t: TestContext, me: PeerId, other: PeerId, timeoutMs = 60_000) {
+  const [own = 0, peer = 0] = await freePorts(2)
+  const server = createServer(socket => socket.on('error', NOTHING))
+  const accepted = on(server, 'connection')
+  await once(server.listen(peer, '127.0.0.1'), 'listening')
+  const held = on(server, 'held')
+  const open: LinkSecurity['open'] = (address, keepAlive, onReady) => {
+    const fail = () => socket.destroy(new Error('no route'))
+    const socket: Socket = PLAINTEXT.open(address, keepAlive, () => {
+      server.emit('held', { complete: onReady, fail })
+    })
+    return socket
+  }
+  const both = members({ [me]: own, [other]: peer })
+  const mine = links(me, both, false, NO_AUTH, timeoutMs, QUIET, { ...PLAINTEXT, open })
+  t.after(() => {
+    mine.stop()
+    server.close()
+  })
+  const reported = on(server, 'reported')
+  const events = {
+    onPeerUp: () => server.emit('reported', 'up'),
+    onPeerDown: () => server.emit('reported', 'down'),
+    onNotification: (_: PeerId, [vote]: Uint8Array) => server.emit('reported', `vote ${vote}`),
+  }
+  await mine.start(events as unknown as NetworkEvents, noneSeen)
+  const next = async (queue: typeof held) => (await queue.next()).value?.[0]
+  return {
+    mine,
+    call: () => introduce(own, BigInt(other), `127.0.0.1:${peer}`).resume(),
+    nextEvent: () => next(reported),
+    nextCall: async () => ({ socket: (await next(accepted)).resume(), ...(await next(held)) }),
+  }
+}
+
+/** Member 3 has connected to member 2, and then receives member 2's request for a connection. */
+async function crossedRequest(t: TestContext, timeoutMs?: number) {
+  const { mine, call, nextCall, nextEvent } = await distantPair(t, 3, 2, timeoutMs)
+  mine.notify(2, new Uint8Array([1]))
+  const first = await nextCall()
+  first.complete()
+  equal(await nextEvent(), 'up')
+  call()
+  return { old: first.socket, replacement: await nextCall(), nextEvent }
+}
+
+const framed = (vote: number): Uint8Array => new Uint8Array([0, 0, 0, 1, vote])
+
+test('a connection carries votes until its replacement is ready', IN_TIME, async t => {
+  const { old, replacement, nextEvent } = await crossedRequest(t)
+  old.write(framed(1))
+  equal(await nextEvent(), 'vote 1')
+  replacement.complete()
+  equal(await nextEvent(), 'up')
+  for (const vote of [2, 3]) {
+    replacement.socket.write(framed(vote))
+    equal(await nextEvent(), `vote ${vote}`)
+  }
+  equal(old.readableEnded, false, 'the peer closes the old connection when it has the new one')
+  await once(old.end(framed(1)), 'close')
+  replacement.socket.write(framed(4))
+  equal(await nextEvent(), 'vote 4', 'a late vote on the old connection is ignored')
+})
+
+test('a replaced connection ends even if the peer never closes it', IN_TIME, async t => {
+  const { old, replacement, nextEvent } = await crossedRequest(t, 500)
+  replacement.complete()
+  equal(await nextEvent(), 'up')
+  await once(old, 'close')
+})
+
+test(
+  'a peer that closes the old connection is down only if the new one fails',
+  IN_TIME,
+  async t => {
+    for (const [outcome, event] of [
+      ['complete', 'up'],
+      ['fail', 'down'],
+    ] as const) {
+      const { old, replacement, nextEvent } = await crossedRequest(t)
+      await once(old.end(), 'close')
+      await new Promise(resolve => setImmediate(resolve))
+      replacement[outcome]()
+      equal(await nextEvent(), event)
+    }
+  },
+)
+
+test('a member does not ask for a connection that has arrived meanwhile', IN_TIME, async t => {
+  const { mine, call, nextCall, nextEvent } = await distantPair(t, 2, 3)
+  mine.notify(3, new Uint8Array([1]))
+  const outdated = await nextCall()
+  const connection = call()
+  equal(await nextEvent(), 'up')
+  outdated.complete()
+  await once(outdated.socket, 'close')
+  equal(outdated.socket.bytesRead, 0)
+
+  connection.destroy()
+  equal(await nextEvent(), 'down')
+  mine.notify(3, new Uint8Array([1]))
+  const needed = await nextCall()
+  needed.complete()
+  const [request] = await once(needed.socket, 'data')
+  equal(readInitialMessage(request)?.message.serverId, 2n, 'it asks again after a loss')
 })

@@ -1,7 +1,7 @@
 /**
  * Election connections (quorum.md "Election connections"). Each pair of members has one. The
  * member with the larger id opens it; the other one only connects to ask for it. If messages queue
- * up for a peer, only the newest is sent. A new connection starts with the last message, since the
+ * up for a peer, only the newest is sent. A new connection starts with the present vote, since the
  * peer may have missed it.
  *
  * After a network failure, connections may stay open without passing data: the operating system
@@ -58,6 +58,8 @@ interface ElectionLinksOptions extends AddressOptions {
 class PeerLink {
   /** The established connection. */
   socket: Socket | undefined = undefined
+  /** How many connections have been established so far. */
+  connections = 0
   /** The attempt to open a connection; undefined: there is none. */
   attempt: Attempt | undefined = undefined
   /** When the first failure occurred since the peer was last reached. */
@@ -235,10 +237,16 @@ export class ElectionLinks {
       if (distinctAddresses([...tried, named]).length === tried.length) return
       peer.attempt.giveUp()
     }
+    const { connections } = peer
     const giveUp = connectToKnown(
       candidates,
       this.#options,
-      socket => this.#opened(id, peer, candidates, socket),
+      socket => {
+        peer.attempt = undefined
+        // If the peer has called meanwhile, our request would make it replace that connection.
+        if (peer.connections !== connections) socket.destroy()
+        else this.#opened(id, peer, candidates, socket)
+      },
       error => {
         peer.attempt = undefined
         this.#warnUnreachable(id, peer, candidates, error)
@@ -293,7 +301,10 @@ export class ElectionLinks {
 
   /** A suspended peer does not close its side. It must not keep one socket open for each vote. */
   #end(socket: Socket): void {
-    socket.end()
+    this.#destroyLater(socket.end())
+  }
+
+  #destroyLater(socket: Socket): void {
     const limit = setTimeout(() => socket.destroy(), this.#options.handshakeTimeoutMs)
     socket.once('close', () => clearTimeout(limit))
   }
@@ -358,12 +369,11 @@ export class ElectionLinks {
       this.#establish(id, socket)
       return
     }
-    // A member with a smaller id asks for a connection: it has lost ours, or never had one.
+    // A member with a smaller id asks for a connection. Its request may have crossed our call, so
+    // the present connection stays in use until the new one is ready. Closing it now would make the
+    // member ask again, and on a slow network that can repeat without any vote getting through.
     const named = parseAddresses(address, socket.remoteAddress ?? '')
     socket.destroy()
-    const peer = this.#peer(id)
-    peer.socket?.destroy()
-    peer.socket = undefined
     this.#open(id, named)
   }
 
@@ -372,11 +382,16 @@ export class ElectionLinks {
     const former = peer.socket
     peer.socket = socket
     peer.unreachedSinceMs = undefined
-    former?.destroy()
+    peer.connections++
+    // The member that was called closes the old connection, so it never finds itself without one.
+    const isCaller = id < this.#options.me
+    if (isCaller && former !== undefined) this.#destroyLater(former)
+    else former?.destroy()
     socket.setKeepAlive(true, KEEP_ALIVE_MS)
     const frames = messageCutter(socket, content => this.#events?.onNotification(id, content))
     peer.unanswered = 0
     socket.on('data', (chunk: Buffer) => {
+      if (peer.socket !== socket) return
       peer.unanswered = 0
       frames.push(chunk)
     })
@@ -384,8 +399,10 @@ export class ElectionLinks {
     socket.once('close', () => {
       if (peer.socket !== socket) return
       peer.socket = undefined
+      // A replacement that is under way reports its own outcome.
+      const isBeingReplaced = isCaller && peer.attempt !== undefined
       if (isNameless(id)) this.#peers.delete(id)
-      else this.#events?.onPeerDown(id)
+      else if (!isBeingReplaced) this.#events?.onPeerDown(id)
     })
     // No message outlives its connection. The member answers this event with its present vote.
     peer.waiting = undefined
