@@ -179,10 +179,7 @@ export class ElectionLinks {
       const host = addresses[0]?.host ?? ''
       if (this.#isStopped || this.callers.has(id) || !isAsked(host)) continue
       const ask = (socket: Socket): void => {
-        this.#sockets.add(socket)
-        socket.on('error', () => socket.destroy())
-        socket.once('close', () => this.#sockets.delete(socket))
-        socket.write(this.#initialMessage(asId))
+        this.#track(socket).write(this.#initialMessage(asId))
         this.#options.auth.opened(socket, host, () => this.#end(socket.resume()))
       }
       connectToKnown([addresses], this.#options, ask, () => {})
@@ -244,7 +241,7 @@ export class ElectionLinks {
       socket => {
         peer.attempt = undefined
         // If the peer has called meanwhile, our request would make it replace that connection.
-        if (peer.connections !== connections) socket.destroy()
+        if (peer.connections !== connections) this.#end(this.#track(socket).resume())
         else this.#opened(id, peer, candidates, socket)
       },
       error => {
@@ -297,6 +294,13 @@ export class ElectionLinks {
       if (id > this.#options.me) this.#end(socket)
       else this.#establish(id, socket)
     })
+  }
+
+  /** Lets `stop` find a socket whose failure needs no reaction. */
+  #track(socket: Socket): Socket {
+    this.#sockets.add(socket)
+    socket.on('error', () => socket.destroy())
+    return socket.once('close', () => this.#sockets.delete(socket))
   }
 
   /** A suspended peer does not close its side. It must not keep one socket open for each vote. */
