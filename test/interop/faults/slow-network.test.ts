@@ -1,13 +1,15 @@
 /**
- * The leader with the highest id gets SIGTERM on a network where connecting is slow. The simulator
- * bounds the pause (scenes/planned-stops.ts), so this test only checks that nothing is done twice.
+ * Elections on a network where connecting is slow. The simulator bounds the pause when a leader
+ * stops (scenes/planned-stops.ts), so the tests of that case only check that nothing is done twice.
  */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { test } from 'node:test'
+import { LOCALHOST } from '../../../tools/certificates.ts'
 import { APACHE, Ensemble, type MemberPlan, OURS } from '../ensemble/ensemble.ts'
 import { skipBecause } from '../harness/capabilities.ts'
 import { checkNamespaceSupport } from '../harness/namespace.ts'
+import { AUTHORITY, pemStores } from '../harness/tls-files.ts'
 import { SlowNetwork, type Slowness } from './slow-network.ts'
 
 const CASES: readonly (readonly [string, Slowness, readonly MemberPlan[]])[] = [
@@ -44,3 +46,23 @@ for (const [name, slowness, plans] of CASES) {
     })
   })
 }
+
+// The handshake makes it likely that a request to call back crosses the call that it asks for.
+void test('two voters that call each other at once elect a leader, with TLS and round trips of 520 ms', {
+  skip,
+}, async () => {
+  const tls = {
+    ...pemStores('ssl.quorum.', 'member', AUTHORITY.issue({ name: 'member', ...LOCALHOST })),
+    sslQuorum: true,
+    'ssl.quorum.hostnameVerification': false,
+  }
+  const route = new SlowNetwork({ roundTripMs: 520 })
+  const ensemble = await Ensemble.prepare([OURS, OURS], { route, cfg: { ...cfg, ...tls } })
+  await ensemble.during(async () => {
+    for (let start = 1; start <= 4; start++) {
+      for (const { server } of ensemble.members) await server.launch()
+      assert.equal((await ensemble.awaitServing()).id, 2, `the leader after start ${start}`)
+      await ensemble.killAll()
+    }
+  })
+})
