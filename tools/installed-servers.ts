@@ -49,7 +49,7 @@ async function runEnsemble(node: string, command: string, cwd: string): Promise<
   try {
     const allServe = async (): Promise<boolean> => {
       assert.equal(complained, '')
-      assert.doesNotMatch(said, /ended/)
+      if (said.includes('ended')) assert.fail([said, ...memberLogs(cwd)].join('\n'))
       return /( (leads|follows|observes) .*){4}/.test(said)
     }
     await until('all four members serve', allServe, START_MS)
@@ -74,9 +74,13 @@ async function runEnsemble(node: string, command: string, cwd: string): Promise<
     ensemble.kill()
     await exited
   }
-  for (const file of globSync(join(cwd, 'data', '*', 'member.log'))) {
-    assert.doesNotMatch(readFileSync(file, 'utf8'), /"level":"error"|is not a function|^[^{\n]/m)
+  for (const log of memberLogs(cwd)) {
+    assert.doesNotMatch(log, /"level":"error"|is not a function|^[^{\n]/m)
   }
+}
+
+function memberLogs(cwd: string): string[] {
+  return globSync(join(cwd, 'data', '*', 'member.log')).map(file => readFileSync(file, 'utf8'))
 }
 
 async function textAt(url: string): Promise<string> {

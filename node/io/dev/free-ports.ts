@@ -32,15 +32,18 @@ export async function freePorts(count: number): Promise<readonly number[]> {
 }
 
 /**
- * Reserves a block by listening on its first port. The reservation ends with the process, even
- * after a crash.
+ * Listens on a port as a sign to other processes, unless one of them already does. The claim ends
+ * with the process, even after a crash.
  */
+export async function claimPort(port: number): Promise<Server | undefined> {
+  return (await listen(port))?.unref()
+}
+
+/** Reserves a block by claiming its first port. */
 async function claimBlock(): Promise<number[]> {
   for (let tries = 0; tries < TRIES; tries++) {
     const claim = LOWEST + randomInt(BLOCKS) * BLOCK
-    const server = await listen(claim)
-    if (server === undefined) continue
-    server.unref()
+    if ((await claimPort(claim)) === undefined) continue
     return Array.from({ length: BLOCK - 1 }, (_, i) => claim + 1 + i)
   }
   throw new Error(`no free block of ports in ${LOWEST}..${LOWEST + BLOCKS * BLOCK}`)
@@ -55,7 +58,7 @@ export async function isFree(port: number): Promise<boolean> {
 }
 
 function listen(port: number): Promise<Server | undefined> {
-  const server = createServer()
+  const server = createServer(socket => socket.destroy())
   return bind(server, { port, host: '127.0.0.1' }).then(
     () => server,
     () => undefined,

@@ -144,6 +144,26 @@ test('a disk without space for the logs does not end the ensemble', {
   equal((await ended)[0], 0)
 })
 
+test('an ensemble keeps its ports while its members are not listening', {
+  timeout: 60_000,
+}, async t => {
+  const main = join(REPOSITORY, 'node', 'main.ts')
+  const addresses: string[] = []
+  for (const name of ['first', 'second']) {
+    const args = [main, '--laptop', '--observers', '0', '--data', join(dataDir, name)]
+    const child = spawn(process.execPath, args, { detached: true })
+    const ended = once(child, 'exit')
+    t.after(async () => {
+      signalAll(child, 'SIGKILL')
+      await ended
+    })
+    addresses.push(await linesOf(child)(line => line.includes('connect:')))
+    // The members are still loading, and stay that way.
+    signalAll(child, 'SIGSTOP')
+  }
+  notEqual(addresses[0], addresses[1])
+})
+
 function isRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0)

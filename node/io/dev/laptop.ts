@@ -13,7 +13,7 @@ import { makeDirs } from '../disk/make-dirs.ts'
 import { EXIT_DATA_DIR } from '../process/exit-codes.ts'
 import { onHangUp } from '../process/hang-up.ts'
 import { connectCommand } from './connect-command.ts'
-import { isFree } from './free-ports.ts'
+import { claimPort, isFree } from './free-ports.ts'
 
 export interface LaptopOptions {
   readonly voters: number
@@ -31,6 +31,8 @@ interface LaptopMember {
 
 const FIRST_PORTS = { client: 2181, admin: 8081, metrics: 7001, quorum: 2888, election: 3888 }
 const PORT_BLOCKS = 50
+/** Each block has one port from here on, which its owner claims. */
+const FIRST_CLAIM_PORT = 10_950
 const RESTART_MS = 1000
 const POLL_MS = 500
 const ANSWER_MS = 400
@@ -142,14 +144,20 @@ function zooCfg(member: LaptopMember, serverLines: readonly string[]): string {
   ].join('\n')
 }
 
-/** Finds an offset at which the ports of all members are free. */
+/**
+ * Finds an offset at which the ports of all members are free, and claims it. Otherwise a second
+ * ensemble would choose the same ports while our members are still starting.
+ */
 async function freeOffset(count: number): Promise<number> {
   for (let offset = 0; offset < PORT_BLOCKS; offset++) {
+    const claim = await claimPort(FIRST_CLAIM_PORT + offset)
+    if (claim === undefined) continue
     let areFree = true
     for (const first of Object.values(FIRST_PORTS)) {
       for (let i = 0; i < count && areFree; i++) areFree = await isFree(first + offset * 10 + i)
     }
     if (areFree) return offset
+    claim.close()
   }
   throw new Error(`no ${count} free ports from ${FIRST_PORTS.client} on`)
 }
