@@ -15,9 +15,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 spec:
   podSelector:
     matchLabels:
@@ -40,9 +40,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 ---
 # Source: zk-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -4949,9 +4949,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 rules:
   # The objects that users write.
   - apiGroups: [zkcluster.dev]
@@ -5039,9 +5039,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -5063,9 +5063,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -5082,9 +5082,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -5103,9 +5103,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5123,9 +5123,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5145,9 +5145,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -5162,9 +5162,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5183,9 +5183,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 spec:
   selector:
     app.kubernetes.io/name: zkcluster-operator
@@ -5204,9 +5204,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 spec:
   replicas: 1
   selector:
@@ -5218,9 +5218,9 @@ spec:
       labels:
         app.kubernetes.io/name: zkcluster-operator
         app.kubernetes.io/instance: zk-operator
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: zk-operator-0.4.0
+        helm.sh/chart: zk-operator-0.5.0
     spec:
       serviceAccountName: zk-operator
       securityContext:
@@ -5229,7 +5229,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "zkcluster-operator:0.4.0"
+          image: "zkcluster-operator:0.5.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -5243,7 +5243,7 @@ spec:
             - name: ZKCLUSTER_LEASE
               value: "zkcluster-operator"
             - name: ZKCLUSTER_NODE_IMAGE
-              value: "zkcluster-node:0.4.0"
+              value: "zkcluster-node:0.5.0"
             - name: ZKCLUSTER_CLUSTER_DOMAIN
               value: "cluster.local"
             # OpenShift assigns the users of pods.

@@ -9,9 +9,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 ---
 # Source: zk-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -21,9 +21,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 rules:
   # The objects that users write.
   - apiGroups: [zkcluster.dev]
@@ -111,9 +111,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 rules:
   - apiGroups: [""]
     resources: [nodes]
@@ -135,9 +135,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -155,9 +155,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -177,9 +177,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -194,9 +194,9 @@ metadata:
   labels:
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/instance: zk-operator
-    app.kubernetes.io/version: "0.4.0"
+    app.kubernetes.io/version: "0.5.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: zk-operator-0.4.0
+    helm.sh/chart: zk-operator-0.5.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
