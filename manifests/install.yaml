@@ -63,32 +63,33 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: The ZkCluster.
+    - description: Name of the ZkCluster.
       jsonPath: .spec.cluster
       name: Cluster
       type: string
-    - description: The copy is stored and verified.
+    - description: Whether the backup has been stored and verified.
       jsonPath: .status.conditions[?(@.type=='Complete')].status
       name: Complete
       type: string
-    - description: Its last transaction.
+    - description: The last transaction in the backup.
       jsonPath: .status.zxid
       name: Zxid
       type: string
-    - description: The current state.
+    - description: A summary of the current state.
       jsonPath: .status.conditions[?(@.type=='Complete')].message
       name: Status
       type: string
-    - description: Time of creation.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: One full copy of a ZkCluster with `spec.backup`, taken now. Its
-          condition Complete is True when the copy is stored and verified. Retention
-          deletes the copy; deleting this object does not.
+        description: Takes an immediate full backup of a ZkCluster that has `spec.backup`.
+          The Complete condition becomes True once the backup has been stored and
+          verified. Deleting this object doesn't delete the backup, which expires
+          according to the cluster's `backup.retention`.
         properties:
           apiVersion:
             type: string
@@ -97,11 +98,11 @@ spec:
           metadata:
             type: object
           spec:
-            description: The desired copy.
+            description: Specifies which cluster to back up.
             properties:
               cluster:
-                description: Name of the ZkCluster in the same namespace. Cannot be
-                  changed.
+                description: Name of the ZkCluster, which must be in the same namespace.
+                  You can't change this field later.
                 maxLength: 63
                 minLength: 1
                 type: string
@@ -114,39 +115,43 @@ spec:
           status:
             default:
               observedGeneration: 0
-            description: The copy, once it is complete.
+            description: The progress of the backup, and what it contains once it
+              is complete.
             properties:
               bytes:
-                description: Its compressed size.
+                description: Compressed size of the backup, in bytes.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
                 type: integer
               conditions:
-                description: Conditions; docs/reference/conditions.md explains them.
+                description: The current conditions of this object. See docs/reference/conditions.md
+                  for their meanings.
                 items:
-                  description: A condition.
+                  description: One aspect of the object's current state.
                   properties:
                     lastTransitionTime:
-                      description: Last change of `status`.
+                      description: When the condition's status last changed.
                       format: date-time
                       type: string
                     message:
-                      description: The reason in a sentence, for people.
+                      description: A human-readable explanation of the condition's
+                        status.
                       maxLength: 4096
                       type: string
                     observedGeneration:
-                      description: The generation of the spec that was observed.
+                      description: The `metadata.generation` that this condition is
+                        based on.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     reason:
-                      description: The reason in one word, for programs.
+                      description: A machine-readable reason for the condition's status.
                       maxLength: 128
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is True, False or Unknown.
                       enum:
                       - "True"
                       - "False"
@@ -170,27 +175,27 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The generation of the spec that this status describes.
+                description: The `metadata.generation` that this status is based on.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
                 type: integer
               time:
-                description: Its time.
+                description: The point in time that the data reflects.
                 format: date-time
                 type: string
               timeline:
-                description: Its timeline in the archive.
+                description: ID of the backup timeline that contains this data.
                 maxLength: 32
                 type: string
               znodes:
-                description: Number of its znodes.
+                description: Number of znodes in the data.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
                 type: integer
               zxid:
-                description: Its last transaction.
+                description: The zxid of the last transaction that the data includes.
                 maxLength: 18
                 type: string
             type: object
@@ -221,11 +226,11 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: The ensemble matches its spec.
+    - description: Whether the ensemble matches its spec.
       jsonPath: .status.conditions[?(@.type=='Ready')].status
       name: Ready
       type: string
-    - description: Voters that are ready.
+    - description: Number of voters that are ready.
       jsonPath: .status.readyVoters
       name: Voters
       type: string
@@ -233,23 +238,23 @@ spec:
       jsonPath: .status.observers
       name: Observers
       type: integer
-    - description: Pod of the leader.
+    - description: Name of the leader's pod.
       jsonPath: .status.leader
       name: Leader
       type: string
-    - description: Version that all members run.
+    - description: The version that all members are running.
       jsonPath: .status.version
       name: Version
       type: string
-    - description: The load, and the target of the autoscaler.
+    - description: The current load and the autoscaler's target.
       jsonPath: .status.load
       name: Load
       type: string
-    - description: The current state.
+    - description: A summary of the current state.
       jsonPath: .status.summary
       name: Status
       type: string
-    - description: Time of creation.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -266,7 +271,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A ZooKeeper ensemble.
+        description: A ZooKeeper ensemble that the operator manages.
         properties:
           apiVersion:
             type: string
@@ -276,13 +281,15 @@ spec:
             type: object
           spec:
             default: {}
-            description: The desired ensemble.
+            description: The desired state of the ensemble.
             properties:
               adoptFrom:
-                description: Take over the claims of an Apache ZooKeeper of this name,
-                  from Bitnami's or Pinot's chart or from pravega's operator (docs/migrate/volumes.md).
-                  The cluster keeps their folders and the names of their claims and
-                  Services, so the field cannot be changed or removed.
+                description: 'Takes over the PersistentVolumeClaims of an Apache ZooKeeper
+                  ensemble that has the same name as this ZkCluster. The value says
+                  how that ensemble was installed: with Bitnami''s chart, Pinot''s
+                  chart or pravega''s operator. You can''t change or remove this field
+                  later, because the ZkCluster keeps the old ensemble''s data directories,
+                  PVC names and Service names. See docs/migrate/volumes.md.'
                 enum:
                 - Bitnami
                 - Pravega
@@ -290,49 +297,54 @@ spec:
                 type: string
               allowEvenVoters:
                 default: false
-                description: Allow an even number of voters. It survives no more failures
-                  than the odd number below.
+                description: Allows an even number of voters. This is rarely useful,
+                  because 4 voters tolerate no more failures than 3.
                 type: boolean
               auth:
-                description: Clients may log in as ZkUsers, and members enforce hard
-                  quotas. Adding or removing it restarts members one by one. Without
-                  it, the operator configures no passwords.
+                description: Enables password authentication, so that clients can
+                  log in as ZkUsers. It also makes the members enforce hard quotas.
+                  Adding or removing this field causes a rolling restart.
                 properties:
                   closeRoot:
                     default: false
-                    description: 'Replace the ACLs of `/`, `/zookeeper` and `/zookeeper/quota`:
-                      SASL users may read them, and only `rootUsers` may change them.
-                      Setting it back opens them to all clients.'
+                    description: Restricts the ACLs of `/`, `/zookeeper` and `/zookeeper/quota`,
+                      so that every SASL user can read these znodes, but only `rootUsers`
+                      can change them. If you set it back to false, the operator opens
+                      these znodes to all clients again.
                     type: boolean
                   keepExistingAcls:
-                    description: '`closeRoot` applies only if the operator has closed
-                      the root before. The chart sets it for the data of another ensemble.'
+                    description: Ignores `closeRoot`, unless the operator has already
+                      restricted the root's ACL. The Helm chart sets this field to
+                      preserve the ACLs of data that comes from another ensemble.
                     type: boolean
                   members:
-                    description: Members authenticate each other with a password.
-                      In a running ensemble it is enabled and disabled in three rounds
-                      of restarts. Another user or password needs no restart.
+                    description: Makes the members authenticate each other with a
+                      password. Enabling or disabling this in a running ensemble takes
+                      three rolling restarts. Changing the user name or the password
+                      needs no restart.
                     properties:
                       password:
-                        description: A password in a Secret of your own. By default,
-                          the operator generates one.
+                        description: Reads the password from a Secret that you provide.
+                          If this field is omitted, the operator generates a password.
                         properties:
                           index:
-                            description: The key holds a list, separated by commas,
-                              semicolons or blanks, and the password has this position,
-                              from 0. By default, the whole value is the password.
+                            description: If the key holds a list of passwords, this
+                              is the position of the one to use, starting at 0. The
+                              list may be separated by commas, semicolons or spaces.
+                              By default, the whole value is the password.
                             format: int64
                             maximum: 1000
                             minimum: 0
                             type: integer
                           key:
                             default: password
-                            description: Its key.
+                            description: The key in the Secret that holds the password.
                             maxLength: 253
                             pattern: ^[-\w.]+$
                             type: string
                           secretName:
-                            description: Secret in the same namespace.
+                            description: Name of the Secret, which must be in the
+                              same namespace.
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             type: string
@@ -341,22 +353,23 @@ spec:
                         type: object
                       username:
                         default: member
-                        description: The user of all members.
+                        description: The user name that members use to log in to each
+                          other.
                         maxLength: 63
                         pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
                         type: string
                     type: object
                   required:
                     default: false
-                    description: Refuse clients that have not logged in with SASL
-                      or as the operator's super user. A change restarts members one
-                      by one.
+                    description: Rejects clients that haven't logged in, either with
+                      SASL or as the operator's super user. Changing this field causes
+                      a rolling restart.
                     type: boolean
                   rootUsers:
-                    description: SASL users that keep all permissions on the znodes
-                      of `closeRoot`.
+                    description: The SASL users that keep full permissions on the
+                      znodes that `closeRoot` restricts.
                     items:
-                      description: A SASL user.
+                      description: The name of a SASL user.
                       maxLength: 256
                       pattern: ^\S+$
                       type: string
@@ -365,62 +378,66 @@ spec:
                     x-kubernetes-list-type: set
                 type: object
               backup:
-                description: Continuous backups, from which a new ZkCluster can start
-                  at any moment. Deleting the ZkCluster or this field deletes no backup.
-                  A change restarts no member.
+                description: Backs up every transaction continuously, so that you
+                  can restore a new ZkCluster to any point in time. The backups are
+                  kept if you delete the ZkCluster or remove this field. Changing
+                  these settings doesn't restart any member.
                 properties:
                   destination:
-                    description: The archive. It holds all data and ACLs without encryption.
-                      Give each ensemble its own.
+                    description: Where the backups are stored. They contain all data
+                      and ACLs, and zkcluster doesn't encrypt them. Use a separate
+                      destination for each ensemble.
                     properties:
                       caSecretName:
-                        description: Secret with the endpoint's authority in `ca.crt`.
-                          By default, public CAs are trusted.
+                        description: Name of a Secret whose `ca.crt` holds the CA
+                          certificate of the object store. By default, public CAs
+                          are trusted.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       claimName:
-                        description: 'Instead of `url`: a PersistentVolumeClaim that
-                          you have created.'
+                        description: Name of an existing PersistentVolumeClaim that
+                          holds the backups. Set either this field or `url`.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       encryption:
-                        description: The server-side encryption that each upload asks
-                          for. Defaults to the bucket's setting, or to `aws:kms` with
-                          `kmsKeyId`.
+                        description: The server-side encryption to request for each
+                          upload. Defaults to `aws:kms` if you set `kmsKeyId`, and
+                          otherwise to the bucket's own setting.
                         enum:
                         - AES256
                         - aws:kms
                         - aws:kms:dsse
                         type: string
                       endpoint:
-                        description: URL of a store that is compatible with S3. Defaults
-                          to AWS.
+                        description: URL of an S3-compatible object store. Defaults
+                          to Amazon S3.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
                         - message: expected a URL that begins with https:// or http://
                           rule: self.matches('^https?://[^ ]+$')
                       kmsKeyId:
-                        description: The KMS key of that encryption.
+                        description: ID of the KMS key for server-side encryption.
                         maxLength: 2048
                         type: string
                       noProxy:
-                        description: Hosts and domains that are reached without the
-                          proxy, separated by commas.
+                        description: A comma-separated list of hosts and domains that
+                          bypass the proxy.
                         maxLength: 1024
                         type: string
                       path:
-                        description: A folder in that claim. Defaults to the volume's
-                          root.
+                        description: The directory for the backups on the volume of
+                          `claimName`. Defaults to the root of the volume.
                         maxLength: 256
                         type: string
                         x-kubernetes-validations:
                         - message: expected a relative path such as backups/zk
                           rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                       proxy:
-                        description: URL of the HTTP proxy for the store and for STS.
+                        description: URL of an HTTP proxy for requests to the object
+                          store and to STS.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
@@ -428,9 +445,10 @@ spec:
                             a password belongs in proxySecretName
                           rule: self.matches('^https?://[^ @]+$')
                       proxySecretName:
-                        description: 'Instead of `proxy`: a Secret with that URL in
-                          the key `url`, with user and password. The archiver reads
-                          it when its pod starts.'
+                        description: Name of a Secret that holds the proxy's URL in
+                          the key `url`. Use it instead of `proxy` if the URL contains
+                          a password. The backup pod only reads this Secret when it
+                          starts.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -439,9 +457,10 @@ spec:
                         maxLength: 64
                         type: string
                       secretName:
-                        description: Secret with the keys `AWS_ACCESS_KEY_ID` and
-                          `AWS_SECRET_ACCESS_KEY`. New keys need no restart. Defaults
-                          to the cloud identity of the ServiceAccount `<name>-backup`.
+                        description: Name of a Secret with the keys `AWS_ACCESS_KEY_ID`
+                          and `AWS_SECRET_ACCESS_KEY`. You can rotate the keys without
+                          a restart. If this field is omitted, the cloud identity
+                          of the ServiceAccount `<name>-backup` is used.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -449,27 +468,31 @@ spec:
                         additionalProperties:
                           maxLength: 1024
                           type: string
-                        description: Annotations of that ServiceAccount, such as `eks.amazonaws.com/role-arn`.
+                        description: Annotations for the ServiceAccount `<name>-backup`,
+                          such as `eks.amazonaws.com/role-arn`.
                         maxProperties: 16
                         type: object
                       stsEndpoint:
-                        description: URL of the STS that accepts the cloud identity.
-                          Defaults to AWS STS, even with `endpoint`.
+                        description: URL of the Security Token Service (STS) that
+                          issues credentials for the cloud identity. Defaults to AWS
+                          STS, even if you set `endpoint`.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
                         - message: expected a URL that begins with https:// or http://
                           rule: self.matches('^https?://[^ ]+$')
                       url:
-                        description: 'A path in a bucket that exists: `s3://bucket/path`.'
+                        description: Location of the backups in S3, such as `s3://bucket/path`.
+                          The bucket must already exist.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
                         - message: expected s3://bucket/path
                           rule: self.matches('^s3://[^/ ]+(/[^ ]*)?$')
                       virtualHosts:
-                        description: 'With `endpoint`: the bucket is a part of the
-                          host name, not of the path.'
+                        description: Uses virtual-hosted-style URLs, which have the
+                          bucket name in the host name instead of the path. It only
+                          applies together with `endpoint`.
                         type: boolean
                     type: object
                     x-kubernetes-validations:
@@ -484,20 +507,23 @@ spec:
                         != ''AES256'''
                   intervalSeconds:
                     default: 5
-                    description: How long a transaction waits before its upload.
+                    description: How often new transactions are uploaded, in seconds.
                     format: int64
                     maximum: 3600
                     minimum: 1
                     type: integer
                   resources:
-                    description: Requests and limits of the archiver, which holds
-                      the tree while it takes or verifies a copy. Defaults to a voter's
-                      resources, but with a CPU request of at most 100m.
+                    description: Resource requests and limits for the archiver, which
+                      is the pod that writes the backups. It loads all znodes into
+                      memory whenever it takes or verifies a full backup. Defaults
+                      to the resources of a voter, but with a CPU request of at most
+                      100m.
                     properties:
                       claims:
-                        description: Devices.
+                        description: Resource claims that the container uses, as in
+                          a Kubernetes container.
                         items:
-                          description: An entry.
+                          description: A reference to a resource claim of the pod.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         maxItems: 64
@@ -507,19 +533,22 @@ spec:
                         additionalProperties:
                           pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           x-kubernetes-preserve-unknown-fields: true
-                        description: Maximum resources.
+                        description: The maximum resources that the container may
+                          use.
                         type: object
                       requests:
                         additionalProperties:
                           pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                           x-kubernetes-preserve-unknown-fields: true
-                        description: Guaranteed resources.
+                        description: The resources that Kubernetes reserves for the
+                          container.
                         type: object
                     type: object
                   retention:
                     default: 7d
-                    description: Every moment of this window stays restorable. The
-                      newest chain is never deleted.
+                    description: How far back you can restore, such as `12h` or `30d`.
+                      The newest full backup and the transactions after it are never
+                      deleted.
                     maxLength: 8
                     type: string
                     x-kubernetes-validations:
@@ -527,8 +556,8 @@ spec:
                       rule: self.matches('^[1-9][0-9]{0,4}[mhd]$')
                   schedule:
                     default: 0 0 * * *
-                    description: 'When full copies are taken: five fields of cron,
-                      in UTC.'
+                    description: The schedule for full backups, as a cron expression
+                      with five fields, in UTC.
                     maxLength: 128
                     type: string
                     x-kubernetes-validations:
@@ -536,9 +565,10 @@ spec:
                         and weekday'
                       rule: self.matches('^([-0-9A-Za-z*/,?#]+( [-0-9A-Za-z*/,?#]+){4}|@(hourly|daily|weekly|monthly))$')
                   takeOver:
-                    description: Takes the archive from the ensemble that wrote this
-                      timeline, which the condition BackupHealthy names. It acts once,
-                      and deletes no backup of that ensemble.
+                    description: Takes over a destination that holds the backups of
+                      another ensemble. Set it to the timeline ID from the message
+                      of the BackupHealthy condition. The takeover happens only once,
+                      and doesn't delete the other ensemble's backups.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -549,26 +579,29 @@ spec:
                 type: object
               clientService:
                 default: {}
-                description: The Service that clients connect to.
+                description: Settings for the Service that clients connect to.
                 properties:
                   annotations:
                     additionalProperties:
                       maxLength: 4096
                       type: string
-                    description: Annotations, for external-dns or a cloud.
+                    description: Annotations for the Service, for example for external-dns
+                      or a cloud load balancer.
                     maxProperties: 64
                     type: object
                   externalTrafficPolicy:
-                    description: Whether nodes forward outside traffic to other nodes.
+                    description: Whether a node forwards external traffic to pods
+                      on other nodes (`Cluster`), or only to its own pods (`Local`).
                     enum:
                     - Cluster
                     - Local
                     type: string
                   ipFamilies:
-                    description: Its families. To change the first one, also delete
-                      the Service.
+                    description: The IP families of the Service. If you change the
+                      first entry, also delete the Service, so that the operator recreates
+                      it.
                     items:
-                      description: A family.
+                      description: An IP family.
                       enum:
                       - IPv4
                       - IPv6
@@ -577,25 +610,26 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   ipFamilyPolicy:
-                    description: Whether the Service has addresses of both IP families.
-                      By default, it uses one family.
+                    description: Whether the Service is single-stack or dual-stack
+                      (IPv4 and IPv6). It is single-stack by default.
                     enum:
                     - SingleStack
                     - PreferDualStack
                     - RequireDualStack
                     type: string
                   loadBalancerSourceRanges:
-                    description: Address ranges that may use the load balancer.
+                    description: The client IP ranges that may connect to the load
+                      balancer.
                     items:
-                      description: A range such as 10.0.0.0/8.
+                      description: A CIDR range, such as 10.0.0.0/8.
                       maxLength: 64
                       type: string
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: set
                   nodePort:
-                    description: Port on the nodes. By default, Kubernetes chooses
-                      one.
+                    description: The node port of the Service. By default, Kubernetes
+                      chooses one.
                     format: int64
                     maximum: 65535
                     minimum: 1
@@ -603,8 +637,8 @@ spec:
                   type:
                     default: ClusterIP
                     description: Type of the Service. Clients outside Kubernetes must
-                      not follow /zookeeper/config, because its names resolve only
-                      inside.
+                      not read their server list from /zookeeper/config, because the
+                      host names in that znode only resolve inside Kubernetes.
                     enum:
                     - ClusterIP
                     - NodePort
@@ -624,9 +658,9 @@ spec:
                   pattern: ^[^\n\r]*$
                   type: string
                 default: {}
-                description: 'Keys of zoo.cfg, such as `maxClientCnxns: "300"`. A
-                  change restarts members one by one, except for 4lw.commands.whitelist,
-                  which members re-read.'
+                description: 'Additional zoo.cfg settings, such as `maxClientCnxns:
+                  "300"`. Changing them causes a rolling restart, except for `4lw.commands.whitelist`,
+                  which members reload while they run.'
                 maxProperties: 100
                 type: object
                 x-kubernetes-validations:
@@ -675,40 +709,43 @@ spec:
                     && self[''syncLimit''].matches(''^[1-9][0-9]{0,8}$'') ? int(self[''syncLimit''])
                     : 5)'
               dashboard:
-                description: A page with the live ensemble and its znodes, protected
-                  by a password, at the Service `<name>-dashboard`. The dashboard
-                  is off by default.
+                description: Enables the web dashboard, which shows the ensemble and
+                  its znodes. It is protected by a password, and available through
+                  the Service `<name>-dashboard`. The dashboard is off by default.
                 properties:
                   secretName:
-                    description: Secret of the type `kubernetes.io/basic-auth` with
-                      the `username` and `password` for the page. Changes need no
-                      restart.
+                    description: Name of a Secret of type `kubernetes.io/basic-auth`,
+                      with the `username` and `password` for the dashboard. You can
+                      change the credentials without a restart.
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   service:
                     default: {}
-                    description: The Service of the page, on port 80.
+                    description: Settings for the dashboard's Service, which listens
+                      on port 80.
                     properties:
                       annotations:
                         additionalProperties:
                           maxLength: 4096
                           type: string
-                        description: Annotations, for external-dns or a cloud.
+                        description: Annotations for the Service, for example for
+                          external-dns or a cloud load balancer.
                         maxProperties: 64
                         type: object
                       externalTrafficPolicy:
-                        description: Whether nodes forward outside traffic to other
-                          nodes.
+                        description: Whether a node forwards external traffic to pods
+                          on other nodes (`Cluster`), or only to its own pods (`Local`).
                         enum:
                         - Cluster
                         - Local
                         type: string
                       ipFamilies:
-                        description: Its families. To change the first one, also delete
-                          the Service.
+                        description: The IP families of the Service. If you change
+                          the first entry, also delete the Service, so that the operator
+                          recreates it.
                         items:
-                          description: A family.
+                          description: An IP family.
                           enum:
                           - IPv4
                           - IPv6
@@ -717,25 +754,26 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       ipFamilyPolicy:
-                        description: Whether the Service has addresses of both IP
-                          families. By default, it uses one family.
+                        description: Whether the Service is single-stack or dual-stack
+                          (IPv4 and IPv6). It is single-stack by default.
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       loadBalancerSourceRanges:
-                        description: Address ranges that may use the load balancer.
+                        description: The client IP ranges that may connect to the
+                          load balancer.
                         items:
-                          description: A range such as 10.0.0.0/8.
+                          description: A CIDR range, such as 10.0.0.0/8.
                           maxLength: 64
                           type: string
                         maxItems: 64
                         type: array
                         x-kubernetes-list-type: set
                       nodePort:
-                        description: Port on the nodes. By default, Kubernetes chooses
-                          one.
+                        description: The node port of the Service. By default, Kubernetes
+                          chooses one.
                         format: int64
                         maximum: 65535
                         minimum: 1
@@ -743,8 +781,9 @@ spec:
                       type:
                         default: ClusterIP
                         description: Type of the Service. Clients outside Kubernetes
-                          must not follow /zookeeper/config, because its names resolve
-                          only inside.
+                          must not read their server list from /zookeeper/config,
+                          because the host names in that znode only resolve inside
+                          Kubernetes.
                         enum:
                         - ClusterIP
                         - NodePort
@@ -761,37 +800,42 @@ spec:
                       rule: '!has(self.externalTrafficPolicy) || self.type != ''ClusterIP'''
                   writable:
                     default: false
-                    description: Allow changes of znodes. ACLs still apply.
+                    description: Lets dashboard users create, edit and delete znodes.
+                      ACLs still apply.
                     type: boolean
                 required:
                 - secretName
                 type: object
               disruptionBudget:
                 default: true
-                description: Create a PodDisruptionBudget that allows one voter to
-                  be down. A single voter gets none, because it would block every
-                  drain.
+                description: Creates a PodDisruptionBudget that allows one voter to
+                  be down at a time. An ensemble with a single voter gets no budget,
+                  because the budget would block every node drain.
                 type: boolean
               extraServices:
-                description: Further Services for clients, such as those of a former
-                  ensemble. An existing one is taken over with its addresses, once
-                  it has the label `zkcluster.dev/cluster` and no controller. Each
-                  is deleted with its entry, and with the ZkCluster.
+                description: Additional client Services, for example to keep the Service
+                  name of an ensemble that you have replaced. The operator takes over
+                  an existing Service and keeps its addresses, if the Service has
+                  the label `zkcluster.dev/cluster` and no other controller owns it.
+                  A Service is deleted when you remove its entry or delete the ZkCluster.
                 items:
-                  description: A Service in this namespace that leads to the members.
+                  description: An additional Service in this namespace that routes
+                    clients to the members.
                   properties:
                     annotations:
                       additionalProperties:
                         maxLength: 4096
                         type: string
-                      description: Annotations, for external-dns or a cloud.
+                      description: Annotations for the Service, for example for external-dns
+                        or a cloud load balancer.
                       maxProperties: 64
                       type: object
                     ipFamilies:
-                      description: Its families. To change the first one, also delete
-                        the Service.
+                      description: The IP families of the Service. If you change the
+                        first entry, also delete the Service, so that the operator
+                        recreates it.
                       items:
-                        description: A family.
+                        description: An IP family.
                         enum:
                         - IPv4
                         - IPv6
@@ -800,15 +844,15 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     ipFamilyPolicy:
-                      description: Whether the Service has addresses of both IP families.
-                        By default, it uses one family.
+                      description: Whether the Service is single-stack or dual-stack
+                        (IPv4 and IPv6). It is single-stack by default.
                       enum:
                       - SingleStack
                       - PreferDualStack
                       - RequireDualStack
                       type: string
                     name:
-                      description: Its name.
+                      description: Name of the Service.
                       maxLength: 63
                       pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                       type: string
@@ -817,13 +861,15 @@ spec:
                           -N-external are reserved
                         rule: '!self.matches(''-(headless|dashboard|observers|[0-9]+-external)$'')'
                     port:
-                      description: Its port without TLS. Defaults to 2181.
+                      description: The Service's port for plaintext connections. Defaults
+                        to 2181.
                       format: int64
                       maximum: 65535
                       minimum: 1
                       type: integer
                     securePort:
-                      description: Its port for TLS. Defaults to 2281.
+                      description: The Service's port for TLS connections. Defaults
+                        to 2281.
                       format: int64
                       maximum: 65535
                       minimum: 1
@@ -845,20 +891,23 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               firstId:
-                description: Id of the voter with the ordinal 0. The others follow.
-                  Defaults to 1. Cannot be changed.
+                description: Server ID (myid) of the first voter, `<name>-0`. The
+                  other voters have consecutive IDs. Defaults to 1. You can't change
+                  this field later.
                 format: int64
                 maximum: 246
                 minimum: 0
                 type: integer
               headlessService:
-                description: The Service that gives the pods their DNS names.
+                description: Settings for the headless Service, which gives the pods
+                  their DNS names.
                 properties:
                   ipFamilies:
-                    description: Its families. To change the first one, also delete
-                      the Service.
+                    description: The IP families of the Service. If you change the
+                      first entry, also delete the Service, so that the operator recreates
+                      it.
                     items:
-                      description: A family.
+                      description: An IP family.
                       enum:
                       - IPv4
                       - IPv6
@@ -867,8 +916,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   ipFamilyPolicy:
-                    description: Whether the Service has addresses of both IP families.
-                      By default, it uses one family.
+                    description: Whether the Service is single-stack or dual-stack
+                      (IPv4 and IPv6). It is single-stack by default.
                     enum:
                     - SingleStack
                     - PreferDualStack
@@ -876,48 +925,49 @@ spec:
                     type: string
                 type: object
               image:
-                description: Image of the members. Defaults to the image set in the
-                  operator's chart.
+                description: Container image of the members. Defaults to the image
+                  that is set in the operator's Helm chart.
                 maxLength: 512
                 pattern: ^[a-zA-Z0-9][-a-zA-Z0-9._:/@]*$
                 type: string
               imagePullPolicy:
                 default: IfNotPresent
-                description: When nodes pull the image.
+                description: The pull policy for the image.
                 enum:
                 - IfNotPresent
                 - Always
                 - Never
                 type: string
               imagePullSecrets:
-                description: Secrets for the registry.
+                description: Secrets with the credentials for pulling the image.
                 items:
-                  description: An entry.
+                  description: An entry in the standard Kubernetes format.
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 maxItems: 64
                 type: array
                 x-kubernetes-list-type: atomic
               kerberos:
-                description: Clients may log in with Kerberos, and ACLs may have the
-                  scheme `sasl`. Members need an image of the Dockerfile's target
-                  `kerberos`. Kerberos is off by default.
+                description: Lets clients log in with Kerberos, so that you can use
+                  their principals in `sasl` ACLs. The members need an image that
+                  was built from the `kerberos` target of the Dockerfile. Kerberos
+                  is off by default.
                 properties:
                   krb5Conf:
-                    description: The text of krb5.conf, with the default realm and
-                      its KDCs. A change restarts members one by one.
+                    description: The contents of krb5.conf, including the default
+                      realm and its KDCs. Changing this field causes a rolling restart.
                     maxLength: 32768
                     minLength: 1
                     type: string
                   members:
-                    description: Members authenticate each other with Kerberos. In
-                      a running ensemble it is enabled and disabled in three rounds
-                      of restarts, so members can always communicate.
+                    description: Makes the members authenticate each other with Kerberos.
+                      Enabling or disabling this in a running ensemble takes three
+                      rolling restarts, so that the members can communicate throughout.
                     properties:
                       principal:
-                        description: The principal that all members share, such as
-                          `zkquorum/zk.apps`. Its keys must be in the keytab. Cannot
-                          be changed.
+                        description: The Kerberos principal that all members share,
+                          such as `zkquorum/zk.apps`. The keytab must contain its
+                          keys. You can't change this field later.
                         maxLength: 512
                         pattern: ^[-\w.]+/[-a-z0-9.]+(@[-\w.]+)?$
                         type: string
@@ -930,9 +980,10 @@ spec:
                     - principal
                     type: object
                   secretName:
-                    description: Secret with the key `keytab`. Clients may ask for
-                      every principal in it, usually `zookeeper/<name>.<namespace>.svc.cluster.local`.
-                      A renewed keytab needs no restart.
+                    description: Name of a Secret that holds the keytab in the key
+                      `keytab`. Clients can use any service principal in the keytab,
+                      usually `zookeeper/<name>.<namespace>.svc.cluster.local`. You
+                      can renew the keytab without a restart.
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
@@ -942,7 +993,8 @@ spec:
                 type: object
               logLevel:
                 default: info
-                description: Log level of the members. It changes without a restart.
+                description: Log level of the members. You can change it without a
+                  restart.
                 enum:
                 - trace
                 - debug
@@ -951,47 +1003,51 @@ spec:
                 - error
                 type: string
               memberServices:
-                description: A Service for each member, for clients outside Kubernetes
-                  that choose a member themselves. `status` has the addresses. These
-                  clients must not follow /zookeeper/config, because its names resolve
-                  only inside.
+                description: Creates a separate Service for each member, so that clients
+                  outside Kubernetes can connect to individual members. The addresses
+                  appear in `status.externalEndpoint`. These clients must not read
+                  their server list from /zookeeper/config, because the host names
+                  in that znode only resolve inside Kubernetes.
                 properties:
                   annotations:
                     additionalProperties:
                       maxLength: 4096
                       type: string
-                    description: Annotations, for external-dns or a cloud, with $(POD)
-                      and $(ID) as in `host`.
+                    description: Annotations for each Service, for example for external-dns
+                      or a cloud load balancer. You can use $(POD) for the pod's name,
+                      and $(ID) for the member's server ID.
                     maxProperties: 64
                     type: object
                   externalTrafficPolicy:
                     default: Cluster
-                    description: '`Local`: only the member''s own node accepts connections,
-                      and the member sees the clients'' addresses.'
+                    description: With `Local`, only the node that runs a member accepts
+                      its connections, and the member sees the real client addresses.
+                      With `Cluster`, every node accepts them.
                     enum:
                     - Cluster
                     - Local
                     type: string
                   firstNodePort:
-                    description: Port on the nodes for the first member. The next
-                      members have the next ports. By default, Kubernetes chooses
-                      them.
+                    description: The node port of the first member. The other members
+                      get consecutive ports. By default, Kubernetes chooses the ports.
                     format: int64
                     maximum: 65535
                     minimum: 1
                     type: integer
                   host:
-                    description: Host name of a member for clients, such as `$(POD).zk.example.com`.
-                      $(POD) is the name of the pod, $(ID) the id. `status` shows
-                      it instead of an address.
+                    description: The host name that external clients use for each
+                      member, such as `$(POD).zk.example.com`. $(POD) is replaced
+                      by the pod's name, and $(ID) by the member's server ID. The
+                      status then shows these names instead of IP addresses.
                     maxLength: 253
                     pattern: ^[-a-z0-9.$()A-Z]+$
                     type: string
                   ipFamilies:
-                    description: Its families. To change the first one, also delete
-                      the Service.
+                    description: The IP families of the Service. If you change the
+                      first entry, also delete the Service, so that the operator recreates
+                      it.
                     items:
-                      description: A family.
+                      description: An IP family.
                       enum:
                       - IPv4
                       - IPv6
@@ -1000,22 +1056,24 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   ipFamilyPolicy:
-                    description: Whether the Service has addresses of both IP families.
-                      By default, it uses one family.
+                    description: Whether the Service is single-stack or dual-stack
+                      (IPv4 and IPv6). It is single-stack by default.
                     enum:
                     - SingleStack
                     - PreferDualStack
                     - RequireDualStack
                     type: string
                   loadBalancerClass:
-                    description: Class of the load balancers. If unset, the default
-                      class is used. Cannot be changed.
+                    description: The load balancer class of the Services. If it is
+                      unset, Kubernetes uses its default. You can't change this field
+                      later.
                     maxLength: 253
                     type: string
                   loadBalancerSourceRanges:
-                    description: Address ranges that may use the load balancers.
+                    description: The client IP ranges that may connect to the load
+                      balancers.
                     items:
-                      description: A range such as 10.0.0.0/8.
+                      description: A CIDR range, such as 10.0.0.0/8.
                       maxLength: 64
                       type: string
                     maxItems: 64
@@ -1042,19 +1100,23 @@ spec:
                     oldSelf.loadBalancerClass))
               metrics:
                 default: true
-                description: Serve /metrics on port 7000.
+                description: Serves Prometheus metrics at /metrics on port 7000.
                 type: boolean
               migrateFrom:
-                description: A new cluster takes over a running ensemble, whose clients
-                  keep their sessions. If the field is removed before the end, no
-                  vote moves until it is back. After the end it has no effect.
+                description: Migrates a running ZooKeeper ensemble into this new cluster,
+                  while the clients keep their sessions. If you remove this field
+                  during the migration, the migration pauses until you add it again.
+                  The field has no effect once the migration has finished.
                 properties:
                   accept:
-                    description: Obstacles that you have dealt with, or whose consequence
-                      you accept. `MemberDown:2` says that old member 2 is gone. Without
-                      an id it counts only while one member is down, or all are.
+                    description: Obstacles from `status.migration.obstacles` that
+                      should no longer block the migration, because you have resolved
+                      them or accept the risk. For example, `MemberDown:2` confirms
+                      that the old member with ID 2 is gone for good. `MemberDown`
+                      without an ID only applies while either one old member or all
+                      of them are down.
                     items:
-                      description: The name of an obstacle.
+                      description: The name of an obstacle from `status.migration.obstacles`.
                       maxLength: 32
                       pattern: ^(ClientSasl|ClientTls|ClientsLeft|DigestsDiffered|MemberDown|MemberSasl|MemberTls|PlugIns|PodsUnreachable|PravegaProbe|SessionTimeouts|Settings|SettingsUnknown|SkipAcl|StaticServers|Ticks|MemberDown:[0-9]+)$
                       type: string
@@ -1063,43 +1125,47 @@ spec:
                     x-kubernetes-list-type: set
                   adminPort:
                     default: 8080
-                    description: Port of the old members' AdminServer, which shows
-                      their settings.
+                    description: The AdminServer port of the old members, from which
+                      the operator reads their settings.
                     format: int64
                     maximum: 65535
                     minimum: 1
                     type: integer
                   peers:
-                    description: Old members that the NetworkPolicy must let in. Not
-                      needed if their server lines have IP addresses or the full names
-                      of pods.
+                    description: NetworkPolicy peers that match the old members, so
+                      that they can connect to the new ones. You don't need this field
+                      if the old `server.N` lines contain IP addresses or fully qualified
+                      pod names.
                     items:
-                      description: An entry.
+                      description: An entry in the standard Kubernetes format.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
                   saslSecret:
-                    description: Secret with `username` and `password` with which
-                      the operator logs in to old members by SASL (DIGEST-MD5).
+                    description: Name of a Secret with the `username` and `password`
+                      that the operator uses to log in to the old ensemble with SASL
+                      (DIGEST-MD5).
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   servers:
                     description: Connect string of the old ensemble, with ports and
-                      without a chroot. One server is enough. A change has no effect
-                      once the stage Shadow has begun.
+                      without a chroot. It is enough to list one server. Changes to
+                      this field are ignored once the Shadow stage has begun.
                     maxLength: 2048
                     pattern: ^([-a-zA-Z0-9_.]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5}(,([-a-zA-Z0-9_.]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5})*$
                     type: string
                   stage:
                     default: Check
-                    description: '`Check` only lists obstacles. `Shadow` starts members
-                      that follow without a vote. `Switch` moves the votes to them,
-                      and `Shadow` moves them back. `Finish` removes the old members
-                      from the configuration, and cannot be undone. Back at `Check`,
-                      the status names the steps that give the migration up.'
+                    description: The stage that the migration should advance to. `Check`
+                      only reports problems that would block the migration. `Shadow`
+                      starts the new members as observers of the old ensemble. `Switch`
+                      makes the new members the voters, which you can undo by going
+                      back to `Shadow`. `Finish` removes the old members from the
+                      ensemble, and can't be undone. To abandon a migration, go back
+                      to `Check` and follow the steps in the status.
                     enum:
                     - Check
                     - Shadow
@@ -1107,15 +1173,16 @@ spec:
                     - Finish
                     type: string
                   superUserSecret:
-                    description: Secret with `username` and `password` of a digest
-                      user that may reconfigure the old ensemble.
+                    description: Name of a Secret with the `username` and `password`
+                      of a digest user that is allowed to reconfigure the old ensemble.
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   tlsSecret:
-                    description: Secret with `ca.crt`, and optionally `tls.crt` and
-                      `tls.key`, if `servers` names ports for TLS. For TLS between
-                      members, set `tls.members.secretName`.
+                    description: Name of a Secret for connecting to the old ensemble
+                      with TLS. It must contain `ca.crt`, and may contain a client
+                      certificate in `tls.crt` and `tls.key`. For TLS between the
+                      old and the new members, set `tls.members.secretName`.
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
@@ -1124,12 +1191,14 @@ spec:
                 type: object
               networkPolicy:
                 default: {}
-                description: Access to the members' ports.
+                description: Settings for the NetworkPolicy that protects the members'
+                  ports.
                 properties:
                   adminFrom:
-                    description: Additional peers for the AdminServer on port 8080.
+                    description: Additional NetworkPolicy peers that may connect to
+                      the AdminServer on port 8080.
                     items:
-                      description: An entry.
+                      description: An entry in the standard Kubernetes format.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 64
@@ -1137,17 +1206,18 @@ spec:
                     x-kubernetes-list-type: atomic
                   clients:
                     default: Any
-                    description: '`Labelled`: only pods with the label `zkcluster.dev/client:
-                      <name of the cluster>` and the peers in `clientsFrom` can reach
-                      the client ports.'
+                    description: 'Which pods may connect to the client ports. `Labelled`
+                      allows only pods with the label `zkcluster.dev/client: <name
+                      of the cluster>`, and the peers in `clientsFrom`.'
                     enum:
                     - Any
                     - Labelled
                     type: string
                   clientsFrom:
-                    description: Additional peers for the client ports.
+                    description: Additional NetworkPolicy peers that may connect to
+                      the client ports.
                     items:
-                      description: An entry.
+                      description: An entry in the standard Kubernetes format.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 64
@@ -1155,37 +1225,42 @@ spec:
                     x-kubernetes-list-type: atomic
                   enabled:
                     default: true
-                    description: Only members can reach the quorum ports. Only members
-                      and the operator can reach the AdminServer.
+                    description: Creates a NetworkPolicy that keeps other pods away
+                      from the quorum ports and the AdminServer. The operator can
+                      still reach the AdminServer.
                     type: boolean
                   mesh:
-                    description: The service mesh of the pods. `IstioAmbient` admits
-                      its probes, and its tunnel on port 15008. The tunnel leads to
-                      every port, so the mesh must close the other ports.
+                    description: Set this field if the pods run in a service mesh.
+                      `IstioAmbient` allows Istio's health probes and its tunnel on
+                      port 15008. That tunnel can reach every port, so use an Istio
+                      AuthorizationPolicy to protect the quorum ports and the AdminServer.
                     enum:
                     - IstioAmbient
                     type: string
                 type: object
               observers:
-                description: A pool of observers. The operator creates a ZkObservers
-                  of the same name for it.
+                description: Adds a pool of observers, which serve clients but don't
+                  vote. The operator manages the pool through a ZkObservers object
+                  that has the same name as the cluster.
                 properties:
                   autoscaling:
-                    description: The operator sets `replicas` according to the load.
-                      With several targets, the one that needs the most observers
-                      applies. Do not combine it with a HorizontalPodAutoscaler.
+                    description: Lets the operator adjust the number of observers
+                      to the load. If you set several targets, the operator follows
+                      the one that needs the most observers. Don't use a HorizontalPodAutoscaler
+                      for the same pool.
                     properties:
                       connectionsPerMember:
-                        description: Add observers when the same members have more
-                          client connections than this on average.
+                        description: Target for the average number of client connections
+                          per member. The average includes the voters, unless the
+                          pool is dedicated.
                         format: int64
                         maximum: 100000
                         minimum: 1
                         type: integer
                       connectionsPerObserver:
-                        description: Client connections for which one observer is
-                          enough. Only the pool's own connections count. The default
-                          is 500, unless one of the two targets above is set.
+                        description: Target number of client connections per observer.
+                          Only connections to this pool are counted. Defaults to 500,
+                          unless you set `targetUtilizationPercent` or `connectionsPerMember`.
                         format: int64
                         maximum: 100000
                         minimum: 1
@@ -1198,40 +1273,43 @@ spec:
                         type: integer
                       minReplicas:
                         default: 1
-                        description: Minimum number of observers. 0 needs `targetUtilizationPercent`
-                          or `connectionsPerMember`.
+                        description: Minimum number of observers. To scale down to
+                          0, you must also set `targetUtilizationPercent` or `connectionsPerMember`.
                         format: int64
                         maximum: 20
                         minimum: 0
                         type: integer
                       readLatencyMs:
-                        description: Above this 99th percentile of read latency on
-                          a busy observer, the operator adds one observer.
+                        description: Target for the 99th percentile of read latency,
+                          in milliseconds. If a busy observer is slower than this,
+                          the operator adds one observer.
                         format: int64
                         maximum: 60000
                         minimum: 1
                         type: integer
                       scaleDownAfterSeconds:
                         default: 300
-                        description: An observer is removed after it has not been
-                          needed for this time. Use at least the session timeout,
-                          because its clients must reconnect.
+                        description: How long the load must stay low before the operator
+                          removes an observer. Set it to at least the session timeout,
+                          because the clients of a removed observer have to reconnect.
                         format: int64
                         maximum: 86400
                         minimum: 30
                         type: integer
                       scaleUpAfterSeconds:
-                        description: How long utilization or latency must stay too
-                          high before observers are added. The default is 30.
+                        description: How long utilization or latency must stay above
+                          its target before the operator adds observers. Defaults
+                          to 30 seconds.
                         format: int64
                         maximum: 3600
                         minimum: 15
                         type: integer
                       targetUtilizationPercent:
-                        description: Add observers when the members that serve the
-                          same clients use more than this share of the CPU that they
-                          can use. That includes the voters, unless the pool is dedicated.
-                          Set `rebalanceClients` too, so that connected clients move
+                        description: Target CPU utilization, as a percentage of the
+                          CPU that is available to a member. The operator adds observers
+                          when the utilization is above this target. It measures the
+                          voters as well as the observers, unless the pool is dedicated.
+                          Also set `rebalanceClients`, so that connected clients move
                           to the new observers.
                         format: int64
                         maximum: 80
@@ -1249,57 +1327,63 @@ spec:
                         || has(self.connectionsPerMember)
                   dedicated:
                     default: false
-                    description: Only the Service of the pool leads to these observers.
-                      Otherwise the Service of the cluster does, too.
+                    description: Reserves these observers for clients of the pool's
+                      own Service. By default, the cluster's client Service also sends
+                      clients to them.
                     type: boolean
                   maxUnavailable:
                     default: 34%
                     description: Number or percentage of observers that may be down
-                      at the same time in drains and restarts.
+                      at the same time during node drains and rolling restarts.
                     pattern: ^([1-9][0-9]*|[1-9][0-9]?%|100%)$
                     type: string
                   memberServices:
-                    description: A Service for each member, for clients outside Kubernetes
-                      that choose a member themselves. `status` has the addresses.
-                      These clients must not follow /zookeeper/config, because its
-                      names resolve only inside.
+                    description: Creates a separate Service for each member, so that
+                      clients outside Kubernetes can connect to individual members.
+                      The addresses appear in `status.externalEndpoint`. These clients
+                      must not read their server list from /zookeeper/config, because
+                      the host names in that znode only resolve inside Kubernetes.
                     properties:
                       annotations:
                         additionalProperties:
                           maxLength: 4096
                           type: string
-                        description: Annotations, for external-dns or a cloud, with
-                          $(POD) and $(ID) as in `host`.
+                        description: Annotations for each Service, for example for
+                          external-dns or a cloud load balancer. You can use $(POD)
+                          for the pod's name, and $(ID) for the member's server ID.
                         maxProperties: 64
                         type: object
                       externalTrafficPolicy:
                         default: Cluster
-                        description: '`Local`: only the member''s own node accepts
-                          connections, and the member sees the clients'' addresses.'
+                        description: With `Local`, only the node that runs a member
+                          accepts its connections, and the member sees the real client
+                          addresses. With `Cluster`, every node accepts them.
                         enum:
                         - Cluster
                         - Local
                         type: string
                       firstNodePort:
-                        description: Port on the nodes for the first member. The next
-                          members have the next ports. By default, Kubernetes chooses
-                          them.
+                        description: The node port of the first member. The other
+                          members get consecutive ports. By default, Kubernetes chooses
+                          the ports.
                         format: int64
                         maximum: 65535
                         minimum: 1
                         type: integer
                       host:
-                        description: Host name of a member for clients, such as `$(POD).zk.example.com`.
-                          $(POD) is the name of the pod, $(ID) the id. `status` shows
-                          it instead of an address.
+                        description: The host name that external clients use for each
+                          member, such as `$(POD).zk.example.com`. $(POD) is replaced
+                          by the pod's name, and $(ID) by the member's server ID.
+                          The status then shows these names instead of IP addresses.
                         maxLength: 253
                         pattern: ^[-a-z0-9.$()A-Z]+$
                         type: string
                       ipFamilies:
-                        description: Its families. To change the first one, also delete
-                          the Service.
+                        description: The IP families of the Service. If you change
+                          the first entry, also delete the Service, so that the operator
+                          recreates it.
                         items:
-                          description: A family.
+                          description: An IP family.
                           enum:
                           - IPv4
                           - IPv6
@@ -1308,22 +1392,24 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       ipFamilyPolicy:
-                        description: Whether the Service has addresses of both IP
-                          families. By default, it uses one family.
+                        description: Whether the Service is single-stack or dual-stack
+                          (IPv4 and IPv6). It is single-stack by default.
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       loadBalancerClass:
-                        description: Class of the load balancers. If unset, the default
-                          class is used. Cannot be changed.
+                        description: The load balancer class of the Services. If it
+                          is unset, Kubernetes uses its default. You can't change
+                          this field later.
                         maxLength: 253
                         type: string
                       loadBalancerSourceRanges:
-                        description: Address ranges that may use the load balancers.
+                        description: The client IP ranges that may connect to the
+                          load balancers.
                         items:
-                          description: A range such as 10.0.0.0/8.
+                          description: A CIDR range, such as 10.0.0.0/8.
                           maxLength: 64
                           type: string
                         maxItems: 64
@@ -1350,27 +1436,30 @@ spec:
                         == oldSelf.loadBalancerClass))
                   membership:
                     default: Pinned
-                    description: '`Pinned`: observers are added and removed without
-                      a reconfiguration, and clients find them through their Service.
-                      `Dynamic`: /zookeeper/config names them, for clients that follow
-                      it.'
+                    description: Whether the observers are listed in the ensemble's
+                      dynamic configuration. With `Pinned`, they aren't listed, so
+                      scaling needs no reconfiguration, and clients find them through
+                      a Service. With `Dynamic`, they are listed in /zookeeper/config,
+                      for clients that read their server list from that znode.
                     enum:
                     - Dynamic
                     - Pinned
                     type: string
                   placement:
                     default: {}
-                    description: Rules for the nodes of the pods.
+                    description: Controls which nodes the pods are scheduled on.
                     properties:
                       affinity:
-                        description: Your own affinity, instead of the one from `separateNodes`.
+                        description: Affinity rules for the pods. They replace the
+                          rule that `separateNodes` would create.
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       nodeSelector:
                         additionalProperties:
                           maxLength: 63
                           type: string
-                        description: Labels that nodes must have.
+                        description: Schedules the pods only on nodes that have these
+                          labels.
                         maxProperties: 32
                         type: object
                       priorityClassName:
@@ -1379,8 +1468,9 @@ spec:
                         type: string
                       separateNodes:
                         default: Preferred
-                        description: Run the voters, or the observers of a pool, on
-                          different nodes.
+                        description: Whether the voters must run on different nodes.
+                          For an observer pool, it applies to the observers of that
+                          pool.
                         enum:
                         - Preferred
                         - Required
@@ -1388,22 +1478,23 @@ spec:
                         type: string
                       separateZones:
                         default: true
-                        description: Spread members over zones, if nodes have zone
-                          labels.
+                        description: Spreads the pods across zones, if the nodes have
+                          zone labels.
                         type: boolean
                       tolerations:
-                        description: Tolerated taints.
+                        description: Tolerations for the pods.
                         items:
-                          description: A toleration.
+                          description: A Kubernetes toleration.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         maxItems: 32
                         type: array
                         x-kubernetes-list-type: atomic
                       topologySpreadConstraints:
-                        description: Your own constraints, instead of those from `separateZones`.
+                        description: Topology spread constraints for the pods. They
+                          replace the constraint that `separateZones` would create.
                         items:
-                          description: A constraint.
+                          description: A Kubernetes topology spread constraint.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         maxItems: 16
@@ -1411,8 +1502,8 @@ spec:
                         x-kubernetes-list-type: atomic
                     type: object
                   replicas:
-                    description: Number of observers. If unset, kubectl scale, a HorizontalPodAutoscaler
-                      or `autoscaling` sets it in the ZkObservers.
+                    description: Number of observers. Leave it unset if you scale
+                      the pool with `autoscaling`, `kubectl scale` or a HorizontalPodAutoscaler.
                     format: int64
                     maximum: 20
                     minimum: 0
@@ -1424,19 +1515,21 @@ spec:
                       requests:
                         cpu: 100m
                         memory: 256Mi
-                    description: Requests and limits of a member.
+                    description: Resource requests and limits for each member.
                     properties:
                       claims:
-                        description: Devices.
+                        description: Resource claims that the container uses, as in
+                          a Kubernetes container.
                         items:
-                          description: An entry.
+                          description: A reference to a resource claim of the pod.
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         maxItems: 64
                         type: array
                         x-kubernetes-list-type: atomic
                       limits:
-                        description: Maximum resources.
+                        description: The maximum resources that the container may
+                          use.
                         properties:
                           cpu:
                             pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
@@ -1453,7 +1546,8 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       requests:
-                        description: Guaranteed resources.
+                        description: The resources that Kubernetes reserves for the
+                          container.
                         properties:
                           cpu:
                             pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
@@ -1472,27 +1566,29 @@ spec:
                     type: object
                   service:
                     default: {}
-                    description: The Service that clients connect to.
+                    description: Settings for the Service that clients connect to.
                     properties:
                       annotations:
                         additionalProperties:
                           maxLength: 4096
                           type: string
-                        description: Annotations, for external-dns or a cloud.
+                        description: Annotations for the Service, for example for
+                          external-dns or a cloud load balancer.
                         maxProperties: 64
                         type: object
                       externalTrafficPolicy:
-                        description: Whether nodes forward outside traffic to other
-                          nodes.
+                        description: Whether a node forwards external traffic to pods
+                          on other nodes (`Cluster`), or only to its own pods (`Local`).
                         enum:
                         - Cluster
                         - Local
                         type: string
                       ipFamilies:
-                        description: Its families. To change the first one, also delete
-                          the Service.
+                        description: The IP families of the Service. If you change
+                          the first entry, also delete the Service, so that the operator
+                          recreates it.
                         items:
-                          description: A family.
+                          description: An IP family.
                           enum:
                           - IPv4
                           - IPv6
@@ -1501,25 +1597,26 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       ipFamilyPolicy:
-                        description: Whether the Service has addresses of both IP
-                          families. By default, it uses one family.
+                        description: Whether the Service is single-stack or dual-stack
+                          (IPv4 and IPv6). It is single-stack by default.
                         enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
                         type: string
                       loadBalancerSourceRanges:
-                        description: Address ranges that may use the load balancer.
+                        description: The client IP ranges that may connect to the
+                          load balancer.
                         items:
-                          description: A range such as 10.0.0.0/8.
+                          description: A CIDR range, such as 10.0.0.0/8.
                           maxLength: 64
                           type: string
                         maxItems: 64
                         type: array
                         x-kubernetes-list-type: set
                       nodePort:
-                        description: Port on the nodes. By default, Kubernetes chooses
-                          one.
+                        description: The node port of the Service. By default, Kubernetes
+                          chooses one.
                         format: int64
                         maximum: 65535
                         minimum: 1
@@ -1527,8 +1624,9 @@ spec:
                       type:
                         default: ClusterIP
                         description: Type of the Service. Clients outside Kubernetes
-                          must not follow /zookeeper/config, because its names resolve
-                          only inside.
+                          must not read their server list from /zookeeper/config,
+                          because the host names in that znode only resolve inside
+                          Kubernetes.
                         enum:
                         - ClusterIP
                         - NodePort
@@ -1553,21 +1651,24 @@ spec:
                     > 0'
               paused:
                 default: false
-                description: The operator reports the status, but changes nothing.
+                description: Pauses reconciliation. The operator keeps updating the
+                  status, but makes no other changes.
                 type: boolean
               placement:
                 default: {}
-                description: Rules for the nodes of the pods.
+                description: Controls which nodes the pods are scheduled on.
                 properties:
                   affinity:
-                    description: Your own affinity, instead of the one from `separateNodes`.
+                    description: Affinity rules for the pods. They replace the rule
+                      that `separateNodes` would create.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   nodeSelector:
                     additionalProperties:
                       maxLength: 63
                       type: string
-                    description: Labels that nodes must have.
+                    description: Schedules the pods only on nodes that have these
+                      labels.
                     maxProperties: 32
                     type: object
                   priorityClassName:
@@ -1576,8 +1677,8 @@ spec:
                     type: string
                   separateNodes:
                     default: Preferred
-                    description: Run the voters, or the observers of a pool, on different
-                      nodes.
+                    description: Whether the voters must run on different nodes. For
+                      an observer pool, it applies to the observers of that pool.
                     enum:
                     - Preferred
                     - Required
@@ -1585,21 +1686,23 @@ spec:
                     type: string
                   separateZones:
                     default: true
-                    description: Spread members over zones, if nodes have zone labels.
+                    description: Spreads the pods across zones, if the nodes have
+                      zone labels.
                     type: boolean
                   tolerations:
-                    description: Tolerated taints.
+                    description: Tolerations for the pods.
                     items:
-                      description: A toleration.
+                      description: A Kubernetes toleration.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 32
                     type: array
                     x-kubernetes-list-type: atomic
                   topologySpreadConstraints:
-                    description: Your own constraints, instead of those from `separateZones`.
+                    description: Topology spread constraints for the pods. They replace
+                      the constraint that `separateZones` would create.
                     items:
-                      description: A constraint.
+                      description: A Kubernetes topology spread constraint.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 16
@@ -1614,26 +1717,28 @@ spec:
                     additionalProperties:
                       maxLength: 4096
                       type: string
-                    description: Additional annotations.
+                    description: Additional annotations for the pods.
                     maxProperties: 64
                     type: object
                   automountServiceAccountToken:
-                    description: Mount the token of the ServiceAccount, for sidecars
-                      that need it. Defaults to false.
+                    description: Mounts the ServiceAccount token in the pods, for
+                      sidecars that need it. Defaults to false.
                     type: boolean
                   env:
-                    description: Additional environment variables. Flags in `SERVER_JVMFLAGS`
-                      and `JVMFLAGS` are added to those of the operator. Take passwords
-                      from a Secret with `valueFrom.secretKeyRef`.
+                    description: Additional environment variables for the ZooKeeper
+                      container. Flags in `SERVER_JVMFLAGS` and `JVMFLAGS` are added
+                      to the flags that the operator sets. For passwords, refer to
+                      a Secret with `valueFrom.secretKeyRef`.
                     items:
-                      description: An entry.
+                      description: An entry in the standard Kubernetes format.
                       properties:
                         name:
-                          description: Name.
+                          description: The name, which must be unique within this
+                            list.
                           maxLength: 253
                           type: string
                         value:
-                          description: Value.
+                          description: The value of the environment variable.
                           maxLength: 65536
                           type: string
                       required:
@@ -1645,31 +1750,35 @@ spec:
                     x-kubernetes-list-type: atomic
                   envFrom:
                     description: ConfigMaps and Secrets whose keys become environment
-                      variables. Members read them at their start. `env` has priority,
-                      and the operator sets `_JAVA_OPTIONS`.
+                      variables. Members only read them at startup. Variables in `env`
+                      take precedence, and so does `_JAVA_OPTIONS`, which the operator
+                      sets.
                     items:
-                      description: An entry.
+                      description: An entry in the standard Kubernetes format.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
                   initContainers:
-                    description: Containers that run before the member.
+                    description: Init containers to add to each pod.
                     items:
-                      description: An entry.
+                      description: An entry in the standard Kubernetes format.
                       properties:
                         name:
-                          description: Name.
+                          description: The name, which must be unique within this
+                            list.
                           maxLength: 253
                           type: string
                         resources:
-                          description: Requests and limits.
+                          description: Resource requests and limits of the container.
                           properties:
                             claims:
-                              description: Devices.
+                              description: Resource claims that the container uses,
+                                as in a Kubernetes container.
                               items:
-                                description: An entry.
+                                description: A reference to a resource claim of the
+                                  pod.
                                 type: object
                                 x-kubernetes-preserve-unknown-fields: true
                               maxItems: 64
@@ -1679,13 +1788,15 @@ spec:
                               additionalProperties:
                                 pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-preserve-unknown-fields: true
-                              description: Maximum resources.
+                              description: The maximum resources that the container
+                                may use.
                               type: object
                             requests:
                               additionalProperties:
                                 pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-preserve-unknown-fields: true
-                              description: Guaranteed resources.
+                              description: The resources that Kubernetes reserves
+                                for the container.
                               type: object
                           type: object
                       required:
@@ -1699,7 +1810,7 @@ spec:
                     additionalProperties:
                       maxLength: 63
                       type: string
-                    description: Additional labels.
+                    description: Additional labels for the pods.
                     maxProperties: 64
                     type: object
                   securityContext:
@@ -1711,41 +1822,45 @@ spec:
                       runAsUser: 1000
                       seccompProfile:
                         type: RuntimeDefault
-                    description: Security context of the pod. Fields that you leave
-                      out keep their defaults; null removes a default.
+                    description: Security context of the pods. Fields that you omit
+                      keep their defaults. To remove a default, set that field to
+                      null.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   serviceAccountAnnotations:
                     additionalProperties:
                       maxLength: 4096
                       type: string
-                    description: Annotations of the ServiceAccount that the operator
+                    description: Annotations for the ServiceAccount that the operator
                       creates.
                     maxProperties: 64
                     type: object
                   serviceAccountName:
-                    description: An existing ServiceAccount for the members. By default,
-                      the operator creates one without permissions, with the name
-                      of the cluster.
+                    description: Name of an existing ServiceAccount for the pods.
+                      By default, the operator creates a ServiceAccount that has the
+                      name of the cluster and no permissions.
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   sidecars:
-                    description: Additional containers.
+                    description: Sidecar containers to add to each pod.
                     items:
-                      description: An entry.
+                      description: An entry in the standard Kubernetes format.
                       properties:
                         name:
-                          description: Name.
+                          description: The name, which must be unique within this
+                            list.
                           maxLength: 253
                           type: string
                         resources:
-                          description: Requests and limits.
+                          description: Resource requests and limits of the container.
                           properties:
                             claims:
-                              description: Devices.
+                              description: Resource claims that the container uses,
+                                as in a Kubernetes container.
                               items:
-                                description: An entry.
+                                description: A reference to a resource claim of the
+                                  pod.
                                 type: object
                                 x-kubernetes-preserve-unknown-fields: true
                               maxItems: 64
@@ -1755,13 +1870,15 @@ spec:
                               additionalProperties:
                                 pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-preserve-unknown-fields: true
-                              description: Maximum resources.
+                              description: The maximum resources that the container
+                                may use.
                               type: object
                             requests:
                               additionalProperties:
                                 pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                                 x-kubernetes-preserve-unknown-fields: true
-                              description: Guaranteed resources.
+                              description: The resources that Kubernetes reserves
+                                for the container.
                               type: object
                           type: object
                       required:
@@ -1773,23 +1890,25 @@ spec:
                     x-kubernetes-list-type: atomic
                   terminationGracePeriodSeconds:
                     default: 60
-                    description: Time for a member to hand over leadership, close
-                      client connections and flush the log.
+                    description: How long a stopping member has to hand over leadership,
+                      close its client connections and flush its log.
                     format: int64
                     maximum: 3600
                     minimum: 5
                     type: integer
                   volumeMounts:
-                    description: Mount paths of the volumes in the member.
+                    description: Where to mount the additional volumes in the ZooKeeper
+                      container.
                     items:
-                      description: An entry.
+                      description: An entry in the standard Kubernetes format.
                       properties:
                         mountPath:
-                          description: Path.
+                          description: The path at which the volume is mounted.
                           maxLength: 2048
                           type: string
                         name:
-                          description: Name.
+                          description: The name, which must be unique within this
+                            list.
                           maxLength: 253
                           type: string
                       required:
@@ -1801,12 +1920,13 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   volumes:
-                    description: Additional volumes.
+                    description: Additional volumes for the pods.
                     items:
-                      description: An entry.
+                      description: An entry in the standard Kubernetes format.
                       properties:
                         name:
-                          description: Name.
+                          description: The name, which must be unique within this
+                            list.
                           maxLength: 253
                           type: string
                       required:
@@ -1822,31 +1942,32 @@ spec:
                   rule: '!has(self.serviceAccountName) || !has(self.serviceAccountAnnotations)'
               probes:
                 default: {}
-                description: HTTP probes of the members' AdminServer.
+                description: Timing of the startup, liveness and readiness probes.
                 properties:
                   liveness:
                     default: {}
-                    description: Succeeds while the process responds, also without
-                      a quorum.
+                    description: The liveness probe, which succeeds as long as the
+                      process responds, even without a quorum.
                     properties:
                       failureThreshold:
                         default: 6
-                        description: Number of failures in a row after which the probe
-                          has failed.
+                        description: Number of consecutive failures after which Kubernetes
+                          considers the probe failed.
                         format: int64
                         maximum: 10000
                         minimum: 1
                         type: integer
                       periodSeconds:
                         default: 10
-                        description: Time between two probes.
+                        description: How often the probe runs, in seconds.
                         format: int64
                         maximum: 300
                         minimum: 1
                         type: integer
                       timeoutSeconds:
                         default: 5
-                        description: Time limit for an answer.
+                        description: How long Kubernetes waits for a response, in
+                          seconds.
                         format: int64
                         maximum: 60
                         minimum: 1
@@ -1854,26 +1975,28 @@ spec:
                     type: object
                   readiness:
                     default: {}
-                    description: Succeeds while the member serves clients in a quorum.
+                    description: The readiness probe, which succeeds while the member
+                      is part of a quorum and serves clients.
                     properties:
                       failureThreshold:
                         default: 2
-                        description: Number of failures in a row after which the probe
-                          has failed.
+                        description: Number of consecutive failures after which Kubernetes
+                          considers the probe failed.
                         format: int64
                         maximum: 10000
                         minimum: 1
                         type: integer
                       periodSeconds:
                         default: 2
-                        description: Time between two probes.
+                        description: How often the probe runs, in seconds.
                         format: int64
                         maximum: 300
                         minimum: 1
                         type: integer
                       timeoutSeconds:
                         default: 5
-                        description: Time limit for an answer.
+                        description: How long Kubernetes waits for a response, in
+                          seconds.
                         format: int64
                         maximum: 60
                         minimum: 1
@@ -1881,26 +2004,28 @@ spec:
                     type: object
                   startup:
                     default: {}
-                    description: Allows time to load a large snapshot.
+                    description: The startup probe, which gives a member time to load
+                      a large snapshot.
                     properties:
                       failureThreshold:
                         default: 900
-                        description: Number of failures in a row after which the probe
-                          has failed.
+                        description: Number of consecutive failures after which Kubernetes
+                          considers the probe failed.
                         format: int64
                         maximum: 10000
                         minimum: 1
                         type: integer
                       periodSeconds:
                         default: 2
-                        description: Time between two probes.
+                        description: How often the probe runs, in seconds.
                         format: int64
                         maximum: 300
                         minimum: 1
                         type: integer
                       timeoutSeconds:
                         default: 5
-                        description: Time limit for an answer.
+                        description: How long Kubernetes waits for a response, in
+                          seconds.
                         format: int64
                         maximum: 60
                         minimum: 1
@@ -1909,35 +2034,35 @@ spec:
                 type: object
               rebalanceClients:
                 default: false
-                description: 'Spread the clients evenly after members have restarted
-                  or were added. A client that moves is disconnected for a moment:
-                  Curator''s recipes give up their leadership, and ClickHouse starts
-                  a new session.'
+                description: Spreads the clients evenly across the members after a
+                  restart or a scale-up. Each client that is moved loses its connection
+                  for a moment. As a result, Curator's recipes give up their leadership,
+                  and ClickHouse starts a new session.
                 type: boolean
               rebalanceExempt:
-                description: With `EphemeralOwners`, rebalancing never disconnects
-                  a session that owns ephemeral znodes, such as a lock holder. By
-                  default these sessions move last. They always have to leave a member
-                  that stops. Members before 0.3.0 cannot exempt sessions, and are
-                  not rebalanced then.
+                description: Which sessions are never moved by rebalancing. `EphemeralOwners`
+                  exempts sessions that own ephemeral znodes, such as lock holders.
+                  By default, these sessions are moved last. Exempt clients still
+                  have to reconnect when their member stops.
                 enum:
                 - None
                 - EphemeralOwners
                 type: string
               recover:
-                description: Decides that the data of one member is right, after a
-                  quorum of disks was lost or when disks hold different histories.
-                  Writes that this member lacks are lost. The field has effect once,
-                  and may stay in the manifest.
+                description: Chooses the member whose data the ensemble continues
+                  with. Use it after a majority of the disks were lost, or when the
+                  disks have conflicting histories. Any writes that the chosen member
+                  doesn't have are lost. The recovery happens only once, so you can
+                  leave this field in the manifest.
                 properties:
                   member:
-                    description: Pod of a voter, such as `zk-1`.
+                    description: Name of the voter's pod, such as `zk-1`.
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
                   token:
-                    description: The present value of `status.recovery.token`. With
-                      any other value nothing happens.
+                    description: The current value of `status.recovery.token`. The
+                      operator doesn't start a recovery with any other value.
                     maxLength: 64
                     type: string
                 required:
@@ -1951,19 +2076,20 @@ spec:
                   requests:
                     cpu: 100m
                     memory: 256Mi
-                description: Requests and limits of a member.
+                description: Resource requests and limits for each member.
                 properties:
                   claims:
-                    description: Devices.
+                    description: Resource claims that the container uses, as in a
+                      Kubernetes container.
                     items:
-                      description: An entry.
+                      description: A reference to a resource claim of the pod.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
                   limits:
-                    description: Maximum resources.
+                    description: The maximum resources that the container may use.
                     properties:
                       cpu:
                         pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
@@ -1980,7 +2106,7 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: Guaranteed resources.
+                    description: The resources that Kubernetes reserves for the container.
                     properties:
                       cpu:
                         pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
@@ -1998,20 +2124,21 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
               restartedAt:
-                description: A time such as `2026-11-25T14:05:59Z`. A later time than
-                  before restarts all members, one by one. `kubectl wait --for=condition=Ready`
-                  waits until they have restarted.
+                description: To start a rolling restart, set this field to a later
+                  timestamp than its previous value, such as `2026-11-25T14:05:59Z`.
+                  You can wait for the restart to finish with `kubectl wait --for=condition=Ready`.
                 format: date-time
                 type: string
               restore:
-                description: A new ensemble starts from a backup, by default from
-                  its newest state. Clients are admitted afterwards. The field has
-                  no effect on an ensemble that exists. Existing claims are used,
-                  unless the field names another moment (`ClaimInTheWay`).
+                description: Restores a new ensemble from a backup, by default to
+                  the latest state. Clients can connect once the restore has finished.
+                  This field has no effect on an existing ensemble. If PVCs of this
+                  cluster already exist, the operator keeps their data, and reports
+                  `ClaimInTheWay` if you asked for a different point in time.
                 properties:
                   at:
-                    description: The state at this time, or after the transaction
-                      with this zxid.
+                    description: The point in time to restore, as a timestamp or a
+                      zxid. The transaction with that zxid is included.
                     maxLength: 40
                     type: string
                     x-kubernetes-validations:
@@ -2019,73 +2146,77 @@ spec:
                         zxid in quotation marks such as "0x100000a2f"
                       rule: self.matches('^(0x[0-9a-fA-F]{1,16}|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2}))$')
                   before:
-                    description: The state just before the transaction with this zxid.
+                    description: Restores the state just before the transaction with
+                      this zxid.
                     maxLength: 18
                     type: string
                     x-kubernetes-validations:
                     - message: expected a zxid in quotation marks such as "0x100000a2f"
                       rule: self.matches('^0x[0-9a-fA-F]{1,16}$')
                   snapshot:
-                    description: Instead of an archive, this snapshot file in the
-                      source, from zkcluster or Apache.
+                    description: Restores a single snapshot file from zkcluster or
+                      Apache ZooKeeper. The path is relative to `source`.
                     maxLength: 256
                     type: string
                     x-kubernetes-validations:
                     - message: expected a relative path such as nightly/zk.snapshot
                       rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                   source:
-                    description: The archive, which must hold a backup. Defaults to
-                      `backup.destination`. If that has no backup yet and no point
-                      in time is given, the ensemble starts empty, with a warning.
+                    description: The location to restore from, which must contain
+                      a backup. Defaults to `backup.destination`. If you use that
+                      default without a point in time and there is no backup yet,
+                      the ensemble starts empty and reports a warning.
                     properties:
                       caSecretName:
-                        description: Secret with the endpoint's authority in `ca.crt`.
-                          By default, public CAs are trusted.
+                        description: Name of a Secret whose `ca.crt` holds the CA
+                          certificate of the object store. By default, public CAs
+                          are trusted.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       claimName:
-                        description: 'Instead of `url`: a PersistentVolumeClaim that
-                          you have created.'
+                        description: Name of an existing PersistentVolumeClaim that
+                          holds the backups. Set either this field or `url`.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       encryption:
-                        description: The server-side encryption that each upload asks
-                          for. Defaults to the bucket's setting, or to `aws:kms` with
-                          `kmsKeyId`.
+                        description: The server-side encryption to request for each
+                          upload. Defaults to `aws:kms` if you set `kmsKeyId`, and
+                          otherwise to the bucket's own setting.
                         enum:
                         - AES256
                         - aws:kms
                         - aws:kms:dsse
                         type: string
                       endpoint:
-                        description: URL of a store that is compatible with S3. Defaults
-                          to AWS.
+                        description: URL of an S3-compatible object store. Defaults
+                          to Amazon S3.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
                         - message: expected a URL that begins with https:// or http://
                           rule: self.matches('^https?://[^ ]+$')
                       kmsKeyId:
-                        description: The KMS key of that encryption.
+                        description: ID of the KMS key for server-side encryption.
                         maxLength: 2048
                         type: string
                       noProxy:
-                        description: Hosts and domains that are reached without the
-                          proxy, separated by commas.
+                        description: A comma-separated list of hosts and domains that
+                          bypass the proxy.
                         maxLength: 1024
                         type: string
                       path:
-                        description: A folder in that claim. Defaults to the volume's
-                          root.
+                        description: The directory for the backups on the volume of
+                          `claimName`. Defaults to the root of the volume.
                         maxLength: 256
                         type: string
                         x-kubernetes-validations:
                         - message: expected a relative path such as backups/zk
                           rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                       proxy:
-                        description: URL of the HTTP proxy for the store and for STS.
+                        description: URL of an HTTP proxy for requests to the object
+                          store and to STS.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
@@ -2093,9 +2224,10 @@ spec:
                             a password belongs in proxySecretName
                           rule: self.matches('^https?://[^ @]+$')
                       proxySecretName:
-                        description: 'Instead of `proxy`: a Secret with that URL in
-                          the key `url`, with user and password. The archiver reads
-                          it when its pod starts.'
+                        description: Name of a Secret that holds the proxy's URL in
+                          the key `url`. Use it instead of `proxy` if the URL contains
+                          a password. The backup pod only reads this Secret when it
+                          starts.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -2104,9 +2236,10 @@ spec:
                         maxLength: 64
                         type: string
                       secretName:
-                        description: Secret with the keys `AWS_ACCESS_KEY_ID` and
-                          `AWS_SECRET_ACCESS_KEY`. New keys need no restart. Defaults
-                          to the cloud identity of the ServiceAccount `<name>-backup`.
+                        description: Name of a Secret with the keys `AWS_ACCESS_KEY_ID`
+                          and `AWS_SECRET_ACCESS_KEY`. You can rotate the keys without
+                          a restart. If this field is omitted, the cloud identity
+                          of the ServiceAccount `<name>-backup` is used.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -2114,27 +2247,31 @@ spec:
                         additionalProperties:
                           maxLength: 1024
                           type: string
-                        description: Annotations of that ServiceAccount, such as `eks.amazonaws.com/role-arn`.
+                        description: Annotations for the ServiceAccount `<name>-backup`,
+                          such as `eks.amazonaws.com/role-arn`.
                         maxProperties: 16
                         type: object
                       stsEndpoint:
-                        description: URL of the STS that accepts the cloud identity.
-                          Defaults to AWS STS, even with `endpoint`.
+                        description: URL of the Security Token Service (STS) that
+                          issues credentials for the cloud identity. Defaults to AWS
+                          STS, even if you set `endpoint`.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
                         - message: expected a URL that begins with https:// or http://
                           rule: self.matches('^https?://[^ ]+$')
                       url:
-                        description: 'A path in a bucket that exists: `s3://bucket/path`.'
+                        description: Location of the backups in S3, such as `s3://bucket/path`.
+                          The bucket must already exist.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
                         - message: expected s3://bucket/path
                           rule: self.matches('^s3://[^/ ]+(/[^ ]*)?$')
                       virtualHosts:
-                        description: 'With `endpoint`: the bucket is a part of the
-                          host name, not of the path.'
+                        description: Uses virtual-hosted-style URLs, which have the
+                          bucket name in the host name instead of the path. It only
+                          applies together with `endpoint`.
                         type: boolean
                     type: object
                     x-kubernetes-validations:
@@ -2148,8 +2285,9 @@ spec:
                       rule: '!has(self.kmsKeyId) || !has(self.encryption) || self.encryption
                         != ''AES256'''
                   timeline:
-                    description: Needed only if the restore lists several timelines,
-                      and asks for one.
+                    description: The timeline (an unbroken history in the backups)
+                      to restore from. You only need it if the restore fails with
+                      a message that asks you to choose a timeline.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -2162,20 +2300,21 @@ spec:
                     each).size() <= 1'
               stopped:
                 default: false
-                description: Stop all members and the archiver. Claims and Services
-                  stay, and the ensemble continues with its data when this is false
-                  again.
+                description: Stops all members and the backup pod, but keeps the PVCs
+                  and Services. When you set it back to false, the ensemble starts
+                  again with its data.
                 type: boolean
               storage:
                 default: {}
-                description: The members' volumes.
+                description: Settings for the volumes on which the members store their
+                  data.
                 properties:
                   annotations:
                     additionalProperties:
                       maxLength: 4096
                       type: string
-                    description: Annotations of all claims, new and existing ones.
-                      A change restarts no member.
+                    description: Annotations for all PVCs, including existing ones.
+                      Changing them doesn't restart any member.
                     maxProperties: 64
                     type: object
                     x-kubernetes-validations:
@@ -2184,21 +2323,23 @@ spec:
                       rule: self.all(key, !key.startsWith('zkcluster.dev/'))
                   data:
                     default: {}
-                    description: The volume for snapshots, the list of members and,
-                      without `log`, transaction logs.
+                    description: The volume for snapshots and the dynamic configuration.
+                      It also holds the transaction logs, unless you set `log`.
                     properties:
                       restoreFrom:
-                        description: Name of a VolumeSnapshot of this volume, taken
-                          from any voter. A new ensemble starts with its data. It
-                          is read once, for the first voter. You can remove the field
-                          later.
+                        description: Name of a VolumeSnapshot that a new ensemble
+                          starts from. It can be a snapshot of this volume from any
+                          voter. The operator only uses it to create the first voter,
+                          so you can remove the field afterwards.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       size:
-                        description: Size of the claims. Defaults to the current size,
-                          or to 8Gi in a new cluster. Volumes grow one after another.
-                          You can reduce the size until one of the volumes has grown.
+                        description: Size of each member's PVC. Defaults to 8Gi in
+                          a new cluster, and to the current size in an existing one.
+                          If you increase it, the operator expands one volume at a
+                          time. You can take back an increase as long as no volume
+                          has been expanded yet.
                         maxLength: 32
                         type: string
                         x-kubernetes-validations:
@@ -2206,9 +2347,10 @@ spec:
                             no B
                           rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                       storageClassName:
-                        description: StorageClass of the claims. If unset, new claims
-                          get the default class. After a change, one voter after the
-                          other gets new claims, and its old ones are deleted.
+                        description: StorageClass of the PVCs. If it is unset, new
+                          PVCs use the default class. If you change it, the operator
+                          moves one voter at a time to new PVCs, and deletes the old
+                          ones.
                         maxLength: 253
                         type: string
                     type: object
@@ -2218,30 +2360,33 @@ spec:
                         self.restoreFrom == oldSelf.restoreFrom)'
                   ephemeral:
                     default: false
-                    description: 'Keep data only in the pod. A new pod starts empty
-                      and gets the data from the others. If a quorum of pods is lost
-                      at once, all data is lost: recreate the ZkCluster (a single
-                      voter starts again by itself).'
+                    description: Stores the data in the pods instead of on persistent
+                      volumes. A replaced pod starts empty, and copies the data from
+                      the other members. If a majority of the pods are lost at the
+                      same time, all data is lost and you have to recreate the ZkCluster.
+                      An ensemble with a single voter restarts empty by itself.
                     type: boolean
                     x-kubernetes-validations:
                     - message: 'ephemeral: cannot be changed'
                       rule: self == oldSelf
                   log:
-                    description: A separate volume for transaction logs. Cannot be
-                      added later.
+                    description: A separate volume for transaction logs. You can only
+                      set this field when you create the cluster.
                     properties:
                       restoreFrom:
-                        description: Name of a VolumeSnapshot of this volume, taken
-                          from any voter. A new ensemble starts with its data. It
-                          is read once, for the first voter. You can remove the field
-                          later.
+                        description: Name of a VolumeSnapshot that a new ensemble
+                          starts from. It can be a snapshot of this volume from any
+                          voter. The operator only uses it to create the first voter,
+                          so you can remove the field afterwards.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       size:
-                        description: Size of the claims. Defaults to the current size,
-                          or to 8Gi in a new cluster. Volumes grow one after another.
-                          You can reduce the size until one of the volumes has grown.
+                        description: Size of each member's PVC. Defaults to 8Gi in
+                          a new cluster, and to the current size in an existing one.
+                          If you increase it, the operator expands one volume at a
+                          time. You can take back an increase as long as no volume
+                          has been expanded yet.
                         maxLength: 32
                         type: string
                         x-kubernetes-validations:
@@ -2249,9 +2394,10 @@ spec:
                             no B
                           rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                       storageClassName:
-                        description: StorageClass of the claims. If unset, new claims
-                          get the default class. After a change, one voter after the
-                          other gets new claims, and its old ones are deleted.
+                        description: StorageClass of the PVCs. If it is unset, new
+                          PVCs use the default class. If you change it, the operator
+                          moves one voter at a time to new PVCs, and deletes the old
+                          ones.
                         maxLength: 253
                         type: string
                     type: object
@@ -2261,14 +2407,16 @@ spec:
                         self.restoreFrom == oldSelf.restoreFrom)'
                   whenDeleted:
                     default: Retain
-                    description: Whether claims are kept or deleted with the ZkCluster.
+                    description: Whether the PVCs are kept or deleted when you delete
+                      the ZkCluster.
                     enum:
                     - Retain
                     - Delete
                     type: string
                   whenScaled:
                     default: Retain
-                    description: Whether the claim of a removed voter is kept or deleted.
+                    description: Whether a voter's PVCs are kept or deleted when you
+                      scale down.
                     enum:
                     - Retain
                     - Delete
@@ -2285,26 +2433,30 @@ spec:
                 - message: 'restoreFrom: set it for both data and log, or for neither'
                   rule: '!has(self.log) || has(self.data.restoreFrom) == has(self.log.restoreFrom)'
               tenants:
-                description: Other namespaces whose ZkUsers and ZkNodes may use this
-                  cluster. The cluster's own namespace always may, with every path.
+                description: Other namespaces that may create ZkUsers and ZkNodes
+                  for this cluster. The cluster's own namespace can always create
+                  them, and may use any path.
                 items:
-                  description: A namespace and its part of the tree.
+                  description: A namespace that may use this cluster, and the subtrees
+                    that it may use.
                   properties:
                     confined:
-                      description: Its ZkUsers can read, change and watch only its
-                        `paths`, even if an ACL grants more.
+                      description: Restricts the ZkUsers of this namespace to `paths`.
+                        They can't read, change or watch other znodes, even if an
+                        ACL would allow it.
                       type: boolean
                     namespace:
-                      description: Its name, or `*` for all namespaces without an
-                        entry of their own.
+                      description: Name of the namespace. `*` matches every namespace
+                        that has no entry of its own.
                       maxLength: 63
                       pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
                       type: string
                     paths:
-                      description: Its ZkNodes may have these paths and those below
-                        them, and take over the data there. Defaults to `/tenants/<namespace>`.
+                      description: The subtrees in which this namespace may create
+                        ZkNodes. A ZkNode takes over any data that already exists
+                        at its path. Defaults to `/tenants/<namespace>`.
                       items:
-                        description: The top of a subtree.
+                        description: The path of a subtree.
                         maxLength: 512
                         pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                         type: string
@@ -2316,12 +2468,13 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     quota:
-                      description: The limits of each of its paths. They replace the
-                        quotas of ZkNodes there. By default, its ZkNodes choose their
-                        own.
+                      description: A quota that applies to each subtree in `paths`.
+                        It overrides the quotas of the ZkNodes in those subtrees.
+                        By default, each ZkNode sets its own quota.
                       properties:
                         bytes:
-                          description: Size of their data, such as `10Mi`.
+                          description: Maximum total size of the data in the subtree,
+                            such as `10Mi`.
                           maxLength: 32
                           type: string
                           x-kubernetes-validations:
@@ -2329,8 +2482,8 @@ spec:
                               no B
                             rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                         znodes:
-                          description: Number of znodes, including the root of the
-                            subtree.
+                          description: Maximum number of znodes in the subtree, including
+                            its root.
                           format: int64
                           maximum: 2147483647
                           minimum: 1
@@ -2348,16 +2501,18 @@ spec:
                 - namespace
                 x-kubernetes-list-type: map
               tls:
-                description: 'Your own keys and certificates come from Secrets in
-                  the same namespace, in the format of cert-manager: `tls.key`, `tls.crt`,
-                  `ca.crt`. Members load renewed ones without a restart.'
+                description: Enables TLS for clients, between members, or both. If
+                  you provide your own certificates, put them in Secrets in the same
+                  namespace, with the keys `tls.key`, `tls.crt` and `ca.crt` that
+                  cert-manager uses. Members load renewed certificates without a restart.
                 properties:
                   clients:
-                    description: TLS for clients, on port 2281.
+                    description: Enables TLS for clients on port 2281.
                     properties:
                       clientAuth:
                         default: need
-                        description: Whether clients must present a certificate.
+                        description: Whether a client certificate is required (`need`),
+                          optional (`want`) or not requested (`none`).
                         enum:
                         - need
                         - want
@@ -2365,12 +2520,13 @@ spec:
                         type: string
                       plaintext:
                         default: true
-                        description: 'Whether clients may also use port 2181. `false`:
-                          only the super user may.'
+                        description: Whether clients may also connect without TLS,
+                          on port 2181. If it is false, only the operator's super
+                          user can use that port.
                         type: boolean
                       secretName:
-                        description: Secret with the members' certificate, and the
-                          CA that signs the clients' certificates.
+                        description: Name of a Secret with the server certificate,
+                          its key, and the CA that signs client certificates.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -2378,30 +2534,33 @@ spec:
                     - secretName
                     type: object
                   members:
-                    description: TLS between members. With `{}`, the operator creates
-                      a CA for this ensemble, and issues and renews the certificates.
-                      In a running ensemble, TLS is enabled and disabled in three
-                      rounds of restarts, so members can always communicate.
+                    description: Enables TLS between members. If you set it to `{}`,
+                      the operator creates a CA for this ensemble, and issues and
+                      renews the certificates. Enabling or disabling TLS in a running
+                      ensemble takes three rolling restarts, so that the members can
+                      communicate throughout.
                     properties:
                       lifetimeSeconds:
-                        description: How long the operator's certificates are valid.
-                          The default is one year. They are renewed after a third
-                          of this time, so the operator must never be down or paused
-                          for the other two thirds. The CA lasts ten times as long.
+                        description: How long the certificates that the operator issues
+                          are valid. The default is one year. The operator renews
+                          them after a third of their lifetime, so they only expire
+                          if it is down or paused for the remaining two thirds. The
+                          CA is valid ten times as long as the certificates.
                         format: int64
                         maximum: 63072000
                         minimum: 120
                         type: integer
                       rotatedAt:
-                        description: A time such as `2026-11-25T14:05:59Z`. Whenever
-                          you set a new value, the operator replaces its CA and the
-                          certificates.
+                        description: To rotate the CA and the certificates that the
+                          operator has issued, set this field to a new timestamp,
+                          such as `2026-11-25T14:05:59Z`.
                         format: date-time
                         type: string
                       secretName:
-                        description: Secret with your own certificate for connections
-                          between members. Every program with a certificate from `ca.crt`
-                          can join, so use a separate CA. Cannot be changed.
+                        description: Name of a Secret with your own certificate for
+                          connections between members. Use a dedicated CA, because
+                          any program with a certificate from the CA in `ca.crt` can
+                          join the ensemble. You can't change this field later.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -2432,43 +2591,45 @@ spec:
                     != self.members.secretName'
               update:
                 default: {}
-                description: How members are restarted.
+                description: Controls how the operator restarts members after a change.
                 properties:
                   allowDowngrade:
                     default: false
-                    description: Allow an image with an older version in its tag than
-                      all voters run. Cancelling an upgrade is always allowed.
+                    description: Allows an image whose tag has an older version than
+                      the one that all voters are running. You don't need this field
+                      to cancel an upgrade that is still in progress.
                     type: boolean
                   canarySeconds:
                     default: 0
-                    description: How long the first voter runs with a new template
-                      before the second one restarts. Until then you can revert the
-                      change.
+                    description: How long the operator waits after it has updated
+                      the first voter, before it updates the others. This gives you
+                      time to notice a problem and revert the change.
                     format: int64
                     maximum: 86400
                     minimum: 0
                     type: integer
                   minReadySeconds:
                     default: 5
-                    description: How long a member must have been ready before the
-                      next one restarts.
+                    description: How long a restarted member must be ready before
+                      the operator restarts the next one.
                     format: int64
                     maximum: 3600
                     minimum: 0
                     type: integer
                   progressDeadlineSeconds:
                     default: 600
-                    description: If a member is not ready after this time, the cluster
-                      is `Degraded`.
+                    description: How long a member may take to become ready before
+                      the cluster is reported as `Degraded`.
                     format: int64
                     maximum: 86400
                     minimum: 10
                     type: integer
                   strategy:
                     default: Rolling
-                    description: '`Rolling`: one member at a time, unready ones first,
-                      the leader last. `OnDelete`: members restart when you delete
-                      their pods.'
+                    description: With `Rolling`, the operator restarts one member
+                      at a time, starting with members that aren't ready and ending
+                      with the leader. With `OnDelete`, a member only restarts when
+                      you delete its pod.
                     enum:
                     - Rolling
                     - OnDelete
@@ -2476,9 +2637,9 @@ spec:
                 type: object
               voters:
                 default: 3
-                description: Number of voters. 3 voters survive the loss of one, 5
-                  voters the loss of two. The operator adds and removes them one at
-                  a time.
+                description: Number of voting members. An ensemble of 3 voters tolerates
+                  one failure, and an ensemble of 5 tolerates two. When you change
+                  the number, the operator adds or removes one voter at a time.
                 format: int64
                 maximum: 9
                 minimum: 1
@@ -2521,37 +2682,38 @@ spec:
             description: The state that the operator last observed.
             properties:
               autoscaling:
-                description: The pools that the operator scales. Their ZkObservers
-                  have the details.
+                description: A summary for each autoscaled observer pool. The status
+                  of each ZkObservers has more details.
                 items:
-                  description: The state of the autoscaler of one pool.
+                  description: The autoscaler's state for one observer pool.
                   properties:
                     lastStep:
-                      description: The last change of the number of observers that
-                        the load caused.
+                      description: The last time that the autoscaler added or removed
+                        observers.
                       properties:
                         from:
-                          description: Number of observers before the step.
+                          description: Number of observers before the change.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         generation:
-                          description: Generation of the ZkObservers before the step.
+                          description: The `metadata.generation` of the ZkObservers
+                            before the change.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         message:
-                          description: The reason for the step.
+                          description: Why the autoscaler changed the number of observers.
                           maxLength: 1024
                           type: string
                         time:
-                          description: Time of the decision.
+                          description: When the autoscaler changed the number of observers.
                           format: date-time
                           type: string
                         to:
-                          description: Number of observers after the step.
+                          description: Number of observers after the change.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
@@ -2564,7 +2726,8 @@ spec:
                       - message
                       type: object
                     message:
-                      description: The state in a sentence.
+                      description: A human-readable description of the autoscaler's
+                        state.
                       maxLength: 1024
                       type: string
                     pool:
@@ -2572,8 +2735,8 @@ spec:
                       maxLength: 1024
                       type: string
                     reason:
-                      description: The state in one word; docs/kubernetes/observers.md
-                        explains them.
+                      description: The state of the autoscaler as a single word. See
+                        docs/kubernetes/observers.md for the possible values.
                       maxLength: 1024
                       type: string
                   required:
@@ -2585,48 +2748,52 @@ spec:
                 - pool
                 x-kubernetes-list-type: map
               backup:
-                description: The last report of the archiver. The condition BackupHealthy
-                  says whether it works.
+                description: The progress of continuous backups. Check the BackupHealthy
+                  condition to see whether backups are working.
                 properties:
                   gapFrom:
-                    description: Beginning of a gap before this timeline, which cannot
-                      be restored.
+                    description: Start of the most recent gap in the backups. You
+                      can't restore to a time within a gap.
                     format: date-time
                     type: string
                   gapUntil:
-                    description: End of that gap.
+                    description: End of the most recent gap in the backups.
                     format: date-time
                     type: string
                   lastCopyTime:
-                    description: Time of the newest full copy.
+                    description: When the latest full backup was taken.
                     format: date-time
                     type: string
                   lastTransactionTime:
-                    description: Time of that transaction.
+                    description: Time of the last transaction that was backed up.
                     format: date-time
                     type: string
                   lastVerificationTime:
-                    description: When the newest chain was last restored and compared.
+                    description: When the latest backup was last verified by a test
+                      restore.
                     format: date-time
                     type: string
                   lastZxid:
-                    description: The newest archived transaction.
+                    description: The zxid of the last transaction that was backed
+                      up.
                     maxLength: 18
                     type: string
                   nextCopyTime:
-                    description: When the next one is due.
+                    description: When the next full backup is due.
                     format: date-time
                     type: string
                   restorableFrom:
-                    description: Beginning of the window without a gap.
+                    description: The earliest time from which the backups continue
+                      without a gap.
                     format: date-time
                     type: string
                   restorableUntil:
-                    description: End of that window. It may be a minute old.
+                    description: The latest time that you can restore to. This value
+                      can be up to a minute out of date.
                     format: date-time
                     type: string
                   timeline:
-                    description: The timeline that it writes.
+                    description: ID of the timeline that new backups are written to.
                     maxLength: 32
                     type: string
                 type: object
@@ -2635,30 +2802,33 @@ spec:
                 maxLength: 512
                 type: string
               conditions:
-                description: Conditions; docs/reference/conditions.md explains them.
+                description: The current conditions of this object. See docs/reference/conditions.md
+                  for their meanings.
                 items:
-                  description: A condition.
+                  description: One aspect of the object's current state.
                   properties:
                     lastTransitionTime:
-                      description: Last change of `status`.
+                      description: When the condition's status last changed.
                       format: date-time
                       type: string
                     message:
-                      description: The reason in a sentence, for people.
+                      description: A human-readable explanation of the condition's
+                        status.
                       maxLength: 4096
                       type: string
                     observedGeneration:
-                      description: The generation of the spec that was observed.
+                      description: The `metadata.generation` that this condition is
+                        based on.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     reason:
-                      description: The reason in one word, for programs.
+                      description: A machine-readable reason for the condition's status.
                       maxLength: 128
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is True, False or Unknown.
                       enum:
                       - "True"
                       - "False"
@@ -2682,67 +2852,72 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               configVersion:
-                description: Version of the committed configuration. Without a leader,
-                  the last known one.
+                description: Version of the ensemble's dynamic configuration. While
+                  there is no leader, this is the last known version.
                 maxLength: 18
                 type: string
               dataSize:
-                description: Size of the smallest data volume. `storage.data.size`
-                  cannot be below it.
+                description: Size of the smallest data volume. You can't set `storage.data.size`
+                  to less than this.
                 maxLength: 32
                 type: string
                 x-kubernetes-validations:
                 - message: expected a size such as 8Gi or 500M; units have no B
                   rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
               externalEndpoint:
-                description: Connect string for clients outside Kubernetes, with the
-                  addresses of `memberServices`.
+                description: Connect string for clients outside Kubernetes. It lists
+                  the addresses of the Services that `memberServices` creates.
                 maxLength: 8192
                 type: string
               initialized:
-                description: Whether the ensemble exists. Once it does, no member
-                  votes with an empty disk.
+                description: Whether the ensemble has been created. From then on,
+                  a member with an empty disk must copy the data from the others before
+                  it can vote.
                 type: boolean
               leader:
-                description: Pod of the leader.
+                description: Name of the leader's pod.
                 maxLength: 253
                 type: string
               load:
-                description: 'The load for people, followed by the target of the autoscaler
-                  if there is one: `85%/60%`.'
+                description: The current load, as `kubectl get` shows it. With autoscaling,
+                  the target follows after a slash, as in `85%/60%`.
                 maxLength: 1024
                 type: string
               logSize:
-                description: The same for log volumes.
+                description: Size of the smallest log volume. You can't set `storage.log.size`
+                  to less than this.
                 maxLength: 32
                 type: string
                 x-kubernetes-validations:
                 - message: expected a size such as 8Gi or 500M; units have no B
                   rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
               members:
-                description: All members.
+                description: The state of each voter and observer.
                 items:
-                  description: The state of a member, as it reports it.
+                  description: The state that one member reports.
                   properties:
                     connections:
-                      description: Client connections. Updated about once a minute.
+                      description: Number of client connections. This value is updated
+                        about once a minute.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     externalAddress:
-                      description: Address for clients outside Kubernetes, with `memberServices`.
+                      description: The member's address for clients outside Kubernetes,
+                        if `memberServices` is set.
                       maxLength: 512
                       type: string
                     id:
-                      description: Id in the ensemble.
+                      description: The member's server ID (myid).
                       format: int64
                       maximum: 255
                       minimum: 0
                       type: integer
                     lag:
-                      description: Number of transactions behind the leader, in the
-                        same epoch.
+                      description: Number of transactions by which the member is behind
+                        the leader. It is only reported while both are in the same
+                        epoch.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -2755,7 +2930,7 @@ spec:
                       description: Whether the pod is ready.
                       type: boolean
                     role:
-                      description: Current role.
+                      description: The member's current role in the ensemble.
                       enum:
                       - leader
                       - follower
@@ -2764,25 +2939,27 @@ spec:
                       - unreachable
                       type: string
                     synced:
-                      description: Whether it serves clients in the quorum.
+                      description: Whether the member is in sync with the leader and
+                        serves clients.
                       type: boolean
                     utilizationPercent:
-                      description: How much of the CPU that the member can use is
-                        in use. Updated as often.
+                      description: The member's CPU usage, as a percentage of the
+                        CPU that is available to it. This value is updated about once
+                        a minute.
                       format: int64
                       maximum: 100
                       minimum: 0
                       type: integer
                     version:
-                      description: Version and build of the member, as `3.9.6-zkcluster-VERSION-BUILD`.
+                      description: The member's version, in the format `3.9.6-zkcluster-VERSION-BUILD`.
                       maxLength: 128
                       type: string
                     voter:
-                      description: Whether the committed configuration lists it as
-                        a voter.
+                      description: Whether the member is a voter in the ensemble's
+                        current configuration.
                       type: boolean
                     zxid:
-                      description: Last transaction.
+                      description: The zxid of the member's last transaction.
                       maxLength: 18
                       type: string
                   required:
@@ -2799,45 +2976,49 @@ spec:
                 - id
                 x-kubernetes-list-type: map
               migration:
-                description: The state of `spec.migrateFrom`.
+                description: The progress of the migration that `spec.migrateFrom`
+                  has started.
                 properties:
                   afterFinish:
-                    description: How to delete the old ensemble after Finish.
+                    description: Instructions for deleting the old ensemble after
+                      the Finish stage.
                     properties:
                       command:
-                        description: A shell command that does it. It is omitted if
-                          you have to wait or make a decision.
+                        description: A shell command that performs the step. It is
+                          omitted if you have to wait or make a decision.
                         maxLength: 8192
                         type: string
                       description:
-                        description: What to do, and why.
+                        description: An explanation of the step.
                         maxLength: 4096
                         type: string
                     required:
                     - description
                     type: object
                   digests:
-                    description: 'Whether the new members'' trees have had the leader''s
-                      digest all the time. `Unknown`: the leader has sent no digest
-                      yet.'
+                    description: Whether the data of the new members has always matched
+                      the leader's digest (checksum). `Unknown` means that the leader
+                      hasn't sent a digest yet.
                     enum:
                     - Equal
                     - Differed
                     - Unknown
                     type: string
                   digestsSince:
-                    description: Since when `digests` has this value.
+                    description: When the value of `digests` last changed.
                     format: date-time
                     type: string
                   lag:
-                    description: Transactions that the slowest new member lacks.
+                    description: Number of transactions by which the slowest new member
+                      is behind.
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
                     type: integer
                   memoryNeeded:
-                    description: A memory limit with which the present tree fills
-                      80 % of its share.
+                    description: The recommended memory limit for the new members.
+                      With this limit, the current data would fill 80% of the memory
+                      that a member allows for znodes.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -2845,28 +3026,29 @@ spec:
                         B
                       rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                   next:
-                    description: What you have to do next. It is omitted while the
-                      operator is working.
+                    description: The next step that you need to take. It is omitted
+                      while the operator is still working.
                     properties:
                       command:
-                        description: A shell command that does it. It is omitted if
-                          you have to wait or make a decision.
+                        description: A shell command that performs the step. It is
+                          omitted if you have to wait or make a decision.
                         maxLength: 8192
                         type: string
                       description:
-                        description: What to do, and why.
+                        description: An explanation of the step.
                         maxLength: 4096
                         type: string
                     required:
                     - description
                     type: object
                   obstacles:
-                    description: Obstacles to later stages that are not accepted.
+                    description: Problems that block a later stage, except for those
+                      that you have accepted.
                     items:
-                      description: An obstacle.
+                      description: A problem that blocks a stage of the migration.
                       properties:
                         blocks:
-                          description: The stage that waits.
+                          description: The stage that this obstacle blocks.
                           enum:
                           - Check
                           - Shadow
@@ -2874,15 +3056,16 @@ spec:
                           - Finish
                           type: string
                         message:
-                          description: What was found.
+                          description: A description of the problem.
                           maxLength: 2048
                           type: string
                         name:
-                          description: One word, also for `accept`.
+                          description: Name of the obstacle, which you can use in
+                            `migrateFrom.accept`.
                           maxLength: 64
                           type: string
                         remedy:
-                          description: What to do.
+                          description: How to resolve the problem.
                           maxLength: 2048
                           type: string
                       required:
@@ -2895,32 +3078,35 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   oldMembers:
-                    description: The old members in the configuration.
+                    description: The old members that are still part of the ensemble.
                     items:
-                      description: The state of an old member.
+                      description: The state of one member of the old ensemble.
                       properties:
                         address:
-                          description: Its client address.
+                          description: The address at which clients connect to this
+                            member.
                           maxLength: 512
                           type: string
                         connections:
-                          description: Number of its clients.
+                          description: Number of clients that are connected to this
+                            member.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         id:
-                          description: Id in the ensemble.
+                          description: The member's server ID (myid).
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         role:
-                          description: As in `members`.
+                          description: The member's current role, such as `leader`,
+                            `follower` or `observer`.
                           maxLength: 32
                           type: string
                         since:
-                          description: Since when it has this role.
+                          description: When the member took on its current role.
                           format: date-time
                           type: string
                       required:
@@ -2932,24 +3118,25 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   record:
-                    description: Internal state of the migration, which survives spec
-                      changes.
+                    description: Internal state that the operator keeps, so that the
+                      migration can continue if the spec changes.
                     properties:
                       firstId:
-                        description: Id of the first new voter.
+                        description: Server ID of the first new voter.
                         format: int64
                         maximum: 255
                         minimum: 1
                         type: integer
                       members:
-                        description: Server lines of the last configuration that the
-                          voters committed.
+                        description: The `server.N` lines of the ensemble's last committed
+                          configuration.
                         maxLength: 65536
                         type: string
                       oldVoters:
-                        description: Old members that vote after a rollback.
+                        description: The old members that become voters again if you
+                          roll back.
                         items:
-                          description: An id.
+                          description: The server ID of an old member.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
@@ -2958,50 +3145,56 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       source:
-                        description: How it reaches the old ensemble.
+                        description: The settings that the operator uses to connect
+                          to the old ensemble.
                         properties:
                           adminPort:
                             default: 8080
-                            description: Port of the old members' AdminServer, which
-                              shows their settings.
+                            description: The AdminServer port of the old members,
+                              from which the operator reads their settings.
                             format: int64
                             maximum: 65535
                             minimum: 1
                             type: integer
                           peers:
-                            description: Old members that the NetworkPolicy must let
-                              in. Not needed if their server lines have IP addresses
-                              or the full names of pods.
+                            description: NetworkPolicy peers that match the old members,
+                              so that they can connect to the new ones. You don't
+                              need this field if the old `server.N` lines contain
+                              IP addresses or fully qualified pod names.
                             items:
-                              description: An entry.
+                              description: An entry in the standard Kubernetes format.
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             maxItems: 64
                             type: array
                             x-kubernetes-list-type: atomic
                           saslSecret:
-                            description: Secret with `username` and `password` with
-                              which the operator logs in to old members by SASL (DIGEST-MD5).
+                            description: Name of a Secret with the `username` and
+                              `password` that the operator uses to log in to the old
+                              ensemble with SASL (DIGEST-MD5).
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             type: string
                           servers:
                             description: Connect string of the old ensemble, with
-                              ports and without a chroot. One server is enough. A
-                              change has no effect once the stage Shadow has begun.
+                              ports and without a chroot. It is enough to list one
+                              server. Changes to this field are ignored once the Shadow
+                              stage has begun.
                             maxLength: 2048
                             pattern: ^([-a-zA-Z0-9_.]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5}(,([-a-zA-Z0-9_.]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5})*$
                             type: string
                           superUserSecret:
-                            description: Secret with `username` and `password` of
-                              a digest user that may reconfigure the old ensemble.
+                            description: Name of a Secret with the `username` and
+                              `password` of a digest user that is allowed to reconfigure
+                              the old ensemble.
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             type: string
                           tlsSecret:
-                            description: Secret with `ca.crt`, and optionally `tls.crt`
-                              and `tls.key`, if `servers` names ports for TLS. For
-                              TLS between members, set `tls.members.secretName`.
+                            description: Name of a Secret for connecting to the old
+                              ensemble with TLS. It must contain `ca.crt`, and may
+                              contain a client certificate in `tls.crt` and `tls.key`.
+                              For TLS between the old and the new members, set `tls.members.secretName`.
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                             type: string
@@ -3009,8 +3202,9 @@ spec:
                         - servers
                         type: object
                       uid:
-                        description: UID of the ZkCluster, so that a copy ignores
-                          the record.
+                        description: UID of the ZkCluster that started the migration.
+                          A copy of the ZkCluster has a different UID, and therefore
+                          ignores this record.
                         maxLength: 64
                         type: string
                     required:
@@ -3020,8 +3214,8 @@ spec:
                     - oldVoters
                     type: object
                   stage:
-                    description: 'The stage that is reached. `Switching`: both kinds
-                      of members vote.'
+                    description: The stage that the migration has reached. `Switching`
+                      means that both old and new members are currently voters.
                     enum:
                     - Check
                     - Shadow
@@ -3033,7 +3227,7 @@ spec:
                 - stage
                 type: object
               observedGeneration:
-                description: The generation of the spec that this status describes.
+                description: The `metadata.generation` that this status is based on.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
@@ -3051,34 +3245,36 @@ spec:
                 minimum: 0
                 type: integer
               rebalance:
-                description: The last rebalancing of the cluster and of each dedicated
-                  pool.
+                description: The most recent client rebalancing for the cluster, and
+                  for each dedicated observer pool.
                 items:
-                  description: A rebalancing of the members behind one Service.
+                  description: The state of client rebalancing among the members behind
+                    one Service.
                   properties:
                     message:
-                      description: The state in a sentence.
+                      description: A human-readable description of the state.
                       maxLength: 512
                       type: string
                     podsHash:
-                      description: Stands for its pods and their restarts. A change
-                        begins a rebalancing.
+                      description: A hash of the pods and their restarts. When it
+                        changes, the operator starts to rebalance the clients.
                       maxLength: 512
                       type: string
                     progress:
-                      description: The rounds so far, while clients move.
+                      description: Progress of the current rebalancing, in which the
+                        operator disconnects clients in several rounds.
                       properties:
                         checkedSurplus:
-                          description: Connections that they lacked when the effect
-                            was last checked.
+                          description: Number of connections that still had to move
+                            when the operator last checked the progress.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         receivers:
-                          description: The members that should gain clients.
+                          description: The members that have too few clients.
                           items:
-                            description: Id of a member.
+                            description: The server ID of a member.
                             format: int64
                             maximum: 255
                             minimum: 0
@@ -3087,32 +3283,35 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         rounds:
-                          description: Number of rounds.
+                          description: Number of rounds so far.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         shed:
-                          description: Connections that the last round was to close.
+                          description: Number of connections that the operator asked
+                            the members to close in the last round.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         shedSinceCheck:
-                          description: Connections that were to close since then.
+                          description: Number of connections that the operator has
+                            asked the members to close since it last checked the progress.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         total:
-                          description: Connections before the last round.
+                          description: Total number of client connections before the
+                            last round.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         waits:
-                          description: How often the operator has waited for those
-                            clients.
+                          description: How many times the operator has waited for
+                            the disconnected clients to reconnect.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
@@ -3130,12 +3329,13 @@ spec:
                       maxLength: 512
                       type: string
                     state:
-                      description: '`Waiting` or `Moving`, then `Balanced`, `NoEffect`,
-                        `ClientsMissing` or `TooManyRounds`.'
+                      description: The state is `Waiting` or `Moving` while rebalancing
+                        is in progress. It ends as `Balanced`, `NoEffect`, `ClientsMissing`
+                        or `TooManyRounds`.
                       maxLength: 512
                       type: string
                     time:
-                      description: Time of the last change.
+                      description: When this entry last changed.
                       format: date-time
                       maxLength: 512
                       type: string
@@ -3152,20 +3352,22 @@ spec:
                 - service
                 x-kubernetes-list-type: map
               recovery:
-                description: The choice for `spec.recover`, without a leader, in a
-                  split, or while a member stays out.
+                description: The disks that you can choose from in `spec.recover`.
+                  This field appears when there is no leader, when the ensemble has
+                  split, or when a member refuses to join.
                 properties:
                   disks:
-                    description: The disks of the voters that answer.
+                    description: The disk of each voter that the operator can reach.
                     items:
-                      description: What a disk holds.
+                      description: A summary of the data on one voter's disk.
                       properties:
                         command:
-                          description: The command that chooses this disk.
+                          description: The command to run if you want to continue
+                            with this disk's data.
                           maxLength: 1024
                           type: string
                         lastWrite:
-                          description: Time of the last change of a znode.
+                          description: When a znode on this disk was last changed.
                           maxLength: 64
                           type: string
                         member:
@@ -3174,16 +3376,16 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           type: string
                         serving:
-                          description: Whether it serves clients.
+                          description: Whether this member is serving clients.
                           type: boolean
                         znodes:
-                          description: Number of znodes.
+                          description: Number of znodes on this disk.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
                           type: integer
                         zxid:
-                          description: Last transaction.
+                          description: The zxid of the last transaction on this disk.
                           maxLength: 18
                           type: string
                       required:
@@ -3197,8 +3399,8 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   token:
-                    description: Identifies the state of these disks. Copy it into
-                      `spec.recover`.
+                    description: A token that identifies the current state of the
+                      disks. Copy it into `spec.recover.token`.
                     maxLength: 64
                     type: string
                 required:
@@ -3206,48 +3408,51 @@ spec:
                 - disks
                 type: object
               restore:
-                description: The state from which the ensemble started.
+                description: Describes the data that this ensemble was restored from.
                 properties:
                   digest:
-                    description: The digest that the original had.
+                    description: The digest (checksum) that this data had in the original
+                      ensemble.
                     maxLength: 18
                     type: string
                   time:
-                    description: Its time.
+                    description: The point in time that the data reflects.
                     format: date-time
                     type: string
                   timeline:
-                    description: Its timeline in the archive.
+                    description: ID of the backup timeline that contains this data.
                     maxLength: 32
                     type: string
                   znodes:
-                    description: Number of its znodes.
+                    description: Number of znodes in the data.
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
                     type: integer
                   zxid:
-                    description: Its last transaction.
+                    description: The zxid of the last transaction that the data includes.
                     maxLength: 18
                     type: string
                 type: object
               room:
-                description: Present while a voter competes with observers or the
-                  archiver for a node or a quota.
+                description: Present while a voter can't be scheduled because observers
+                  or the backup pod use the node capacity or ResourceQuota that it
+                  needs.
                 properties:
                   lastStopped:
-                    description: The last running observer or archiver that was stopped
-                      for the voter.
+                    description: The last observer or backup pod that the operator
+                      stopped to free capacity for the voter.
                     maxLength: 1024
                     type: string
                   limits:
-                    description: How many pods may exist for now. Absent after an
-                      attempt that did not help.
+                    description: Temporary limits on the number of observers and backup
+                      pods. The operator removes the limits if they didn't help.
                     items:
-                      description: The limit for a pool of observers or for the archiver.
+                      description: The temporary limit for one observer pool, or for
+                        the backup pod.
                       properties:
                         replicas:
-                          description: The number of pods.
+                          description: Maximum number of pods while the limit applies.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
@@ -3264,20 +3469,20 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   since:
-                    description: When this situation began.
+                    description: When the voter entered its current scheduling state.
                     format: date-time
                     type: string
                   situation:
-                    description: A hash of the voter's situation. A change starts
-                      a new attempt.
+                    description: A hash of the voter's scheduling state. When it changes,
+                      the operator tries again to free capacity.
                     maxLength: 1024
                     type: string
                   time:
-                    description: When `limits` last changed.
+                    description: When the operator last changed `limits`.
                     format: date-time
                     type: string
                   voter:
-                    description: The name of the voter's pod.
+                    description: Name of the pod that is waiting for capacity.
                     maxLength: 1024
                     type: string
                 required:
@@ -3287,7 +3492,7 @@ spec:
                 - time
                 type: object
               secureClientEndpoint:
-                description: Connect string for clients with TLS, with `tls.clients`.
+                description: Connect string for TLS clients, if `tls.clients` is set.
                 maxLength: 512
                 type: string
               selector:
@@ -3295,14 +3500,16 @@ spec:
                 maxLength: 1024
                 type: string
               setAside:
-                description: Members that keep data which the ensemble does not serve.
+                description: Members that saved a copy of their old data before they
+                  replaced it with the leader's, for example after a recovery. A member
+                  stays in this list until you delete its copy.
                 items:
-                  description: The set-aside data of one member.
+                  description: The old data that one member has saved.
                   properties:
                     folders:
-                      description: The folders that hold the data.
+                      description: The directories that contain the saved data.
                       items:
-                        description: A path in the pod.
+                        description: Path of a directory inside the pod.
                         maxLength: 4096
                         type: string
                       maxItems: 32
@@ -3322,15 +3529,16 @@ spec:
                 - pod
                 x-kubernetes-list-type: map
               summary:
-                description: The current state in one sentence.
+                description: A one-sentence summary of the current state.
                 maxLength: 4096
                 type: string
               version:
-                description: Version and build, if all members run the same one.
+                description: The version that the members are running. It is omitted
+                  while they run different versions.
                 maxLength: 128
                 type: string
               voters:
-                description: Number of voters in the committed configuration.
+                description: Number of voters in the ensemble's current configuration.
                 format: int64
                 maximum: 1000
                 minimum: 0
@@ -3726,15 +3934,15 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: The ZkCluster.
+    - description: Name of the ZkCluster.
       jsonPath: .spec.cluster
       name: Cluster
       type: string
-    - description: Applications can use it.
+    - description: Whether applications can use this object.
       jsonPath: .status.conditions[?(@.type=='Ready')].status
       name: Ready
       type: string
-    - description: The top of the subtree.
+    - description: Path of the subtree.
       jsonPath: .spec.path
       name: Path
       type: string
@@ -3746,20 +3954,21 @@ spec:
       jsonPath: .status.bytes
       name: Bytes
       type: integer
-    - description: The current state.
+    - description: A summary of the current state.
       jsonPath: .status.conditions[?(@.type=='Ready')].message
       name: Status
       type: string
-    - description: Time of creation.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A subtree for an application, and a ConfigMap of the same name
-          with its connect string. Its condition Ready is True when znode, ACL, quota
-          and ConfigMap match the spec.
+        description: Creates a znode for an application to use as its chroot, and
+          a ConfigMap with the connect string. The ConfigMap has the same name as
+          this object. The Ready condition is True when the znode, its ACL, its quota
+          and the ConfigMap all match the spec.
         properties:
           apiVersion:
             type: string
@@ -3768,28 +3977,30 @@ spec:
           metadata:
             type: object
           spec:
-            description: The desired subtree.
+            description: The path, ACL and quota of the application's subtree.
             properties:
               acl:
-                description: The ACL of `path`. Znodes below it have the ACLs that
-                  clients give them.
+                description: The ACL of the znode at `path`. It isn't inherited, so
+                  clients set the ACLs of the znodes that they create below it.
                 items:
-                  description: Permissions of a ZkUser, or of any id.
+                  description: An ACL entry, which grants permissions either to a
+                    ZkUser or to a scheme and ID.
                   properties:
                     id:
-                      description: An id as in ZooKeeper, such as `anyone` for the
-                        scheme `world`.
+                      description: A ZooKeeper ACL ID, such as `anyone` for the scheme
+                        `world`.
                       maxLength: 512
                       minLength: 1
                       type: string
                     permissions:
                       default: cdrwa
-                      description: Letters for create, delete, read, write and admin.
+                      description: 'The permissions to grant, as letters: c (create),
+                        d (delete), r (read), w (write) and a (admin).'
                       maxLength: 5
                       pattern: ^[cdrwa]+$
                       type: string
                     scheme:
-                      description: Scheme of `id`.
+                      description: The ZooKeeper ACL scheme that `id` belongs to.
                       enum:
                       - world
                       - sasl
@@ -3798,7 +4009,8 @@ spec:
                       - ip
                       type: string
                     user:
-                      description: Name of a ZkUser of this cluster, in this namespace.
+                      description: Name of a ZkUser that is in this namespace and
+                        belongs to the same cluster.
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       type: string
@@ -3819,14 +4031,15 @@ spec:
                 - message: 'cluster: cannot be changed'
                   rule: self == oldSelf
               clusterNamespace:
-                description: Namespace of the ZkCluster, whose `tenants` must admit
-                  this one. Defaults to this object's namespace.
+                description: Namespace of the ZkCluster. Defaults to the namespace
+                  of this object. A ZkCluster in another namespace must list this
+                  object's namespace in `spec.tenants`.
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
               path:
-                description: Root of the subtree. No other ZkNode may have this path,
-                  or one above or below it.
+                description: Path of the znode at the root of the subtree. It must
+                  not overlap with the subtree of another ZkNode.
                 maxLength: 512
                 pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                 type: string
@@ -3835,11 +4048,12 @@ spec:
                     and zookeeper_stats
                   rule: '!self.matches(''^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)'')'
               quota:
-                description: Members refuse writes above these limits. By default,
-                  there is no quota.
+                description: The quota of the subtree. Writes that would exceed it
+                  are rejected. By default, there is no quota.
                 properties:
                   bytes:
-                    description: Size of their data, such as `10Mi`.
+                    description: Maximum total size of the data in the subtree, such
+                      as `10Mi`.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -3847,7 +4061,8 @@ spec:
                         B
                       rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                   znodes:
-                    description: Number of znodes, including the root of the subtree.
+                    description: Maximum number of znodes in the subtree, including
+                      its root.
                     format: int64
                     maximum: 2147483647
                     minimum: 1
@@ -3858,8 +4073,8 @@ spec:
                   rule: has(self.znodes) || has(self.bytes)
               whenDeleted:
                 default: Retain
-                description: What happens to the subtree and its quota when this object
-                  is deleted.
+                description: Whether the subtree and its quota are kept or deleted
+                  when you delete this object.
                 enum:
                 - Retain
                 - Delete
@@ -3879,39 +4094,43 @@ spec:
           status:
             default:
               observedGeneration: 0
-            description: The subtree.
+            description: The current state of the subtree.
             properties:
               bytes:
-                description: Bytes of their data, with `quota`.
+                description: Total size of the data in the subtree, in bytes. It is
+                  only reported if the subtree has a quota.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
                 type: integer
               conditions:
-                description: Conditions; docs/reference/conditions.md explains them.
+                description: The current conditions of this object. See docs/reference/conditions.md
+                  for their meanings.
                 items:
-                  description: A condition.
+                  description: One aspect of the object's current state.
                   properties:
                     lastTransitionTime:
-                      description: Last change of `status`.
+                      description: When the condition's status last changed.
                       format: date-time
                       type: string
                     message:
-                      description: The reason in a sentence, for people.
+                      description: A human-readable explanation of the condition's
+                        status.
                       maxLength: 4096
                       type: string
                     observedGeneration:
-                      description: The generation of the spec that was observed.
+                      description: The `metadata.generation` that this condition is
+                        based on.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     reason:
-                      description: The reason in one word, for programs.
+                      description: A machine-readable reason for the condition's status.
                       maxLength: 128
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is True, False or Unknown.
                       enum:
                       - "True"
                       - "False"
@@ -3935,21 +4154,23 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               connectString:
-                description: Connect string with the path as chroot.
+                description: The connect string for the application, with the path
+                  as its chroot.
                 maxLength: 1024
                 type: string
               observedGeneration:
-                description: The generation of the spec that this status describes.
+                description: The `metadata.generation` that this status is based on.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
                 type: integer
               path:
-                description: The path, while this object holds it.
+                description: The path that this ZkNode currently manages.
                 maxLength: 512
                 type: string
               znodes:
-                description: Znodes in the subtree, with `quota`.
+                description: Number of znodes in the subtree. It is only reported
+                  if the subtree has a quota.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
@@ -3982,7 +4203,7 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: The ZkCluster.
+    - description: Name of the ZkCluster.
       jsonPath: .spec.cluster
       name: Cluster
       type: string
@@ -3994,11 +4215,11 @@ spec:
       jsonPath: .spec.replicas
       name: Desired
       type: integer
-    - description: Whether the configuration names the observers.
+    - description: Whether the observers are listed in the dynamic configuration.
       jsonPath: .spec.membership
       name: Membership
       type: string
-    - description: The load, and the target of the autoscaler.
+    - description: The current load and the autoscaler's target.
       jsonPath: .status.load
       name: Load
       type: string
@@ -4006,7 +4227,7 @@ spec:
       jsonPath: .status.autoscaling.reason
       name: Scaling
       type: string
-    - description: Time of creation.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -4017,8 +4238,9 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A pool of observers of a ZkCluster in the same namespace. `kubectl
-          scale` and autoscalers can change its size.
+        description: A pool of observers for a ZkCluster in the same namespace. Observers
+          serve clients, but don't vote. You can resize the pool with `kubectl scale`
+          or an autoscaler.
         properties:
           apiVersion:
             type: string
@@ -4027,25 +4249,27 @@ spec:
           metadata:
             type: object
           spec:
-            description: The desired pool. The ZkCluster has the image, the configuration
-              and the settings of pods.
+            description: The desired state of the observer pool. The image, the ZooKeeper
+              configuration and the pod settings come from the ZkCluster.
             properties:
               autoscaling:
-                description: The operator sets `replicas` according to the load. With
-                  several targets, the one that needs the most observers applies.
-                  Do not combine it with a HorizontalPodAutoscaler.
+                description: Lets the operator adjust the number of observers to the
+                  load. If you set several targets, the operator follows the one that
+                  needs the most observers. Don't use a HorizontalPodAutoscaler for
+                  the same pool.
                 properties:
                   connectionsPerMember:
-                    description: Add observers when the same members have more client
-                      connections than this on average.
+                    description: Target for the average number of client connections
+                      per member. The average includes the voters, unless the pool
+                      is dedicated.
                     format: int64
                     maximum: 100000
                     minimum: 1
                     type: integer
                   connectionsPerObserver:
-                    description: Client connections for which one observer is enough.
-                      Only the pool's own connections count. The default is 500, unless
-                      one of the two targets above is set.
+                    description: Target number of client connections per observer.
+                      Only connections to this pool are counted. Defaults to 500,
+                      unless you set `targetUtilizationPercent` or `connectionsPerMember`.
                     format: int64
                     maximum: 100000
                     minimum: 1
@@ -4058,40 +4282,42 @@ spec:
                     type: integer
                   minReplicas:
                     default: 1
-                    description: Minimum number of observers. 0 needs `targetUtilizationPercent`
-                      or `connectionsPerMember`.
+                    description: Minimum number of observers. To scale down to 0,
+                      you must also set `targetUtilizationPercent` or `connectionsPerMember`.
                     format: int64
                     maximum: 20
                     minimum: 0
                     type: integer
                   readLatencyMs:
-                    description: Above this 99th percentile of read latency on a busy
-                      observer, the operator adds one observer.
+                    description: Target for the 99th percentile of read latency, in
+                      milliseconds. If a busy observer is slower than this, the operator
+                      adds one observer.
                     format: int64
                     maximum: 60000
                     minimum: 1
                     type: integer
                   scaleDownAfterSeconds:
                     default: 300
-                    description: An observer is removed after it has not been needed
-                      for this time. Use at least the session timeout, because its
-                      clients must reconnect.
+                    description: How long the load must stay low before the operator
+                      removes an observer. Set it to at least the session timeout,
+                      because the clients of a removed observer have to reconnect.
                     format: int64
                     maximum: 86400
                     minimum: 30
                     type: integer
                   scaleUpAfterSeconds:
-                    description: How long utilization or latency must stay too high
-                      before observers are added. The default is 30.
+                    description: How long utilization or latency must stay above its
+                      target before the operator adds observers. Defaults to 30 seconds.
                     format: int64
                     maximum: 3600
                     minimum: 15
                     type: integer
                   targetUtilizationPercent:
-                    description: Add observers when the members that serve the same
-                      clients use more than this share of the CPU that they can use.
-                      That includes the voters, unless the pool is dedicated. Set
-                      `rebalanceClients` too, so that connected clients move to the
+                    description: Target CPU utilization, as a percentage of the CPU
+                      that is available to a member. The operator adds observers when
+                      the utilization is above this target. It measures the voters
+                      as well as the observers, unless the pool is dedicated. Also
+                      set `rebalanceClients`, so that connected clients move to the
                       new observers.
                     format: int64
                     maximum: 80
@@ -4108,7 +4334,7 @@ spec:
                   rule: self.minReplicas > 0 || has(self.targetUtilizationPercent)
                     || has(self.connectionsPerMember)
               cluster:
-                description: Name of the ZkCluster. Cannot be changed.
+                description: Name of the ZkCluster. You can't change this field later.
                 maxLength: 63
                 minLength: 1
                 type: string
@@ -4117,57 +4343,62 @@ spec:
                   rule: self == oldSelf
               dedicated:
                 default: false
-                description: Only the Service of the pool leads to these observers.
-                  Otherwise the Service of the cluster does, too.
+                description: Reserves these observers for clients of the pool's own
+                  Service. By default, the cluster's client Service also sends clients
+                  to them.
                 type: boolean
               maxUnavailable:
                 default: 34%
                 description: Number or percentage of observers that may be down at
-                  the same time in drains and restarts.
+                  the same time during node drains and rolling restarts.
                 pattern: ^([1-9][0-9]*|[1-9][0-9]?%|100%)$
                 type: string
               memberServices:
-                description: A Service for each member, for clients outside Kubernetes
-                  that choose a member themselves. `status` has the addresses. These
-                  clients must not follow /zookeeper/config, because its names resolve
-                  only inside.
+                description: Creates a separate Service for each member, so that clients
+                  outside Kubernetes can connect to individual members. The addresses
+                  appear in `status.externalEndpoint`. These clients must not read
+                  their server list from /zookeeper/config, because the host names
+                  in that znode only resolve inside Kubernetes.
                 properties:
                   annotations:
                     additionalProperties:
                       maxLength: 4096
                       type: string
-                    description: Annotations, for external-dns or a cloud, with $(POD)
-                      and $(ID) as in `host`.
+                    description: Annotations for each Service, for example for external-dns
+                      or a cloud load balancer. You can use $(POD) for the pod's name,
+                      and $(ID) for the member's server ID.
                     maxProperties: 64
                     type: object
                   externalTrafficPolicy:
                     default: Cluster
-                    description: '`Local`: only the member''s own node accepts connections,
-                      and the member sees the clients'' addresses.'
+                    description: With `Local`, only the node that runs a member accepts
+                      its connections, and the member sees the real client addresses.
+                      With `Cluster`, every node accepts them.
                     enum:
                     - Cluster
                     - Local
                     type: string
                   firstNodePort:
-                    description: Port on the nodes for the first member. The next
-                      members have the next ports. By default, Kubernetes chooses
-                      them.
+                    description: The node port of the first member. The other members
+                      get consecutive ports. By default, Kubernetes chooses the ports.
                     format: int64
                     maximum: 65535
                     minimum: 1
                     type: integer
                   host:
-                    description: Host name of a member for clients, such as `$(POD).zk.example.com`.
-                      $(POD) is the name of the pod, $(ID) the id. `status` shows
-                      it instead of an address.
+                    description: The host name that external clients use for each
+                      member, such as `$(POD).zk.example.com`. $(POD) is replaced
+                      by the pod's name, and $(ID) by the member's server ID. The
+                      status then shows these names instead of IP addresses.
                     maxLength: 253
                     pattern: ^[-a-z0-9.$()A-Z]+$
                     type: string
                   ipFamilies:
-                    description: Its families. To change the first one, also delete
-                      the Service.
+                    description: The IP families of the Service. If you change the
+                      first entry, also delete the Service, so that the operator recreates
+                      it.
                     items:
-                      description: A family.
+                      description: An IP family.
                       enum:
                       - IPv4
                       - IPv6
@@ -4176,22 +4407,24 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   ipFamilyPolicy:
-                    description: Whether the Service has addresses of both IP families.
-                      By default, it uses one family.
+                    description: Whether the Service is single-stack or dual-stack
+                      (IPv4 and IPv6). It is single-stack by default.
                     enum:
                     - SingleStack
                     - PreferDualStack
                     - RequireDualStack
                     type: string
                   loadBalancerClass:
-                    description: Class of the load balancers. If unset, the default
-                      class is used. Cannot be changed.
+                    description: The load balancer class of the Services. If it is
+                      unset, Kubernetes uses its default. You can't change this field
+                      later.
                     maxLength: 253
                     type: string
                   loadBalancerSourceRanges:
-                    description: Address ranges that may use the load balancers.
+                    description: The client IP ranges that may connect to the load
+                      balancers.
                     items:
-                      description: A range such as 10.0.0.0/8.
+                      description: A CIDR range, such as 10.0.0.0/8.
                       maxLength: 64
                       type: string
                     maxItems: 64
@@ -4218,26 +4451,30 @@ spec:
                     oldSelf.loadBalancerClass))
               membership:
                 default: Pinned
-                description: '`Pinned`: observers are added and removed without a
-                  reconfiguration, and clients find them through their Service. `Dynamic`:
-                  /zookeeper/config names them, for clients that follow it.'
+                description: Whether the observers are listed in the ensemble's dynamic
+                  configuration. With `Pinned`, they aren't listed, so scaling needs
+                  no reconfiguration, and clients find them through a Service. With
+                  `Dynamic`, they are listed in /zookeeper/config, for clients that
+                  read their server list from that znode.
                 enum:
                 - Dynamic
                 - Pinned
                 type: string
               placement:
                 default: {}
-                description: Rules for the nodes of the pods.
+                description: Controls which nodes the pods are scheduled on.
                 properties:
                   affinity:
-                    description: Your own affinity, instead of the one from `separateNodes`.
+                    description: Affinity rules for the pods. They replace the rule
+                      that `separateNodes` would create.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   nodeSelector:
                     additionalProperties:
                       maxLength: 63
                       type: string
-                    description: Labels that nodes must have.
+                    description: Schedules the pods only on nodes that have these
+                      labels.
                     maxProperties: 32
                     type: object
                   priorityClassName:
@@ -4246,8 +4483,8 @@ spec:
                     type: string
                   separateNodes:
                     default: Preferred
-                    description: Run the voters, or the observers of a pool, on different
-                      nodes.
+                    description: Whether the voters must run on different nodes. For
+                      an observer pool, it applies to the observers of that pool.
                     enum:
                     - Preferred
                     - Required
@@ -4255,21 +4492,23 @@ spec:
                     type: string
                   separateZones:
                     default: true
-                    description: Spread members over zones, if nodes have zone labels.
+                    description: Spreads the pods across zones, if the nodes have
+                      zone labels.
                     type: boolean
                   tolerations:
-                    description: Tolerated taints.
+                    description: Tolerations for the pods.
                     items:
-                      description: A toleration.
+                      description: A Kubernetes toleration.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 32
                     type: array
                     x-kubernetes-list-type: atomic
                   topologySpreadConstraints:
-                    description: Your own constraints, instead of those from `separateZones`.
+                    description: Topology spread constraints for the pods. They replace
+                      the constraint that `separateZones` would create.
                     items:
-                      description: A constraint.
+                      description: A Kubernetes topology spread constraint.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 16
@@ -4291,19 +4530,20 @@ spec:
                   requests:
                     cpu: 100m
                     memory: 256Mi
-                description: Requests and limits of a member.
+                description: Resource requests and limits for each member.
                 properties:
                   claims:
-                    description: Devices.
+                    description: Resource claims that the container uses, as in a
+                      Kubernetes container.
                     items:
-                      description: An entry.
+                      description: A reference to a resource claim of the pod.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
                   limits:
-                    description: Maximum resources.
+                    description: The maximum resources that the container may use.
                     properties:
                       cpu:
                         pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
@@ -4320,7 +4560,7 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   requests:
-                    description: Guaranteed resources.
+                    description: The resources that Kubernetes reserves for the container.
                     properties:
                       cpu:
                         pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
@@ -4339,26 +4579,29 @@ spec:
                 type: object
               service:
                 default: {}
-                description: The Service that clients connect to.
+                description: Settings for the Service that clients connect to.
                 properties:
                   annotations:
                     additionalProperties:
                       maxLength: 4096
                       type: string
-                    description: Annotations, for external-dns or a cloud.
+                    description: Annotations for the Service, for example for external-dns
+                      or a cloud load balancer.
                     maxProperties: 64
                     type: object
                   externalTrafficPolicy:
-                    description: Whether nodes forward outside traffic to other nodes.
+                    description: Whether a node forwards external traffic to pods
+                      on other nodes (`Cluster`), or only to its own pods (`Local`).
                     enum:
                     - Cluster
                     - Local
                     type: string
                   ipFamilies:
-                    description: Its families. To change the first one, also delete
-                      the Service.
+                    description: The IP families of the Service. If you change the
+                      first entry, also delete the Service, so that the operator recreates
+                      it.
                     items:
-                      description: A family.
+                      description: An IP family.
                       enum:
                       - IPv4
                       - IPv6
@@ -4367,25 +4610,26 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   ipFamilyPolicy:
-                    description: Whether the Service has addresses of both IP families.
-                      By default, it uses one family.
+                    description: Whether the Service is single-stack or dual-stack
+                      (IPv4 and IPv6). It is single-stack by default.
                     enum:
                     - SingleStack
                     - PreferDualStack
                     - RequireDualStack
                     type: string
                   loadBalancerSourceRanges:
-                    description: Address ranges that may use the load balancer.
+                    description: The client IP ranges that may connect to the load
+                      balancer.
                     items:
-                      description: A range such as 10.0.0.0/8.
+                      description: A CIDR range, such as 10.0.0.0/8.
                       maxLength: 64
                       type: string
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: set
                   nodePort:
-                    description: Port on the nodes. By default, Kubernetes chooses
-                      one.
+                    description: The node port of the Service. By default, Kubernetes
+                      chooses one.
                     format: int64
                     maximum: 65535
                     minimum: 1
@@ -4393,8 +4637,8 @@ spec:
                   type:
                     default: ClusterIP
                     description: Type of the Service. Clients outside Kubernetes must
-                      not follow /zookeeper/config, because its names resolve only
-                      inside.
+                      not read their server list from /zookeeper/config, because the
+                      host names in that znode only resolve inside Kubernetes.
                     enum:
                     - ClusterIP
                     - NodePort
@@ -4425,23 +4669,24 @@ spec:
                 description: The state of the operator's autoscaler.
                 properties:
                   baseline:
-                    description: The load before the last scale-up, until the overload
-                      has ended.
+                    description: The load just before the last scale-up. The operator
+                      uses it to check whether the new observers have helped.
                     properties:
                       members:
-                        description: Number of members that served the clients.
+                        description: Number of members that served clients before
+                          the scale-up.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       readsPerSecond:
-                        description: The reads that they served together.
+                        description: Total reads per second before the scale-up.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       utilizationPercent:
-                        description: Their utilization.
+                        description: CPU utilization of the members before the scale-up.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -4452,41 +4697,42 @@ spec:
                     - readsPerSecond
                     type: object
                   connections:
-                    description: Client connections of the pool.
+                    description: Number of client connections to this pool.
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
                     type: integer
                   highSince:
-                    description: Since when utilization or latency has been too high.
+                    description: When utilization or latency rose above its target.
                     format: date-time
                     type: string
                   lastStep:
-                    description: The last change of the number of observers that the
-                      load caused.
+                    description: The last time that the autoscaler added or removed
+                      observers.
                     properties:
                       from:
-                        description: Number of observers before the step.
+                        description: Number of observers before the change.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       generation:
-                        description: Generation of the ZkObservers before the step.
+                        description: The `metadata.generation` of the ZkObservers
+                          before the change.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
                       message:
-                        description: The reason for the step.
+                        description: Why the autoscaler changed the number of observers.
                         maxLength: 1024
                         type: string
                       time:
-                        description: Time of the decision.
+                        description: When the autoscaler changed the number of observers.
                         format: date-time
                         type: string
                       to:
-                        description: Number of observers after the step.
+                        description: Number of observers after the change.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -4499,34 +4745,35 @@ spec:
                     - message
                     type: object
                   lowSince:
-                    description: Since when fewer observers have been enough.
+                    description: When the load became low enough to remove an observer.
                     format: date-time
                     type: string
                   message:
-                    description: The state in a sentence.
+                    description: A human-readable description of the autoscaler's
+                      state.
                     maxLength: 1024
                     type: string
                   readLatencyMs:
-                    description: Highest 99th percentile of read latency among the
-                      observers.
+                    description: The 99th percentile of read latency on the slowest
+                      observer, in milliseconds.
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
                     type: integer
                   reason:
-                    description: The state in one word; docs/kubernetes/observers.md
-                      explains them.
+                    description: The state of the autoscaler as a single word. See
+                      docs/kubernetes/observers.md for the possible values.
                     maxLength: 1024
                     type: string
                   utilizationPercent:
-                    description: Mean utilization of the voters, or of a pool with
-                      the same clients if that is higher.
+                    description: Average CPU utilization of the voters, or of an observer
+                      pool that serves the same clients, whichever is higher.
                     format: int64
                     maximum: 100
                     minimum: 0
                     type: integer
                   wantedReplicas:
-                    description: Number of observers that the current load needs.
+                    description: Number of observers needed for the current load.
                     format: int64
                     maximum: 20
                     minimum: 0
@@ -4536,30 +4783,33 @@ spec:
                 - connections
                 type: object
               conditions:
-                description: Conditions; docs/reference/conditions.md explains them.
+                description: The current conditions of this object. See docs/reference/conditions.md
+                  for their meanings.
                 items:
-                  description: A condition.
+                  description: One aspect of the object's current state.
                   properties:
                     lastTransitionTime:
-                      description: Last change of `status`.
+                      description: When the condition's status last changed.
                       format: date-time
                       type: string
                     message:
-                      description: The reason in a sentence, for people.
+                      description: A human-readable explanation of the condition's
+                        status.
                       maxLength: 4096
                       type: string
                     observedGeneration:
-                      description: The generation of the spec that was observed.
+                      description: The `metadata.generation` that this condition is
+                        based on.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     reason:
-                      description: The reason in one word, for programs.
+                      description: A machine-readable reason for the condition's status.
                       maxLength: 128
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is True, False or Unknown.
                       enum:
                       - "True"
                       - "False"
@@ -4583,27 +4833,28 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               drain:
-                description: Present while clients move away from observers that are
-                  about to stop.
+                description: Progress of moving clients off observers that are about
+                  to be removed. It is only present during a scale-down.
                 properties:
                   replicas:
-                    description: Number of observers that stay.
+                    description: Number of observers that will remain after the scale-down.
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
                     type: integer
                   roundsLeft:
-                    description: Remaining rounds in which clients are disconnected.
+                    description: The operator disconnects clients in batches, and
+                      this is the number of batches left.
                     format: int64
                     maximum: 9007199254740991
                     minimum: 0
                     type: integer
                   since:
-                    description: When the drain began.
+                    description: When the operator began to move clients.
                     format: date-time
                     type: string
                   time:
-                    description: Time of the last round.
+                    description: When the operator last disconnected a batch of clients.
                     format: date-time
                     type: string
                 required:
@@ -4613,23 +4864,24 @@ spec:
                 - time
                 type: object
               externalEndpoint:
-                description: Connect string for clients outside Kubernetes, with the
-                  addresses of `memberServices`.
+                description: Connect string for clients outside Kubernetes. It lists
+                  the addresses of the Services that `memberServices` creates.
                 maxLength: 8192
                 type: string
               firstId:
-                description: Id of the first observer; the others follow.
+                description: Server ID of the first observer. The other observers
+                  have consecutive IDs.
                 format: int64
                 maximum: 255
                 minimum: 0
                 type: integer
               load:
-                description: 'The load for people, followed by the target of the autoscaler
-                  if there is one: `85%/60%`.'
+                description: The current load, as `kubectl get` shows it. With autoscaling,
+                  the target follows after a slash, as in `85%/60%`.
                 maxLength: 1024
                 type: string
               observedGeneration:
-                description: The generation of the spec that this status describes.
+                description: The `metadata.generation` that this status is based on.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
@@ -4641,7 +4893,7 @@ spec:
                 minimum: 0
                 type: integer
               replicas:
-                description: Number of observers with a pod.
+                description: Number of observer pods that exist.
                 format: int64
                 maximum: 1000
                 minimum: 0
@@ -4733,36 +4985,36 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: The ZkCluster.
+    - description: Name of the ZkCluster.
       jsonPath: .spec.cluster
       name: Cluster
       type: string
-    - description: Applications can use it.
+    - description: Whether applications can use this object.
       jsonPath: .status.conditions[?(@.type=='Ready')].status
       name: Ready
       type: string
-    - description: The name for log-ins and ACLs.
+    - description: The name to use for logging in and in ACLs.
       jsonPath: .status.username
       name: User
       type: string
-    - description: The Secret with the password.
+    - description: Name of the Secret that holds the password.
       jsonPath: .status.secretName
       name: Secret
       type: string
-    - description: The current state.
+    - description: A summary of the current state.
       jsonPath: .status.conditions[?(@.type=='Ready')].message
       name: Status
       type: string
-    - description: Time of creation.
+    - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A SASL user of a ZkCluster with `spec.auth`. Its condition Ready
-          is True when all members accept its password. Users are added, changed and
-          removed without a restart.
+        description: A user that can log in with SASL to a ZkCluster that has `spec.auth`.
+          The Ready condition is True once all members accept the user's password.
+          You can add, change and remove users without restarting the ensemble.
         properties:
           apiVersion:
             type: string
@@ -4771,7 +5023,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: The desired user.
+            description: The name, password and allowed paths of the user.
             properties:
               cluster:
                 description: Name of the ZkCluster.
@@ -4782,39 +5034,41 @@ spec:
                 - message: 'cluster: cannot be changed'
                   rule: self == oldSelf
               clusterNamespace:
-                description: Namespace of the ZkCluster, whose `tenants` must admit
-                  this one. Defaults to this object's namespace.
+                description: Namespace of the ZkCluster. Defaults to the namespace
+                  of this object. A ZkCluster in another namespace must list this
+                  object's namespace in `spec.tenants`.
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
               overlapSeconds:
                 default: 0
-                description: For this long after a change, members also accept the
-                  previous password.
+                description: How long the previous password remains valid after a
+                  password change, in seconds.
                 format: int64
                 maximum: 2592000
                 minimum: 0
                 type: integer
               password:
-                description: A password in a Secret of your own. By default, the operator
-                  generates one.
+                description: Reads the password from a Secret that you provide. If
+                  this field is omitted, the operator generates a password.
                 properties:
                   index:
-                    description: The key holds a list, separated by commas, semicolons
-                      or blanks, and the password has this position, from 0. By default,
-                      the whole value is the password.
+                    description: If the key holds a list of passwords, this is the
+                      position of the one to use, starting at 0. The list may be separated
+                      by commas, semicolons or spaces. By default, the whole value
+                      is the password.
                     format: int64
                     maximum: 1000
                     minimum: 0
                     type: integer
                   key:
                     default: password
-                    description: Its key.
+                    description: The key in the Secret that holds the password.
                     maxLength: 253
                     pattern: ^[-\w.]+$
                     type: string
                   secretName:
-                    description: Secret in the same namespace.
+                    description: Name of the Secret, which must be in the same namespace.
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                     type: string
@@ -4822,11 +5076,12 @@ spec:
                 - secretName
                 type: object
               paths:
-                description: The user can read, change and watch only these subtrees,
-                  even if an ACL grants more. Defaults to the paths of a `confined`
-                  tenant, and otherwise to the whole tree.
+                description: Restricts the user to these subtrees. The user can't
+                  read, change or watch other znodes, even if an ACL would allow it.
+                  If the namespace is a `confined` tenant, the default is the tenant's
+                  paths. Otherwise, the user isn't restricted by default.
                 items:
-                  description: The top of a subtree.
+                  description: The path of a subtree.
                   maxLength: 100
                   pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                   type: string
@@ -4838,14 +5093,16 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               rotatedAt:
-                description: A time such as `2026-11-25T14:05:59Z`. Another time than
-                  before replaces a generated password, and has a given one read at
-                  once.
+                description: To rotate the password, set this field to a new timestamp,
+                  such as `2026-11-25T14:05:59Z`. The operator then generates a new
+                  password. If you provide the password in your own Secret, the operator
+                  rereads that Secret immediately instead.
                 format: date-time
                 type: string
               username:
-                description: The login name. Defaults to the name of this object.
-                  Outside the cluster's namespace, the user logs in as `<namespace>/<username>`.
+                description: The login name, which defaults to the name of this object.
+                  If the ZkUser is in a different namespace than the cluster, it logs
+                  in as `<namespace>/<username>`.
                 maxLength: 63
                 pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
                 type: string
@@ -4862,33 +5119,36 @@ spec:
           status:
             default:
               observedGeneration: 0
-            description: The log-in.
+            description: The current state of the user.
             properties:
               conditions:
-                description: Conditions; docs/reference/conditions.md explains them.
+                description: The current conditions of this object. See docs/reference/conditions.md
+                  for their meanings.
                 items:
-                  description: A condition.
+                  description: One aspect of the object's current state.
                   properties:
                     lastTransitionTime:
-                      description: Last change of `status`.
+                      description: When the condition's status last changed.
                       format: date-time
                       type: string
                     message:
-                      description: The reason in a sentence, for people.
+                      description: A human-readable explanation of the condition's
+                        status.
                       maxLength: 4096
                       type: string
                     observedGeneration:
-                      description: The generation of the spec that was observed.
+                      description: The `metadata.generation` that this condition is
+                        based on.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
                     reason:
-                      description: The reason in one word, for programs.
+                      description: A machine-readable reason for the condition's status.
                       maxLength: 128
                       type: string
                     status:
-                      description: Whether it is true.
+                      description: Whether the condition is True, False or Unknown.
                       enum:
                       - "True"
                       - "False"
@@ -4912,21 +5172,21 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               observedGeneration:
-                description: The generation of the spec that this status describes.
+                description: The `metadata.generation` that this status is based on.
                 format: int64
                 maximum: 9007199254740991
                 minimum: 0
                 type: integer
               passwordSetAt:
-                description: When the operator gave the present password to the members.
+                description: When the operator sent the current password to the members.
                 format: date-time
                 type: string
               secretName:
-                description: The Secret with the password.
+                description: Name of the Secret that holds the password.
                 maxLength: 253
                 type: string
               username:
-                description: The name for log-ins and ACLs.
+                description: The name to use for logging in and in ACLs.
                 maxLength: 127
                 type: string
             type: object

@@ -23,34 +23,35 @@ spec:
         - name: Cluster
           type: string
           jsonPath: .spec.cluster
-          description: The ZkCluster.
+          description: Name of the ZkCluster.
         - name: Ready
           type: string
           jsonPath: .status.conditions[?(@.type=='Ready')].status
-          description: Applications can use it.
+          description: Whether applications can use this object.
         - name: User
           type: string
           jsonPath: .status.username
-          description: The name for log-ins and ACLs.
+          description: The name to use for logging in and in ACLs.
         - name: Secret
           type: string
           jsonPath: .status.secretName
-          description: The Secret with the password.
+          description: Name of the Secret that holds the password.
         - name: Status
           type: string
           jsonPath: .status.conditions[?(@.type=='Ready')].message
-          description: The current state.
+          description: A summary of the current state.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-          description: Time of creation.
+          description: Time since the object was created.
       subresources:
         status: {}
       schema:
         openAPIV3Schema:
           type: object
-          description: A SASL user of a ZkCluster with `spec.auth`. Its condition Ready is True when all
-            members accept its password. Users are added, changed and removed without a restart.
+          description: A user that can log in with SASL to a ZkCluster that has `spec.auth`. The Ready
+            condition is True once all members accept the user's password. You can add, change and
+            remove users without restarting the ensemble.
           required:
             - spec
           properties:
@@ -77,14 +78,14 @@ spec:
                   type: string
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                   maxLength: 63
-                  description: Namespace of the ZkCluster, whose `tenants` must admit this one. Defaults to this
-                    object's namespace.
+                  description: Namespace of the ZkCluster. Defaults to the namespace of this object. A ZkCluster in
+                    another namespace must list this object's namespace in `spec.tenants`.
                 username:
                   type: string
                   pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
                   maxLength: 63
-                  description: The login name. Defaults to the name of this object. Outside the cluster's namespace,
-                    the user logs in as `<namespace>/<username>`.
+                  description: The login name, which defaults to the name of this object. If the ZkUser is in a
+                    different namespace than the cluster, it logs in as `<namespace>/<username>`.
                 password:
                   type: object
                   required:
@@ -94,21 +95,23 @@ spec:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
-                      description: Secret in the same namespace.
+                      description: Name of the Secret, which must be in the same namespace.
                     key:
                       type: string
                       pattern: ^[-\w.]+$
                       maxLength: 253
-                      description: Its key.
+                      description: The key in the Secret that holds the password.
                       default: password
                     index:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 1000
-                      description: The key holds a list, separated by commas, semicolons or blanks, and the password has
-                        this position, from 0. By default, the whole value is the password.
-                  description: A password in a Secret of your own. By default, the operator generates one.
+                      description: If the key holds a list of passwords, this is the position of the one to use, starting
+                        at 0. The list may be separated by commas, semicolons or spaces. By default,
+                        the whole value is the password.
+                  description: Reads the password from a Secret that you provide. If this field is omitted, the
+                    operator generates a password.
                 paths:
                   type: array
                   maxItems: 4
@@ -117,25 +120,29 @@ spec:
                     type: string
                     pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                     maxLength: 100
-                    description: The top of a subtree.
+                    description: The path of a subtree.
                     x-kubernetes-validations:
                       - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                         message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
-                  description: The user can read, change and watch only these subtrees, even if an ACL grants more.
-                    Defaults to the paths of a `confined` tenant, and otherwise to the whole tree.
+                  description: Restricts the user to these subtrees. The user can't read, change or watch other
+                    znodes, even if an ACL would allow it. If the namespace is a `confined` tenant,
+                    the default is the tenant's paths. Otherwise, the user isn't restricted by
+                    default.
                 rotatedAt:
                   type: string
                   format: date-time
-                  description: A time such as `2026-11-25T14:05:59Z`. Another time than before replaces a generated
-                    password, and has a given one read at once.
+                  description: To rotate the password, set this field to a new timestamp, such as
+                    `2026-11-25T14:05:59Z`. The operator then generates a new password. If you
+                    provide the password in your own Secret, the operator rereads that Secret
+                    immediately instead.
                 overlapSeconds:
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 2592000
-                  description: For this long after a change, members also accept the previous password.
+                  description: How long the previous password remains valid after a password change, in seconds.
                   default: 0
-              description: The desired user.
+              description: The name, password and allowed paths of the user.
               x-kubernetes-validations:
                 - rule: "has(self.clusterNamespace) ? has(oldSelf.clusterNamespace) && self.clusterNamespace ==
                     oldSelf.clusterNamespace : !has(oldSelf.clusterNamespace)"
@@ -151,7 +158,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 9007199254740991
-                  description: The generation of the spec that this status describes.
+                  description: The `metadata.generation` that this status is based on.
                 conditions:
                   type: array
                   maxItems: 32
@@ -178,40 +185,41 @@ spec:
                           - "True"
                           - "False"
                           - Unknown
-                        description: Whether it is true.
+                        description: Whether the condition is True, False or Unknown.
                       reason:
                         type: string
                         maxLength: 128
-                        description: The reason in one word, for programs.
+                        description: A machine-readable reason for the condition's status.
                       message:
                         type: string
                         maxLength: 4096
-                        description: The reason in a sentence, for people.
+                        description: A human-readable explanation of the condition's status.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Last change of `status`.
+                        description: When the condition's status last changed.
                       observedGeneration:
                         type: integer
                         format: int64
                         minimum: 0
                         maximum: 9007199254740991
-                        description: The generation of the spec that was observed.
-                    description: A condition.
-                  description: Conditions; docs/reference/conditions.md explains them.
+                        description: The `metadata.generation` that this condition is based on.
+                    description: One aspect of the object's current state.
+                  description: The current conditions of this object. See docs/reference/conditions.md for their
+                    meanings.
                 username:
                   type: string
                   maxLength: 127
-                  description: The name for log-ins and ACLs.
+                  description: The name to use for logging in and in ACLs.
                 secretName:
                   type: string
                   maxLength: 253
-                  description: The Secret with the password.
+                  description: Name of the Secret that holds the password.
                 passwordSetAt:
                   type: string
                   format: date-time
-                  description: When the operator gave the present password to the members.
-              description: The log-in.
+                  description: When the operator sent the current password to the members.
+              description: The current state of the user.
               default:
                 observedGeneration: 0
           x-kubernetes-validations:

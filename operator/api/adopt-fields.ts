@@ -5,9 +5,11 @@ export const ADOPT_FROM: Field = {
   kind: 'string',
   enum: ['Bitnami', 'Pravega', 'Pinot'],
   description:
-    "Take over the claims of an Apache ZooKeeper of this name, from Bitnami's or Pinot's chart or from " +
-    "pravega's operator (docs/migrate/volumes.md). The cluster keeps their folders and the " +
-    'names of their claims and Services, so the field cannot be changed or removed.',
+    'Takes over the PersistentVolumeClaims of an Apache ZooKeeper ensemble that has the same ' +
+    "name as this ZkCluster. The value says how that ensemble was installed: with Bitnami's " +
+    "chart, Pinot's chart or pravega's operator. You can't change or remove this field later, " +
+    "because the ZkCluster keeps the old ensemble's data directories, PVC names and Service " +
+    'names. See docs/migrate/volumes.md.',
 }
 
 export const ADOPT_RULES: readonly ValidationRule[] = [

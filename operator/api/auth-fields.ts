@@ -40,21 +40,28 @@ export const PATH: Omit<Extract<Field, { kind: 'string' }>, 'description'> = {
 export const PASSWORD: ObjectSchema = {
   kind: 'object',
   name: 'PasswordSource',
-  description: 'A password in a Secret of your own. By default, the operator generates one.',
+  description:
+    'Reads the password from a Secret that you provide. If this field is omitted, the ' +
+    'operator generates a password.',
   fields: {
-    secretName: { ...OBJECT_NAME, required: true, description: 'Secret in the same namespace.' },
+    secretName: {
+      ...OBJECT_NAME,
+      required: true,
+      description: 'Name of the Secret, which must be in the same namespace.',
+    },
     key: {
       kind: 'string',
       maxLength: 253,
       pattern: '^[-\\w.]+$',
       default: 'password',
-      description: 'Its key.',
+      description: 'The key in the Secret that holds the password.',
     },
     index: {
       ...integer(0, 1000),
       description:
-        'The key holds a list, separated by commas, semicolons or blanks, and the password ' +
-        'has this position, from 0. By default, the whole value is the password.',
+        'If the key holds a list of passwords, this is the position of the one to use, ' +
+        'starting at 0. The list may be separated by commas, semicolons or spaces. By ' +
+        'default, the whole value is the password.',
     },
   },
 }
@@ -63,44 +70,57 @@ export const AUTH: Field = {
   kind: 'object',
   name: 'Auth',
   description:
-    'Clients may log in as ZkUsers, and members enforce hard quotas. Adding or removing ' +
-    'it restarts members one by one. Without it, the operator configures no passwords.',
+    'Enables password authentication, so that clients can log in as ZkUsers. It also makes ' +
+    'the members enforce hard quotas. Adding or removing this field causes a rolling restart.',
   fields: {
     required: {
       kind: 'boolean',
       default: false,
       description:
-        "Refuse clients that have not logged in with SASL or as the operator's super user. A " +
-        'change restarts members one by one.',
+        "Rejects clients that haven't logged in, either with SASL or as the operator's super " +
+        'user. Changing this field causes a rolling restart.',
     },
     closeRoot: {
       kind: 'boolean',
       default: false,
       description:
-        'Replace the ACLs of `/`, `/zookeeper` and `/zookeeper/quota`: SASL users may read ' +
-        'them, and only `rootUsers` may change them. Setting it back opens them to all clients.',
+        'Restricts the ACLs of `/`, `/zookeeper` and `/zookeeper/quota`, so that every SASL ' +
+        'user can read these znodes, but only `rootUsers` can change them. If you set it back ' +
+        'to false, the operator opens these znodes to all clients again.',
     },
     keepExistingAcls: {
       kind: 'boolean',
       description:
-        '`closeRoot` applies only if the operator has closed the root before. The chart sets it ' +
-        'for the data of another ensemble.',
+        "Ignores `closeRoot`, unless the operator has already restricted the root's ACL. The " +
+        'Helm chart sets this field to preserve the ACLs of data that comes from another ' +
+        'ensemble.',
     },
     rootUsers: {
       kind: 'list',
       listType: 'set',
       maxItems: 100,
-      items: { kind: 'string', maxLength: 256, pattern: '^\\S+$', description: 'A SASL user.' },
-      description: 'SASL users that keep all permissions on the znodes of `closeRoot`.',
+      items: {
+        kind: 'string',
+        maxLength: 256,
+        pattern: '^\\S+$',
+        description: 'The name of a SASL user.',
+      },
+      description:
+        'The SASL users that keep full permissions on the znodes that `closeRoot` restricts.',
     },
     members: {
       kind: 'object',
       name: 'MemberAuth',
       description:
-        'Members authenticate each other with a password. In a running ensemble it is enabled ' +
-        'and disabled in three rounds of restarts. Another user or password needs no restart.',
+        'Makes the members authenticate each other with a password. Enabling or disabling ' +
+        'this in a running ensemble takes three rolling restarts. Changing the user name or ' +
+        'the password needs no restart.',
       fields: {
-        username: { ...USER_NAME, default: 'member', description: 'The user of all members.' },
+        username: {
+          ...USER_NAME,
+          default: 'member',
+          description: 'The user name that members use to log in to each other.',
+        },
         password: PASSWORD,
       },
     },
@@ -123,13 +143,18 @@ export const CONFINED_RULE: ValidationRule = {
 export const QUOTA: ObjectSchema = {
   kind: 'object',
   name: 'NodeQuota',
-  description: 'Members refuse writes above these limits. By default, there is no quota.',
+  description:
+    'The quota of the subtree. Writes that would exceed it are rejected. By default, there is ' +
+    'no quota.',
   fields: {
     znodes: {
       ...integer(1, 2 ** 31 - 1),
-      description: 'Number of znodes, including the root of the subtree.',
+      description: 'Maximum number of znodes in the subtree, including its root.',
     },
-    bytes: { kind: 'quantity', description: 'Size of their data, such as `10Mi`.' },
+    bytes: {
+      kind: 'quantity',
+      description: 'Maximum total size of the data in the subtree, such as `10Mi`.',
+    },
   },
   rules: [{ rule: 'has(self.znodes) || has(self.bytes)', message: 'expected znodes or bytes' }],
 }
@@ -140,40 +165,42 @@ export const TENANTS: Field = {
   keys: ['namespace'],
   maxItems: 200,
   description:
-    "Other namespaces whose ZkUsers and ZkNodes may use this cluster. The cluster's own " +
-    'namespace always may, with every path.',
+    "Other namespaces that may create ZkUsers and ZkNodes for this cluster. The cluster's own " +
+    'namespace can always create them, and may use any path.',
   items: {
     kind: 'object',
     name: 'Tenant',
-    description: 'A namespace and its part of the tree.',
+    description: 'A namespace that may use this cluster, and the subtrees that it may use.',
     fields: {
       namespace: {
         kind: 'string',
         required: true,
         maxLength: 63,
         pattern: `^([*]|${LABEL})$`,
-        description: 'Its name, or `*` for all namespaces without an entry of their own.',
+        description:
+          'Name of the namespace. `*` matches every namespace that has no entry of its own.',
       },
       paths: {
         kind: 'list',
         listType: 'atomic',
         maxItems: 16,
-        items: { ...PATH, description: 'The top of a subtree.' },
+        items: { ...PATH, description: 'The path of a subtree.' },
         description:
-          'Its ZkNodes may have these paths and those below them, and take over the data there. ' +
-          'Defaults to `/tenants/<namespace>`.',
+          'The subtrees in which this namespace may create ZkNodes. A ZkNode takes over any ' +
+          'data that already exists at its path. Defaults to `/tenants/<namespace>`.',
       },
       confined: {
         kind: 'boolean',
         description:
-          'Its ZkUsers can read, change and watch only its `paths`, even if an ACL grants more.',
+          "Restricts the ZkUsers of this namespace to `paths`. They can't read, change or " +
+          'watch other znodes, even if an ACL would allow it.',
       },
       quota: {
         ...QUOTA,
         name: 'TenantQuota',
         description:
-          'The limits of each of its paths. They replace the quotas of ZkNodes there. By ' +
-          'default, its ZkNodes choose their own.',
+          'A quota that applies to each subtree in `paths`. It overrides the quotas of the ' +
+          'ZkNodes in those subtrees. By default, each ZkNode sets its own quota.',
       },
     },
   },
@@ -198,8 +225,8 @@ export const CLUSTER_FIELDS: Readonly<Record<string, Field>> = {
     maxLength: 63,
     pattern: `^${LABEL}$`,
     description:
-      'Namespace of the ZkCluster, whose `tenants` must admit this one. Defaults to this ' +
-      "object's namespace.",
+      'Namespace of the ZkCluster. Defaults to the namespace of this object. A ZkCluster in ' +
+      "another namespace must list this object's namespace in `spec.tenants`.",
   },
 }
 
@@ -217,10 +244,10 @@ const READY = ".status.conditions[?(@.type=='Ready')]"
 /** The columns of both kinds, around their own. */
 export function columnsAround(...own: Resource['columns']): Resource['columns'] {
   return [
-    column('Cluster', 'string', '.spec.cluster', 'The ZkCluster.'),
-    column('Ready', 'string', `${READY}.status`, 'Applications can use it.'),
+    column('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),
+    column('Ready', 'string', `${READY}.status`, 'Whether applications can use this object.'),
     ...own,
-    column('Status', 'string', `${READY}.message`, 'The current state.'),
-    column('Age', 'date', '.metadata.creationTimestamp', 'Time of creation.'),
+    column('Status', 'string', `${READY}.message`, 'A summary of the current state.'),
+    column('Age', 'date', '.metadata.creationTimestamp', 'Time since the object was created.'),
   ]
 }

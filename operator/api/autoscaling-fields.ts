@@ -9,51 +9,58 @@ export const AUTOSCALING: ObjectSchema = {
   kind: 'object',
   name: 'Autoscaling',
   description:
-    'The operator sets `replicas` according to the load. With several targets, the one that ' +
-    'needs the most observers applies. Do not combine it with a HorizontalPodAutoscaler.',
+    'Lets the operator adjust the number of observers to the load. If you set several ' +
+    "targets, the operator follows the one that needs the most observers. Don't use a " +
+    'HorizontalPodAutoscaler for the same pool.',
   fields: {
     minReplicas: {
       ...integer(0, 20),
       default: 1,
       description:
-        'Minimum number of observers. 0 needs `targetUtilizationPercent` or `connectionsPerMember`.',
+        'Minimum number of observers. To scale down to 0, you must also set ' +
+        '`targetUtilizationPercent` or `connectionsPerMember`.',
     },
     maxReplicas: { ...integer(1, 20), required: true, description: 'Maximum number of observers.' },
     targetUtilizationPercent: {
       ...integer(10, 80),
       description:
-        'Add observers when the members that serve the same clients use more than this share of ' +
-        'the CPU that they can use. That includes the voters, unless the pool is dedicated. ' +
-        'Set `rebalanceClients` too, so that connected clients move to the new observers.',
+        'Target CPU utilization, as a percentage of the CPU that is available to a member. ' +
+        'The operator adds observers when the utilization is above this target. It measures ' +
+        'the voters as well as the observers, unless the pool is dedicated. Also set ' +
+        '`rebalanceClients`, so that connected clients move to the new observers.',
     },
     connectionsPerMember: {
       ...integer(1, 100_000),
       description:
-        'Add observers when the same members have more client connections than this on average.',
+        'Target for the average number of client connections per member. The average includes ' +
+        'the voters, unless the pool is dedicated.',
     },
     connectionsPerObserver: {
       ...integer(1, 100_000),
       description:
-        "Client connections for which one observer is enough. Only the pool's own connections " +
-        `count. The default is ${CONNECTIONS_PER_OBSERVER}, unless one of the two targets above is set.`,
+        'Target number of client connections per observer. Only connections to this pool are ' +
+        `counted. Defaults to ${CONNECTIONS_PER_OBSERVER}, unless you set ` +
+        '`targetUtilizationPercent` or `connectionsPerMember`.',
     },
     readLatencyMs: {
       ...integer(1, 60_000),
       description:
-        'Above this 99th percentile of read latency on a busy observer, the operator adds one observer.',
+        'Target for the 99th percentile of read latency, in milliseconds. If a busy observer ' +
+        'is slower than this, the operator adds one observer.',
     },
     scaleUpAfterSeconds: {
       ...integer(15, 3600),
       description:
-        'How long utilization or latency must stay too high before observers are added. ' +
-        `The default is ${SCALE_UP_AFTER_SECONDS}.`,
+        'How long utilization or latency must stay above its target before the operator adds ' +
+        `observers. Defaults to ${SCALE_UP_AFTER_SECONDS} seconds.`,
     },
     scaleDownAfterSeconds: {
       ...integer(30, 86_400),
       default: 300,
       description:
-        'An observer is removed after it has not been needed for this time. Use at ' +
-        'least the session timeout, because its clients must reconnect.',
+        'How long the load must stay low before the operator removes an observer. Set it to ' +
+        'at least the session timeout, because the clients of a removed observer have to ' +
+        'reconnect.',
     },
   },
   rules: [
@@ -80,25 +87,40 @@ const COUNT = { ...integer(0), required: true } as const
 export const LOAD: Field = {
   ...TEXT,
   description:
-    'The load for people, followed by the target of the autoscaler if there is one: `85%/60%`.',
+    'The current load, as `kubectl get` shows it. With autoscaling, the target follows after ' +
+    'a slash, as in `85%/60%`.',
 }
 
 const SUMMARY: Readonly<Record<string, Field>> = {
   reason: {
     ...TEXT,
-    description: 'The state in one word; docs/kubernetes/observers.md explains them.',
+    description:
+      'The state of the autoscaler as a single word. See docs/kubernetes/observers.md for the ' +
+      'possible values.',
   },
-  message: { ...TEXT, description: 'The state in a sentence.' },
+  message: { ...TEXT, description: "A human-readable description of the autoscaler's state." },
   lastStep: {
     kind: 'object',
     name: 'ScalingStep',
-    description: 'The last change of the number of observers that the load caused.',
+    description: 'The last time that the autoscaler added or removed observers.',
     fields: {
-      time: { ...TIME, required: true, description: 'Time of the decision.' },
-      from: { ...COUNT, description: 'Number of observers before the step.' },
-      to: { ...COUNT, description: 'Number of observers after the step.' },
-      generation: { ...COUNT, description: 'Generation of the ZkObservers before the step.' },
-      message: { ...TEXT, required: true, description: 'The reason for the step.' },
+      time: {
+        ...TIME,
+        required: true,
+        description: 'When the autoscaler changed the number of observers.',
+      },
+      from: { ...COUNT, description: 'Number of observers before the change.' },
+      to: { ...COUNT, description: 'Number of observers after the change.' },
+      generation: {
+        ...COUNT,
+        isInternal: true,
+        description: 'The `metadata.generation` of the ZkObservers before the change.',
+      },
+      message: {
+        ...TEXT,
+        required: true,
+        description: 'Why the autoscaler changed the number of observers.',
+      },
     },
   },
 }
@@ -112,28 +134,46 @@ export const AUTOSCALING_STATUS: Field = {
     wantedReplicas: {
       ...integer(0, 20),
       required: true,
-      description: 'Number of observers that the current load needs.',
+      description: 'Number of observers needed for the current load.',
     },
-    highSince: { ...TIME, description: 'Since when utilization or latency has been too high.' },
-    lowSince: { ...TIME, description: 'Since when fewer observers have been enough.' },
-    connections: { ...COUNT, description: 'Client connections of the pool.' },
+    highSince: {
+      ...TIME,
+      isInternal: true,
+      description: 'When utilization or latency rose above its target.',
+    },
+    lowSince: {
+      ...TIME,
+      isInternal: true,
+      description: 'When the load became low enough to remove an observer.',
+    },
+    connections: { ...COUNT, description: 'Number of client connections to this pool.' },
     utilizationPercent: {
       ...integer(0, 100),
       description:
-        'Mean utilization of the voters, or of a pool with the same clients if that is higher.',
+        'Average CPU utilization of the voters, or of an observer pool that serves the same ' +
+        'clients, whichever is higher.',
     },
     readLatencyMs: {
       ...integer(0),
-      description: 'Highest 99th percentile of read latency among the observers.',
+      description: 'The 99th percentile of read latency on the slowest observer, in milliseconds.',
     },
     baseline: {
       kind: 'object',
       name: 'ScalingBaseline',
-      description: 'The load before the last scale-up, until the overload has ended.',
+      isInternal: true,
+      description:
+        'The load just before the last scale-up. The operator uses it to check whether the ' +
+        'new observers have helped.',
       fields: {
-        members: { ...COUNT, description: 'Number of members that served the clients.' },
-        utilizationPercent: { ...COUNT, description: 'Their utilization.' },
-        readsPerSecond: { ...COUNT, description: 'The reads that they served together.' },
+        members: {
+          ...COUNT,
+          description: 'Number of members that served clients before the scale-up.',
+        },
+        utilizationPercent: {
+          ...COUNT,
+          description: 'CPU utilization of the members before the scale-up.',
+        },
+        readsPerSecond: { ...COUNT, description: 'Total reads per second before the scale-up.' },
       },
     },
   },
@@ -144,11 +184,13 @@ export const CLUSTER_AUTOSCALING: Field = {
   listType: 'map',
   keys: ['pool'],
   maxItems: POOLS_MAX,
-  description: 'The pools that the operator scales. Their ZkObservers have the details.',
+  description:
+    'A summary for each autoscaled observer pool. The status of each ZkObservers has more ' +
+    'details.',
   items: {
     kind: 'object',
     name: 'PoolScaling',
-    description: 'The state of the autoscaler of one pool.',
+    description: "The autoscaler's state for one observer pool.",
     fields: {
       pool: { ...TEXT, required: true, description: 'Name of the ZkObservers.' },
       ...SUMMARY,
@@ -159,11 +201,25 @@ export const CLUSTER_AUTOSCALING: Field = {
 export const DRAIN_STATUS: Field = {
   kind: 'object',
   name: 'DrainStatus',
-  description: 'Present while clients move away from observers that are about to stop.',
+  isInternal: true,
+  description:
+    'Progress of moving clients off observers that are about to be removed. It is only ' +
+    'present during a scale-down.',
   fields: {
-    replicas: { ...COUNT, description: 'Number of observers that stay.' },
-    roundsLeft: { ...COUNT, description: 'Remaining rounds in which clients are disconnected.' },
-    since: { ...TIME, required: true, description: 'When the drain began.' },
-    time: { ...TIME, required: true, description: 'Time of the last round.' },
+    replicas: {
+      ...COUNT,
+      description: 'Number of observers that will remain after the scale-down.',
+    },
+    roundsLeft: {
+      ...COUNT,
+      description:
+        'The operator disconnects clients in batches, and this is the number of batches left.',
+    },
+    since: { ...TIME, required: true, description: 'When the operator began to move clients.' },
+    time: {
+      ...TIME,
+      required: true,
+      description: 'When the operator last disconnected a batch of clients.',
+    },
   },
 }

@@ -30,13 +30,14 @@ function location(name: string, description: string): ObjectSchema {
         1024,
         '^s3://[^/ ]+(/[^ ]*)?$',
         's3://bucket/path',
-        'A path in a bucket that exists: `s3://bucket/path`.',
+        'Location of the backups in S3, such as `s3://bucket/path`. The bucket must already ' +
+          'exist.',
       ),
       endpoint: text(
         1024,
         '^https?://[^ ]+$',
         'a URL that begins with https:// or http://',
-        'URL of a store that is compatible with S3. Defaults to AWS.',
+        'URL of an S3-compatible object store. Defaults to Amazon S3.',
       ),
       region: {
         kind: 'string',
@@ -45,67 +46,80 @@ function location(name: string, description: string): ObjectSchema {
       },
       virtualHosts: {
         kind: 'boolean',
-        description: 'With `endpoint`: the bucket is a part of the host name, not of the path.',
+        description:
+          'Uses virtual-hosted-style URLs, which have the bucket name in the host name ' +
+          'instead of the path. It only applies together with `endpoint`.',
       },
       secretName: {
         ...OBJECT_NAME,
         description:
-          'Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. New keys need ' +
-          'no restart. Defaults to the cloud identity of the ServiceAccount `<name>-backup`.',
+          'Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. ' +
+          'You can rotate the keys without a restart. If this field is omitted, the cloud ' +
+          'identity of the ServiceAccount `<name>-backup` is used.',
       },
       serviceAccountAnnotations: {
         kind: 'map',
         maxProperties: 16,
         maxLength: 1024,
-        description: 'Annotations of that ServiceAccount, such as `eks.amazonaws.com/role-arn`.',
+        description:
+          'Annotations for the ServiceAccount `<name>-backup`, such as ' +
+          '`eks.amazonaws.com/role-arn`.',
       },
       caSecretName: {
         ...OBJECT_NAME,
         description:
-          "Secret with the endpoint's authority in `ca.crt`. By default, public CAs are " +
-          'trusted.',
+          'Name of a Secret whose `ca.crt` holds the CA certificate of the object store. By ' +
+          'default, public CAs are trusted.',
       },
       stsEndpoint: text(
         1024,
         '^https?://[^ ]+$',
         'a URL that begins with https:// or http://',
-        'URL of the STS that accepts the cloud identity. Defaults to AWS STS, even with ' +
-          '`endpoint`.',
+        'URL of the Security Token Service (STS) that issues credentials for the cloud ' +
+          'identity. Defaults to AWS STS, even if you set `endpoint`.',
       ),
       proxy: text(
         1024,
         '^https?://[^ @]+$',
         'a URL such as http://proxy:3128; one with a password belongs in proxySecretName',
-        'URL of the HTTP proxy for the store and for STS.',
+        'URL of an HTTP proxy for requests to the object store and to STS.',
       ),
       proxySecretName: {
         ...OBJECT_NAME,
         description:
-          'Instead of `proxy`: a Secret with that URL in the key `url`, with user and password. ' +
-          'The archiver reads it when its pod starts.',
+          "Name of a Secret that holds the proxy's URL in the key `url`. Use it instead of " +
+          '`proxy` if the URL contains a password. The backup pod only reads this Secret when ' +
+          'it starts.',
       },
       noProxy: {
         kind: 'string',
         maxLength: 1024,
-        description: 'Hosts and domains that are reached without the proxy, separated by commas.',
+        description: 'A comma-separated list of hosts and domains that bypass the proxy.',
       },
       encryption: {
         kind: 'string',
         enum: ['AES256', 'aws:kms', 'aws:kms:dsse'],
         description:
-          "The server-side encryption that each upload asks for. Defaults to the bucket's " +
-          'setting, or to `aws:kms` with `kmsKeyId`.',
+          'The server-side encryption to request for each upload. Defaults to `aws:kms` if ' +
+          "you set `kmsKeyId`, and otherwise to the bucket's own setting.",
       },
-      kmsKeyId: { kind: 'string', maxLength: 2048, description: 'The KMS key of that encryption.' },
+      kmsKeyId: {
+        kind: 'string',
+        maxLength: 2048,
+        description: 'ID of the KMS key for server-side encryption.',
+      },
       claimName: {
         ...OBJECT_NAME,
-        description: 'Instead of `url`: a PersistentVolumeClaim that you have created.',
+        description:
+          'Name of an existing PersistentVolumeClaim that holds the backups. Set either this ' +
+          'field or `url`.',
       },
       path: text(
         256,
         RELATIVE_PATH,
         'a relative path such as backups/zk',
-        "A folder in that claim. Defaults to the volume's root.",
+        'The directory for the backups on the volume of `claimName`. Defaults to the root of ' +
+          'the volume.',
       ),
     },
     rules: [
@@ -134,13 +148,15 @@ export const BACKUP: Field = {
   kind: 'object',
   name: 'Backup',
   description:
-    'Continuous backups, from which a new ZkCluster can start at any moment. Deleting the ' +
-    'ZkCluster or this field deletes no backup. A change restarts no member.',
+    'Backs up every transaction continuously, so that you can restore a new ZkCluster to any ' +
+    'point in time. The backups are kept if you delete the ZkCluster or remove this field. ' +
+    "Changing these settings doesn't restart any member.",
   fields: {
     destination: {
       ...location(
         'BackupDestination',
-        'The archive. It holds all data and ACLs without encryption. Give each ensemble its own.',
+        "Where the backups are stored. They contain all data and ACLs, and zkcluster doesn't " +
+          'encrypt them. Use a separate destination for each ensemble.',
       ),
       required: true,
     },
@@ -149,7 +165,7 @@ export const BACKUP: Field = {
         128,
         `^(${CRON_FIELD}( ${CRON_FIELD}){4}|@(hourly|daily|weekly|monthly))$`,
         'five fields of cron: minute, hour, day, month and weekday',
-        'When full copies are taken: five fields of cron, in UTC.',
+        'The schedule for full backups, as a cron expression with five fields, in UTC.',
       ),
       default: '0 0 * * *',
     },
@@ -158,24 +174,28 @@ export const BACKUP: Field = {
         8,
         '^[1-9][0-9]{0,4}[mhd]$',
         'minutes, hours or days, such as 12h or 30d',
-        'Every moment of this window stays restorable. The newest chain is never deleted.',
+        'How far back you can restore, such as `12h` or `30d`. The newest full backup and the ' +
+          'transactions after it are never deleted.',
       ),
       default: '7d',
     },
     intervalSeconds: {
       ...integer(1, 3600),
       default: 5,
-      description: 'How long a transaction waits before its upload.',
+      description: 'How often new transactions are uploaded, in seconds.',
     },
     takeOver: timelineField(
-      'Takes the archive from the ensemble that wrote this timeline, which the condition ' +
-        'BackupHealthy names. It acts once, and deletes no backup of that ensemble.',
+      'Takes over a destination that holds the backups of another ensemble. Set it to the ' +
+        'timeline ID from the message of the BackupHealthy condition. The takeover happens only ' +
+        "once, and doesn't delete the other ensemble's backups.",
     ),
     resources: {
       ...RESOURCES,
       description:
-        'Requests and limits of the archiver, which holds the tree while it takes or verifies ' +
-        "a copy. Defaults to a voter's resources, but with a CPU request of at most 100m.",
+        'Resource requests and limits for the archiver, which is the pod that writes the ' +
+        'backups. It loads all znodes into memory whenever it takes or verifies a full ' +
+        'backup. Defaults to the resources of a voter, but with a CPU request of at most ' +
+        '100m.',
     },
   },
 }
@@ -184,36 +204,40 @@ export const RESTORE: Field = {
   kind: 'object',
   name: 'Restore',
   description:
-    'A new ensemble starts from a backup, by default from its newest state. Clients are admitted ' +
-    'afterwards. The field has no effect on an ensemble that exists. Existing claims are used, ' +
-    'unless the field names another moment (`ClaimInTheWay`).',
+    'Restores a new ensemble from a backup, by default to the latest state. Clients can ' +
+    'connect once the restore has finished. This field has no effect on an existing ensemble. ' +
+    'If PVCs of this cluster already exist, the operator keeps their data, and reports ' +
+    '`ClaimInTheWay` if you asked for a different point in time.',
   fields: {
     source: location(
       'RestoreSource',
-      'The archive, which must hold a backup. Defaults to `backup.destination`. If that has ' +
-        'no backup yet and no point in time is given, the ensemble starts empty, with a ' +
-        'warning.',
+      'The location to restore from, which must contain a backup. Defaults to ' +
+        '`backup.destination`. If you use that default without a point in time and there is no ' +
+        'backup yet, the ensemble starts empty and reports a warning.',
     ),
     at: text(
       40,
       `^(${ZXID}|${TIME})$`,
       'a time such as 2026-11-25T14:05:00Z, or a zxid in quotation marks such as "0x100000a2f"',
-      'The state at this time, or after the transaction with this zxid.',
+      'The point in time to restore, as a timestamp or a zxid. The transaction with that zxid ' +
+        'is included.',
     ),
     before: text(
       18,
       `^${ZXID}$`,
       'a zxid in quotation marks such as "0x100000a2f"',
-      'The state just before the transaction with this zxid.',
+      'Restores the state just before the transaction with this zxid.',
     ),
     timeline: timelineField(
-      'Needed only if the restore lists several timelines, and asks for one.',
+      'The timeline (an unbroken history in the backups) to restore from. You only need it if ' +
+        'the restore fails with a message that asks you to choose a timeline.',
     ),
     snapshot: text(
       256,
       RELATIVE_PATH,
       'a relative path such as nightly/zk.snapshot',
-      'Instead of an archive, this snapshot file in the source, from zkcluster or Apache.',
+      'Restores a single snapshot file from zkcluster or Apache ZooKeeper. The path is ' +
+        'relative to `source`.',
     ),
   },
   rules: [
@@ -242,37 +266,62 @@ export function timeField(description: string): Field {
 
 /** Of a state in an archive. */
 export const STATE_FIELDS: Readonly<Record<string, Field>> = {
-  timeline: { kind: 'string', maxLength: 32, description: 'Its timeline in the archive.' },
-  zxid: { kind: 'string', maxLength: 18, description: 'Its last transaction.' },
-  time: timeField('Its time.'),
-  znodes: { ...integer(0), description: 'Number of its znodes.' },
+  timeline: {
+    kind: 'string',
+    maxLength: 32,
+    description: 'ID of the backup timeline that contains this data.',
+  },
+  zxid: {
+    kind: 'string',
+    maxLength: 18,
+    description: 'The zxid of the last transaction that the data includes.',
+  },
+  time: timeField('The point in time that the data reflects.'),
+  znodes: { ...integer(0), description: 'Number of znodes in the data.' },
 }
 
 export const BACKUP_STATUS: Field = {
   kind: 'object',
   name: 'BackupStatus',
   description:
-    'The last report of the archiver. The condition BackupHealthy says whether it works.',
+    'The progress of continuous backups. Check the BackupHealthy condition to see whether ' +
+    'backups are working.',
   fields: {
-    timeline: { kind: 'string', maxLength: 32, description: 'The timeline that it writes.' },
-    restorableFrom: timeField('Beginning of the window without a gap.'),
-    restorableUntil: timeField('End of that window. It may be a minute old.'),
-    lastZxid: { kind: 'string', maxLength: 18, description: 'The newest archived transaction.' },
-    lastTransactionTime: timeField('Time of that transaction.'),
-    lastCopyTime: timeField('Time of the newest full copy.'),
-    nextCopyTime: timeField('When the next one is due.'),
-    lastVerificationTime: timeField('When the newest chain was last restored and compared.'),
-    gapFrom: timeField('Beginning of a gap before this timeline, which cannot be restored.'),
-    gapUntil: timeField('End of that gap.'),
+    timeline: {
+      kind: 'string',
+      maxLength: 32,
+      description: 'ID of the timeline that new backups are written to.',
+    },
+    restorableFrom: timeField('The earliest time from which the backups continue without a gap.'),
+    restorableUntil: timeField(
+      'The latest time that you can restore to. This value can be up to a minute out of date.',
+    ),
+    lastZxid: {
+      kind: 'string',
+      maxLength: 18,
+      description: 'The zxid of the last transaction that was backed up.',
+    },
+    lastTransactionTime: timeField('Time of the last transaction that was backed up.'),
+    lastCopyTime: timeField('When the latest full backup was taken.'),
+    nextCopyTime: timeField('When the next full backup is due.'),
+    lastVerificationTime: timeField('When the latest backup was last verified by a test restore.'),
+    gapFrom: timeField(
+      "Start of the most recent gap in the backups. You can't restore to a time within a gap.",
+    ),
+    gapUntil: timeField('End of the most recent gap in the backups.'),
   },
 }
 
 export const RESTORE_STATUS: Field = {
   kind: 'object',
   name: 'RestoreStatus',
-  description: 'The state from which the ensemble started.',
+  description: 'Describes the data that this ensemble was restored from.',
   fields: {
     ...STATE_FIELDS,
-    digest: { kind: 'string', maxLength: 18, description: 'The digest that the original had.' },
+    digest: {
+      kind: 'string',
+      maxLength: 18,
+      description: 'The digest (checksum) that this data had in the original ensemble.',
+    },
   },
 }

@@ -7,25 +7,26 @@ export const DASHBOARD: Field = {
   kind: 'object',
   name: 'Dashboard',
   description:
-    'A page with the live ensemble and its znodes, protected by a password, at the ' +
-    'Service `<name>-dashboard`. The dashboard is off by default.',
+    'Enables the web dashboard, which shows the ensemble and its znodes. It is protected by a ' +
+    'password, and available through the Service `<name>-dashboard`. The dashboard is off by ' +
+    'default.',
   fields: {
     secretName: {
       ...OBJECT_NAME,
       required: true,
 
       description:
-        'Secret of the type `kubernetes.io/basic-auth` with the `username` and ' +
-        '`password` for the page. Changes need no restart.',
+        'Name of a Secret of type `kubernetes.io/basic-auth`, with the `username` and ' +
+        '`password` for the dashboard. You can change the credentials without a restart.',
     },
     writable: {
       kind: 'boolean',
       default: false,
-      description: 'Allow changes of znodes. ACLs still apply.',
+      description: 'Lets dashboard users create, edit and delete znodes. ACLs still apply.',
     },
     service: {
       ...SERVICE,
-      description: 'The Service of the page, on port 80.',
+      description: "Settings for the dashboard's Service, which listens on port 80.",
     },
   },
 }

@@ -8,56 +8,65 @@ import { MEMBER_SERVICES, SERVICE } from './service-fields.ts'
 export const STORAGE_CLASS: Field = {
   kind: 'string',
   description:
-    'StorageClass of the claims. If unset, new claims get the default class. After a ' +
-    'change, one voter after the other gets new claims, and its old ones are deleted.',
+    'StorageClass of the PVCs. If it is unset, new PVCs use the default class. If you change ' +
+    'it, the operator moves one voter at a time to new PVCs, and deletes the old ones.',
   maxLength: 253,
 }
 
 export const PLACEMENT: ObjectSchema = {
   kind: 'object',
   name: 'Placement',
-  description: 'Rules for the nodes of the pods.',
+  description: 'Controls which nodes the pods are scheduled on.',
   default: {},
   fields: {
     separateNodes: {
       kind: 'string',
       enum: ['Preferred', 'Required', 'Off'],
       default: 'Preferred',
-      description: 'Run the voters, or the observers of a pool, on different nodes.',
+      description:
+        'Whether the voters must run on different nodes. For an observer pool, it applies to ' +
+        'the observers of that pool.',
     },
     separateZones: {
       kind: 'boolean',
       default: true,
-      description: 'Spread members over zones, if nodes have zone labels.',
+      description: 'Spreads the pods across zones, if the nodes have zone labels.',
     },
     nodeSelector: {
       kind: 'map',
       maxProperties: 32,
       maxLength: 63,
-      description: 'Labels that nodes must have.',
+      description: 'Schedules the pods only on nodes that have these labels.',
     },
     tolerations: {
       kind: 'list',
-      items: { kind: 'foreign', type: 'core/v1 Toleration', description: 'A toleration.' },
+      items: {
+        kind: 'foreign',
+        type: 'core/v1 Toleration',
+        description: 'A Kubernetes toleration.',
+      },
       maxItems: 32,
       listType: 'atomic',
-      description: 'Tolerated taints.',
+      description: 'Tolerations for the pods.',
     },
     affinity: {
       kind: 'foreign',
       type: 'core/v1 Affinity',
-      description: 'Your own affinity, instead of the one from `separateNodes`.',
+      description:
+        'Affinity rules for the pods. They replace the rule that `separateNodes` would create.',
     },
     topologySpreadConstraints: {
       kind: 'list',
       items: {
         kind: 'foreign',
         type: 'core/v1 TopologySpreadConstraint',
-        description: 'A constraint.',
+        description: 'A Kubernetes topology spread constraint.',
       },
       maxItems: 16,
       listType: 'atomic',
-      description: 'Your own constraints, instead of those from `separateZones`.',
+      description:
+        'Topology spread constraints for the pods. They replace the constraint that ' +
+        '`separateZones` would create.',
     },
     priorityClassName: {
       kind: 'string',
@@ -71,7 +80,8 @@ export const EXTERNAL_ENDPOINT: Field = {
   kind: 'string',
   maxLength: 8192,
   description:
-    'Connect string for clients outside Kubernetes, with the addresses of `memberServices`.',
+    'Connect string for clients outside Kubernetes. It lists the addresses of the Services ' +
+    'that `memberServices` creates.',
 }
 
 /** Fields of a pool of observers, whether it is a ZkObservers or part of a ZkCluster. */
@@ -81,16 +91,17 @@ export const POOL_FIELDS: Readonly<Record<string, Field>> = {
     enum: ['Dynamic', 'Pinned'],
     default: 'Pinned',
     description:
-      '`Pinned`: observers are added and removed without a reconfiguration, and ' +
-      'clients find them through their Service. `Dynamic`: /zookeeper/config names ' +
-      'them, for clients that follow it.',
+      "Whether the observers are listed in the ensemble's dynamic configuration. With " +
+      "`Pinned`, they aren't listed, so scaling needs no reconfiguration, and clients find " +
+      'them through a Service. With `Dynamic`, they are listed in /zookeeper/config, for ' +
+      'clients that read their server list from that znode.',
   },
   dedicated: {
     kind: 'boolean',
     default: false,
     description:
-      'Only the Service of the pool leads to these observers. Otherwise the Service ' +
-      'of the cluster does, too.',
+      "Reserves these observers for clients of the pool's own Service. By default, the " +
+      "cluster's client Service also sends clients to them.",
   },
   resources: MEMBER_RESOURCES,
   placement: PLACEMENT,
@@ -101,8 +112,8 @@ export const POOL_FIELDS: Readonly<Record<string, Field>> = {
     pattern: '^([1-9][0-9]*|[1-9][0-9]?%|100%)$',
     default: '34%',
     description:
-      'Number or percentage of observers that may be down at the same time in drains ' +
-      'and restarts.',
+      'Number or percentage of observers that may be down at the same time during node drains ' +
+      'and rolling restarts.',
   },
   autoscaling: AUTOSCALING,
 }
@@ -112,11 +123,12 @@ export const CONDITIONS: ListSchema = {
   listType: 'map',
   keys: ['type'],
   maxItems: 32,
-  description: 'Conditions; docs/reference/conditions.md explains them.',
+  description:
+    'The current conditions of this object. See docs/reference/conditions.md for their meanings.',
   items: {
     kind: 'object',
     name: 'Condition',
-    description: 'A condition.',
+    description: "One aspect of the object's current state.",
     fields: {
       type: {
         kind: 'string',
@@ -128,30 +140,30 @@ export const CONDITIONS: ListSchema = {
         kind: 'string',
         required: true,
         enum: ['True', 'False', 'Unknown'],
-        description: 'Whether it is true.',
+        description: 'Whether the condition is True, False or Unknown.',
       },
       reason: {
         kind: 'string',
         required: true,
         maxLength: 128,
-        description: 'The reason in one word, for programs.',
+        description: "A machine-readable reason for the condition's status.",
       },
       message: {
         kind: 'string',
         required: true,
         maxLength: 4096,
-        description: 'The reason in a sentence, for people.',
+        description: "A human-readable explanation of the condition's status.",
       },
       lastTransitionTime: {
         kind: 'string',
         format: 'date-time',
         required: true,
-        description: 'Last change of `status`.',
+        description: "When the condition's status last changed.",
       },
       observedGeneration: {
         ...integer(0),
         required: true,
-        description: 'The generation of the spec that was observed.',
+        description: 'The `metadata.generation` that this condition is based on.',
       },
     },
   },
@@ -159,5 +171,5 @@ export const CONDITIONS: ListSchema = {
 
 export const OBSERVED_GENERATION: Field = {
   ...integer(0),
-  description: 'The generation of the spec that this status describes.',
+  description: 'The `metadata.generation` that this status is based on.',
 }

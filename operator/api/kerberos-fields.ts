@@ -5,15 +5,18 @@ export const KERBEROS: Field = {
   kind: 'object',
   name: 'Kerberos',
   description:
-    'Clients may log in with Kerberos, and ACLs may have the scheme `sasl`. Members need ' +
-    "an image of the Dockerfile's target `kerberos`. Kerberos is off by default.",
+    'Lets clients log in with Kerberos, so that you can use their principals in `sasl` ACLs. ' +
+    'The members need an image that was built from the `kerberos` target of the Dockerfile. ' +
+    'Kerberos is off by default.',
   fields: {
     secretName: {
       ...OBJECT_NAME,
       required: true,
       description:
-        'Secret with the key `keytab`. Clients may ask for every principal in it, usually ' +
-        '`zookeeper/<name>.<namespace>.svc.cluster.local`. A renewed keytab needs no restart.',
+        'Name of a Secret that holds the keytab in the key `keytab`. Clients can use any ' +
+        'service principal in the keytab, usually ' +
+        '`zookeeper/<name>.<namespace>.svc.cluster.local`. You can renew the keytab without a ' +
+        'restart.',
     },
     krb5Conf: {
       kind: 'string',
@@ -21,15 +24,16 @@ export const KERBEROS: Field = {
       minLength: 1,
       maxLength: 32_768,
       description:
-        'The text of krb5.conf, with the default realm and its KDCs. A change restarts members ' +
-        'one by one.',
+        'The contents of krb5.conf, including the default realm and its KDCs. Changing this ' +
+        'field causes a rolling restart.',
     },
     members: {
       kind: 'object',
       name: 'MemberKerberos',
       description:
-        'Members authenticate each other with Kerberos. In a running ensemble it is enabled and ' +
-        'disabled in three rounds of restarts, so members can always communicate.',
+        'Makes the members authenticate each other with Kerberos. Enabling or disabling this ' +
+        'in a running ensemble takes three rolling restarts, so that the members can ' +
+        'communicate throughout.',
       fields: {
         principal: {
           kind: 'string',
@@ -37,8 +41,8 @@ export const KERBEROS: Field = {
           maxLength: 512,
           pattern: '^[-\\w.]+/[-a-z0-9.]+(@[-\\w.]+)?$',
           description:
-            'The principal that all members share, such as `zkquorum/zk.apps`. Its keys must be ' +
-            'in the keytab. Cannot be changed.',
+            'The Kerberos principal that all members share, such as `zkquorum/zk.apps`. The ' +
+            "keytab must contain its keys. You can't change this field later.",
           rules: [
             {
               rule: 'self == oldSelf',

@@ -13,13 +13,18 @@ function probe(period: number, failures: number, what: string): Field {
       periodSeconds: {
         ...integer(1, 300),
         default: period,
-        description: 'Time between two probes.',
+        description: 'How often the probe runs, in seconds.',
       },
-      timeoutSeconds: { ...integer(1, 60), default: 5, description: 'Time limit for an answer.' },
+      timeoutSeconds: {
+        ...integer(1, 60),
+        default: 5,
+        description: 'How long Kubernetes waits for a response, in seconds.',
+      },
       failureThreshold: {
         ...integer(1, 10_000),
         default: failures,
-        description: 'Number of failures in a row after which the probe has failed.',
+        description:
+          'Number of consecutive failures after which Kubernetes considers the probe failed.',
       },
     },
   }
@@ -28,12 +33,26 @@ function probe(period: number, failures: number, what: string): Field {
 export const PROBES: Field = {
   kind: 'object',
   name: 'Probes',
-  description: "HTTP probes of the members' AdminServer.",
+  description: 'Timing of the startup, liveness and readiness probes.',
   default: {},
   fields: {
-    startup: probe(2, 900, 'Allows time to load a large snapshot.'),
-    liveness: probe(10, 6, 'Succeeds while the process responds, also without a quorum.'),
-    readiness: probe(2, 2, 'Succeeds while the member serves clients in a quorum.'),
+    startup: probe(
+      2,
+      900,
+      'The startup probe, which gives a member time to load a large snapshot.',
+    ),
+    liveness: probe(
+      10,
+      6,
+      'The liveness probe, which succeeds as long as the process responds, even without a ' +
+        'quorum.',
+    ),
+    readiness: probe(
+      2,
+      2,
+      'The readiness probe, which succeeds while the member is part of a quorum and serves ' +
+        'clients.',
+    ),
   },
 }
 
@@ -51,7 +70,12 @@ export const POD_SECURITY = {
 const NAME_MAX = 253
 const PATH_MAX = 2048
 
-const NAME: Field = { kind: 'string', required: true, maxLength: NAME_MAX, description: 'Name.' }
+const NAME: Field = {
+  kind: 'string',
+  required: true,
+  maxLength: NAME_MAX,
+  description: 'The name, which must be unique within this list.',
+}
 
 /** Every name may occur once. Kubernetes refuses a duplicate without saying which list it is in. */
 function onceEach(key: string, what: string): NewValueRule {
@@ -76,10 +100,17 @@ function ofEntries(key: string, newValueRules: readonly NewValueRule[]): readonl
 const ENVIRONMENT: Field = {
   ...foreignList(
     'core/v1 EnvVar',
-    'Additional environment variables. Flags in `SERVER_JVMFLAGS` and `JVMFLAGS` ' +
-      'are added to those of the operator. Take passwords from a Secret with ' +
-      '`valueFrom.secretKeyRef`.',
-    { name: NAME, value: { kind: 'string', maxLength: 65_536, description: 'Value.' } },
+    'Additional environment variables for the ZooKeeper container. Flags in `SERVER_JVMFLAGS` ' +
+      'and `JVMFLAGS` are added to the flags that the operator sets. For passwords, refer to a ' +
+      'Secret with `valueFrom.secretKeyRef`.',
+    {
+      name: NAME,
+      value: {
+        kind: 'string',
+        maxLength: 65_536,
+        description: 'The value of the environment variable.',
+      },
+    },
   ),
   newValueRules: ofEntries('name', [
     {
@@ -100,7 +131,7 @@ const ENVIRONMENT: Field = {
 }
 
 const VOLUMES: Field = {
-  ...foreignList('core/v1 Volume', 'Additional volumes.', { name: NAME }),
+  ...foreignList('core/v1 Volume', 'Additional volumes for the pods.', { name: NAME }),
   newValueRules: ofEntries('name', [
     {
       holds: of => `!${of}.exists(v, v.name in ${listOf(OWN_VOLUMES)})`,
@@ -111,10 +142,19 @@ const VOLUMES: Field = {
 }
 
 const VOLUME_MOUNTS: Field = {
-  ...foreignList('core/v1 VolumeMount', 'Mount paths of the volumes in the member.', {
-    name: NAME,
-    mountPath: { kind: 'string', required: true, maxLength: PATH_MAX, description: 'Path.' },
-  }),
+  ...foreignList(
+    'core/v1 VolumeMount',
+    'Where to mount the additional volumes in the ZooKeeper container.',
+    {
+      name: NAME,
+      mountPath: {
+        kind: 'string',
+        required: true,
+        maxLength: PATH_MAX,
+        description: 'The path at which the volume is mounted.',
+      },
+    },
+  ),
   newValueRules: ofEntries('mountPath', [
     {
       holds: of =>
@@ -168,53 +208,61 @@ export const POD: Field = {
   description: 'Additional settings for the pods of voters and observers.',
   default: {},
   fields: {
-    labels: { kind: 'map', maxProperties: 64, maxLength: 63, description: 'Additional labels.' },
+    labels: {
+      kind: 'map',
+      maxProperties: 64,
+      maxLength: 63,
+      description: 'Additional labels for the pods.',
+    },
     annotations: {
       kind: 'map',
       maxProperties: 64,
       maxLength: 4096,
-      description: 'Additional annotations.',
+      description: 'Additional annotations for the pods.',
     },
     env: ENVIRONMENT,
     envFrom: foreignList(
       'core/v1 EnvFromSource',
-      'ConfigMaps and Secrets whose keys become environment variables. Members read them at ' +
-        'their start. `env` has priority, and the operator sets `_JAVA_OPTIONS`.',
+      'ConfigMaps and Secrets whose keys become environment variables. Members only read them ' +
+        'at startup. Variables in `env` take precedence, and so does `_JAVA_OPTIONS`, which the ' +
+        'operator sets.',
     ),
     serviceAccountName: {
       ...OBJECT_NAME,
       description:
-        'An existing ServiceAccount for the members. By default, the operator creates one ' +
-        'without permissions, with the name of the cluster.',
+        'Name of an existing ServiceAccount for the pods. By default, the operator creates a ' +
+        'ServiceAccount that has the name of the cluster and no permissions.',
     },
     serviceAccountAnnotations: {
       kind: 'map',
       maxProperties: 64,
       maxLength: 4096,
-      description: 'Annotations of the ServiceAccount that the operator creates.',
+      description: 'Annotations for the ServiceAccount that the operator creates.',
     },
     automountServiceAccountToken: {
       kind: 'boolean',
       description:
-        'Mount the token of the ServiceAccount, for sidecars that need it. Defaults to false.',
+        'Mounts the ServiceAccount token in the pods, for sidecars that need it. Defaults to ' +
+        'false.',
     },
     volumes: VOLUMES,
     volumeMounts: VOLUME_MOUNTS,
-    sidecars: containers('Additional containers.'),
-    initContainers: containers('Containers that run before the member.'),
+    sidecars: containers('Sidecar containers to add to each pod.'),
+    initContainers: containers('Init containers to add to each pod.'),
     securityContext: {
       kind: 'foreign',
       type: 'core/v1 PodSecurityContext',
       description:
-        'Security context of the pod. Fields that you leave out keep their defaults; ' +
-        'null removes a default.',
+        'Security context of the pods. Fields that you omit keep their defaults. To remove a ' +
+        'default, set that field to null.',
       default: POD_SECURITY,
     },
     terminationGracePeriodSeconds: {
       ...integer(5, 3600),
       default: 60,
       description:
-        'Time for a member to hand over leadership, close client connections and flush the log.',
+        'How long a stopping member has to hand over leadership, close its client connections ' +
+        'and flush its log.',
     },
   },
   rules: [
@@ -232,7 +280,12 @@ export function foreignList(
 ): ListSchema {
   return {
     kind: 'list',
-    items: { kind: 'foreign', type, description: 'An entry.', ...(fields && { fields }) },
+    items: {
+      kind: 'foreign',
+      type,
+      description: 'An entry in the standard Kubernetes format.',
+      ...(fields && { fields }),
+    },
     maxItems: 64,
     listType: 'atomic',
     description,
@@ -242,38 +295,39 @@ export function foreignList(
 export const NETWORK_POLICY: Field = {
   kind: 'object',
   name: 'NetworkPolicy',
-  description: "Access to the members' ports.",
+  description: "Settings for the NetworkPolicy that protects the members' ports.",
   default: {},
   fields: {
     enabled: {
       kind: 'boolean',
       default: true,
       description:
-        'Only members can reach the quorum ports. Only members and the operator can reach the ' +
-        'AdminServer.',
+        'Creates a NetworkPolicy that keeps other pods away from the quorum ports and the ' +
+        'AdminServer. The operator can still reach the AdminServer.',
     },
     clients: {
       kind: 'string',
       enum: ['Any', 'Labelled'],
       default: 'Any',
       description:
-        '`Labelled`: only pods with the label `zkcluster.dev/client: <name of the ' +
-        'cluster>` and the peers in `clientsFrom` can reach the client ports.',
+        'Which pods may connect to the client ports. `Labelled` allows only pods with the ' +
+        'label `zkcluster.dev/client: <name of the cluster>`, and the peers in `clientsFrom`.',
     },
     clientsFrom: foreignList(
       'networking/v1 NetworkPolicyPeer',
-      'Additional peers for the client ports.',
+      'Additional NetworkPolicy peers that may connect to the client ports.',
     ),
     adminFrom: foreignList(
       'networking/v1 NetworkPolicyPeer',
-      'Additional peers for the AdminServer on port 8080.',
+      'Additional NetworkPolicy peers that may connect to the AdminServer on port 8080.',
     ),
     mesh: {
       kind: 'string',
       enum: ['IstioAmbient'],
       description:
-        'The service mesh of the pods. `IstioAmbient` admits its probes, and its tunnel on port ' +
-        '15008. The tunnel leads to every port, so the mesh must close the other ports.',
+        "Set this field if the pods run in a service mesh. `IstioAmbient` allows Istio's " +
+        'health probes and its tunnel on port 15008. That tunnel can reach every port, so use ' +
+        'an Istio AuthorizationPolicy to protect the quorum ports and the AdminServer.',
     },
   },
 }
@@ -281,7 +335,7 @@ export const NETWORK_POLICY: Field = {
 export const UPDATE: Field = {
   kind: 'object',
   name: 'Update',
-  description: 'How members are restarted.',
+  description: 'Controls how the operator restarts members after a change.',
   default: {},
   fields: {
     strategy: {
@@ -289,32 +343,36 @@ export const UPDATE: Field = {
       enum: ['Rolling', 'OnDelete'],
       default: 'Rolling',
       description:
-        '`Rolling`: one member at a time, unready ones first, the leader last. ' +
-        '`OnDelete`: members restart when you delete their pods.',
+        'With `Rolling`, the operator restarts one member at a time, starting with members ' +
+        "that aren't ready and ending with the leader. With `OnDelete`, a member only " +
+        'restarts when you delete its pod.',
     },
     allowDowngrade: {
       kind: 'boolean',
       default: false,
       description:
-        'Allow an image with an older version in its tag than all voters run. ' +
-        'Cancelling an upgrade is always allowed.',
+        'Allows an image whose tag has an older version than the one that all voters are ' +
+        "running. You don't need this field to cancel an upgrade that is still in progress.",
     },
     minReadySeconds: {
       ...integer(0, 3600),
       default: 5,
-      description: 'How long a member must have been ready before the next one restarts.',
+      description:
+        'How long a restarted member must be ready before the operator restarts the next one.',
     },
     canarySeconds: {
       ...integer(0, 86_400),
       default: 0,
       description:
-        'How long the first voter runs with a new template before the second one ' +
-        'restarts. Until then you can revert the change.',
+        'How long the operator waits after it has updated the first voter, before it updates ' +
+        'the others. This gives you time to notice a problem and revert the change.',
     },
     progressDeadlineSeconds: {
       ...integer(10, 86_400),
       default: 600,
-      description: 'If a member is not ready after this time, the cluster is `Degraded`.',
+      description:
+        'How long a member may take to become ready before the cluster is reported as ' +
+        '`Degraded`.',
     },
   },
 }

@@ -6,18 +6,18 @@ export const REBALANCE_CLIENTS: Field = {
   kind: 'boolean',
   default: false,
   description:
-    'Spread the clients evenly after members have restarted or were added. A client that moves ' +
-    "is disconnected for a moment: Curator's recipes give up their leadership, and ClickHouse " +
-    'starts a new session.',
+    'Spreads the clients evenly across the members after a restart or a scale-up. Each client ' +
+    "that is moved loses its connection for a moment. As a result, Curator's recipes give up " +
+    'their leadership, and ClickHouse starts a new session.',
 }
 
 export const REBALANCE_EXEMPT: Field = {
   kind: 'string',
   enum: ['None', 'EphemeralOwners'],
   description:
-    'With `EphemeralOwners`, rebalancing never disconnects a session that owns ephemeral znodes, ' +
-    'such as a lock holder. By default these sessions move last. They always have to leave a ' +
-    'member that stops. Members before 0.3.0 cannot exempt sessions, and are not rebalanced then.',
+    'Which sessions are never moved by rebalancing. `EphemeralOwners` exempts sessions that ' +
+    'own ephemeral znodes, such as lock holders. By default, these sessions are moved last. ' +
+    'Exempt clients still have to reconnect when their member stops.',
 }
 
 function count(description: string): Field {
@@ -33,37 +33,59 @@ export const REBALANCE_STATUS: Field = {
   listType: 'map',
   keys: ['service'],
   maxItems: POOLS_MAX + 1,
-  description: 'The last rebalancing of the cluster and of each dedicated pool.',
+  description:
+    'The most recent client rebalancing for the cluster, and for each dedicated observer pool.',
   items: {
     kind: 'object',
     name: 'RebalanceStatus',
-    description: 'A rebalancing of the members behind one Service.',
+    description: 'The state of client rebalancing among the members behind one Service.',
     fields: {
       service: text('Name of the Service.'),
-      podsHash: text('Stands for its pods and their restarts. A change begins a rebalancing.'),
+      podsHash: {
+        ...text(
+          'A hash of the pods and their restarts. When it changes, the operator starts to ' +
+            'rebalance the clients.',
+        ),
+        isInternal: true,
+      },
       state: text(
-        '`Waiting` or `Moving`, then `Balanced`, `NoEffect`, `ClientsMissing` or `TooManyRounds`.',
+        'The state is `Waiting` or `Moving` while rebalancing is in progress. It ends as ' +
+          '`Balanced`, `NoEffect`, `ClientsMissing` or `TooManyRounds`.',
       ),
-      message: text('The state in a sentence.'),
-      time: { ...text('Time of the last change.'), format: 'date-time' },
+      message: text('A human-readable description of the state.'),
+      time: { ...text('When this entry last changed.'), format: 'date-time' },
       progress: {
         kind: 'object',
         name: 'RebalanceProgress',
-        description: 'The rounds so far, while clients move.',
+        isInternal: true,
+        description:
+          'Progress of the current rebalancing, in which the operator disconnects clients in ' +
+          'several rounds.',
         fields: {
-          rounds: count('Number of rounds.'),
-          total: count('Connections before the last round.'),
-          shed: count('Connections that the last round was to close.'),
-          waits: count('How often the operator has waited for those clients.'),
+          rounds: count('Number of rounds so far.'),
+          total: count('Total number of client connections before the last round.'),
+          shed: count(
+            'Number of connections that the operator asked the members to close in the last ' +
+              'round.',
+          ),
+          waits: count(
+            'How many times the operator has waited for the disconnected clients to reconnect.',
+          ),
           receivers: {
             kind: 'list',
             listType: 'atomic',
             maxItems: 256,
-            items: { ...integer(0, 255), description: 'Id of a member.' },
-            description: 'The members that should gain clients.',
+            items: { ...integer(0, 255), description: 'The server ID of a member.' },
+            description: 'The members that have too few clients.',
           },
-          checkedSurplus: count('Connections that they lacked when the effect was last checked.'),
-          shedSinceCheck: count('Connections that were to close since then.'),
+          checkedSurplus: count(
+            'Number of connections that still had to move when the operator last checked the ' +
+              'progress.',
+          ),
+          shedSinceCheck: count(
+            'Number of connections that the operator has asked the members to close since it ' +
+              'last checked the progress.',
+          ),
         },
       },
     },

@@ -7,15 +7,21 @@ export const RECOVER: Field = {
   kind: 'object',
   name: 'Recover',
   description:
-    'Decides that the data of one member is right, after a quorum of disks was lost or when disks ' +
-    'hold different histories. Writes that this member lacks are lost. The field has effect once, ' +
-    'and may stay in the manifest.',
+    'Chooses the member whose data the ensemble continues with. Use it after a majority of ' +
+    'the disks were lost, or when the disks have conflicting histories. Any writes that the ' +
+    "chosen member doesn't have are lost. The recovery happens only once, so you can leave " +
+    'this field in the manifest.',
   fields: {
-    member: { ...OBJECT_NAME, required: true, description: 'Pod of a voter, such as `zk-1`.' },
+    member: {
+      ...OBJECT_NAME,
+      required: true,
+      description: "Name of the voter's pod, such as `zk-1`.",
+    },
     token: {
       ...TOKEN,
       description:
-        'The present value of `status.recovery.token`. With any other value nothing happens.',
+        "The current value of `status.recovery.token`. The operator doesn't start a recovery " +
+        'with any other value.',
     },
   },
 }
@@ -24,37 +30,49 @@ export const RECOVERY: Field = {
   kind: 'object',
   name: 'RecoveryStatus',
   description:
-    'The choice for `spec.recover`, without a leader, in a split, or while a member stays out.',
+    'The disks that you can choose from in `spec.recover`. This field appears when there is ' +
+    'no leader, when the ensemble has split, or when a member refuses to join.',
   fields: {
     token: {
       ...TOKEN,
-      description: 'Identifies the state of these disks. Copy it into `spec.recover`.',
+      description:
+        'A token that identifies the current state of the disks. Copy it into ' +
+        '`spec.recover.token`.',
     },
     disks: {
       kind: 'list',
       required: true,
       listType: 'atomic',
       maxItems: 256,
-      description: 'The disks of the voters that answer.',
+      description: 'The disk of each voter that the operator can reach.',
       items: {
         kind: 'object',
         name: 'DiskStatus',
-        description: 'What a disk holds.',
+        description: "A summary of the data on one voter's disk.",
         fields: {
           member: { ...OBJECT_NAME, required: true, description: 'Name of the pod.' },
-          serving: { kind: 'boolean', required: true, description: 'Whether it serves clients.' },
-          znodes: { ...integer(0), required: true, description: 'Number of znodes.' },
-          zxid: { kind: 'string', required: true, maxLength: 18, description: 'Last transaction.' },
+          serving: {
+            kind: 'boolean',
+            required: true,
+            description: 'Whether this member is serving clients.',
+          },
+          znodes: { ...integer(0), required: true, description: 'Number of znodes on this disk.' },
+          zxid: {
+            kind: 'string',
+            required: true,
+            maxLength: 18,
+            description: 'The zxid of the last transaction on this disk.',
+          },
           lastWrite: {
             kind: 'string',
             maxLength: 64,
-            description: 'Time of the last change of a znode.',
+            description: 'When a znode on this disk was last changed.',
           },
           command: {
             kind: 'string',
             required: true,
             maxLength: 1024,
-            description: 'The command that chooses this disk.',
+            description: "The command to run if you want to continue with this disk's data.",
           },
         },
       },

@@ -8,17 +8,27 @@ import type { Field, ForeignSchema } from './schema.ts'
 export const RESOURCES: ForeignSchema = {
   kind: 'foreign',
   type: 'core/v1 ResourceRequirements',
-  description: 'Requests and limits.',
+  description: 'Resource requests and limits of the container.',
   isWhole: true,
   fields: {
-    requests: { kind: 'quantities', description: 'Guaranteed resources.' },
-    limits: { kind: 'quantities', description: 'Maximum resources.' },
+    requests: {
+      kind: 'quantities',
+      description: 'The resources that Kubernetes reserves for the container.',
+    },
+    limits: {
+      kind: 'quantities',
+      description: 'The maximum resources that the container may use.',
+    },
     claims: {
       kind: 'list',
-      items: { kind: 'foreign', type: 'core/v1 ResourceClaim', description: 'An entry.' },
+      items: {
+        kind: 'foreign',
+        type: 'core/v1 ResourceClaim',
+        description: 'A reference to a resource claim of the pod.',
+      },
       maxItems: 64,
       listType: 'atomic',
-      description: 'Devices.',
+      description: 'Resource claims that the container uses, as in a Kubernetes container.',
     },
   },
 }
@@ -46,10 +56,10 @@ export const MEMBER_RESOURCES: Field = {
   ...RESOURCES,
   fields: {
     ...RESOURCES.fields,
-    requests: memoryFrom(1, 'Guaranteed resources.'),
+    requests: memoryFrom(1, 'The resources that Kubernetes reserves for the container.'),
     // Container runtimes start no container with less.
-    limits: memoryFrom(4, 'Maximum resources.'),
+    limits: memoryFrom(4, 'The maximum resources that the container may use.'),
   },
-  description: 'Requests and limits of a member.',
+  description: 'Resource requests and limits for each member.',
   default: { requests: { cpu: '100m', memory: '256Mi' }, limits: { memory: '1Gi' } },
 }

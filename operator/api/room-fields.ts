@@ -8,33 +8,45 @@ const TIME = { kind: 'string', format: 'date-time', required: true } as const
 export const ROOM_STATUS: Field = {
   kind: 'object',
   name: 'RoomStatus',
+  isInternal: true,
   description:
-    'Present while a voter competes with observers or the archiver for a node or a quota.',
+    "Present while a voter can't be scheduled because observers or the backup pod use the " +
+    'node capacity or ResourceQuota that it needs.',
   fields: {
-    voter: { ...TEXT, description: "The name of the voter's pod." },
+    voter: { ...TEXT, description: 'Name of the pod that is waiting for capacity.' },
     situation: {
       ...TEXT,
-      description: "A hash of the voter's situation. A change starts a new attempt.",
+      description:
+        "A hash of the voter's scheduling state. When it changes, the operator tries again to " +
+        'free capacity.',
     },
-    since: { ...TIME, description: 'When this situation began.' },
-    time: { ...TIME, description: 'When `limits` last changed.' },
+    since: { ...TIME, description: 'When the voter entered its current scheduling state.' },
+    time: { ...TIME, description: 'When the operator last changed `limits`.' },
     lastStopped: {
       kind: 'string',
       maxLength: 1024,
-      description: 'The last running observer or archiver that was stopped for the voter.',
+      description:
+        'The last observer or backup pod that the operator stopped to free capacity for the ' +
+        'voter.',
     },
     limits: {
       kind: 'list',
       listType: 'atomic',
       maxItems: POOLS_MAX + 1,
-      description: 'How many pods may exist for now. Absent after an attempt that did not help.',
+      description:
+        'Temporary limits on the number of observers and backup pods. The operator removes ' +
+        "the limits if they didn't help.",
       items: {
         kind: 'object',
         name: 'RoomLimit',
-        description: 'The limit for a pool of observers or for the archiver.',
+        description: 'The temporary limit for one observer pool, or for the backup pod.',
         fields: {
           workload: { ...TEXT, description: 'The name of the StatefulSet or Deployment.' },
-          replicas: { ...integer(0), required: true, description: 'The number of pods.' },
+          replicas: {
+            ...integer(0),
+            required: true,
+            description: 'Maximum number of pods while the limit applies.',
+          },
         },
       },
     },

@@ -27,6 +27,8 @@ export interface NewValueRule {
 interface Common {
   /** One paragraph for users. The first sentence must make sense alone. */
   readonly description: string
+  /** Marks a status field that only the operator reads. The reference leaves it out. */
+  readonly isInternal?: boolean
   readonly rules?: readonly ValidationRule[]
   /** Only for fields whose parents are all objects. */
   readonly newValueRules?: readonly NewValueRule[]

@@ -5,28 +5,31 @@ const IP_FAMILIES: Readonly<Record<string, Field>> = {
     kind: 'string',
     enum: ['SingleStack', 'PreferDualStack', 'RequireDualStack'],
     description:
-      'Whether the Service has addresses of both IP families. By default, it uses one family.',
+      'Whether the Service is single-stack or dual-stack (IPv4 and IPv6). It is single-stack ' +
+      'by default.',
   },
   ipFamilies: {
     kind: 'list',
     listType: 'atomic',
     maxItems: 2,
-    items: { kind: 'string', enum: ['IPv4', 'IPv6'], description: 'A family.' },
-    description: 'Its families. To change the first one, also delete the Service.',
+    items: { kind: 'string', enum: ['IPv4', 'IPv6'], description: 'An IP family.' },
+    description:
+      'The IP families of the Service. If you change the first entry, also delete the ' +
+      'Service, so that the operator recreates it.',
   },
 }
 
 export const HEADLESS_SERVICE: ObjectSchema = {
   kind: 'object',
   name: 'HeadlessService',
-  description: 'The Service that gives the pods their DNS names.',
+  description: 'Settings for the headless Service, which gives the pods their DNS names.',
   fields: IP_FAMILIES,
 }
 
 export const SERVICE: ObjectSchema = {
   kind: 'object',
   name: 'ClientService',
-  description: 'The Service that clients connect to.',
+  description: 'Settings for the Service that clients connect to.',
   default: {},
   fields: {
     type: {
@@ -34,30 +37,34 @@ export const SERVICE: ObjectSchema = {
       enum: ['ClusterIP', 'NodePort', 'LoadBalancer'],
       default: 'ClusterIP',
       description:
-        'Type of the Service. Clients outside Kubernetes must not follow ' +
-        '/zookeeper/config, because its names resolve only inside.',
+        'Type of the Service. Clients outside Kubernetes must not read their server list from ' +
+        '/zookeeper/config, because the host names in that znode only resolve inside ' +
+        'Kubernetes.',
     },
     annotations: {
       kind: 'map',
       maxProperties: 64,
       maxLength: 4096,
-      description: 'Annotations, for external-dns or a cloud.',
+      description:
+        'Annotations for the Service, for example for external-dns or a cloud load balancer.',
     },
     nodePort: {
       ...integer(1, 65535),
-      description: 'Port on the nodes. By default, Kubernetes chooses one.',
+      description: 'The node port of the Service. By default, Kubernetes chooses one.',
     },
     loadBalancerSourceRanges: {
       kind: 'list',
-      items: { kind: 'string', maxLength: 64, description: 'A range such as 10.0.0.0/8.' },
+      items: { kind: 'string', maxLength: 64, description: 'A CIDR range, such as 10.0.0.0/8.' },
       maxItems: 64,
       listType: 'set',
-      description: 'Address ranges that may use the load balancer.',
+      description: 'The client IP ranges that may connect to the load balancer.',
     },
     externalTrafficPolicy: {
       kind: 'string',
       enum: ['Cluster', 'Local'],
-      description: 'Whether nodes forward outside traffic to other nodes.',
+      description:
+        'Whether a node forwards external traffic to pods on other nodes (`Cluster`), or only ' +
+        'to its own pods (`Local`).',
     },
     ...IP_FAMILIES,
   },
@@ -81,9 +88,10 @@ export const MEMBER_SERVICES: ObjectSchema = {
   kind: 'object',
   name: 'MemberServices',
   description:
-    'A Service for each member, for clients outside Kubernetes that choose a member ' +
-    'themselves. `status` has the addresses. These clients must not follow ' +
-    '/zookeeper/config, because its names resolve only inside.',
+    'Creates a separate Service for each member, so that clients outside Kubernetes can ' +
+    'connect to individual members. The addresses appear in `status.externalEndpoint`. These ' +
+    'clients must not read their server list from /zookeeper/config, because the host names ' +
+    'in that znode only resolve inside Kubernetes.',
   fields: {
     type: {
       kind: 'string',
@@ -96,41 +104,45 @@ export const MEMBER_SERVICES: ObjectSchema = {
       maxLength: 253,
       pattern: '^[-a-z0-9.$()A-Z]+$',
       description:
-        'Host name of a member for clients, such as `$(POD).zk.example.com`. $(POD) is ' +
-        'the name of the pod, $(ID) the id. `status` shows it instead of an address.',
+        'The host name that external clients use for each member, such as ' +
+        "`$(POD).zk.example.com`. $(POD) is replaced by the pod's name, and $(ID) by the " +
+        "member's server ID. The status then shows these names instead of IP addresses.",
     },
     annotations: {
       kind: 'map',
       maxProperties: 64,
       maxLength: 4096,
-      description: 'Annotations, for external-dns or a cloud, with $(POD) and $(ID) as in `host`.',
+      description:
+        'Annotations for each Service, for example for external-dns or a cloud load balancer. ' +
+        "You can use $(POD) for the pod's name, and $(ID) for the member's server ID.",
     },
     firstNodePort: {
       ...integer(1, 65_535),
       description:
-        'Port on the nodes for the first member. The next members have the next ports. By ' +
-        'default, Kubernetes chooses them.',
+        'The node port of the first member. The other members get consecutive ports. By ' +
+        'default, Kubernetes chooses the ports.',
     },
     loadBalancerClass: {
       kind: 'string',
       maxLength: 253,
       description:
-        'Class of the load balancers. If unset, the default class is used. Cannot be changed.',
+        'The load balancer class of the Services. If it is unset, Kubernetes uses its ' +
+        "default. You can't change this field later.",
     },
     loadBalancerSourceRanges: {
       kind: 'list',
-      items: { kind: 'string', maxLength: 64, description: 'A range such as 10.0.0.0/8.' },
+      items: { kind: 'string', maxLength: 64, description: 'A CIDR range, such as 10.0.0.0/8.' },
       maxItems: 64,
       listType: 'set',
-      description: 'Address ranges that may use the load balancers.',
+      description: 'The client IP ranges that may connect to the load balancers.',
     },
     externalTrafficPolicy: {
       kind: 'string',
       enum: ['Cluster', 'Local'],
       default: 'Cluster',
       description:
-        "`Local`: only the member's own node accepts connections, and the member sees " +
-        "the clients' addresses.",
+        'With `Local`, only the node that runs a member accepts its connections, and the ' +
+        'member sees the real client addresses. With `Cluster`, every node accepts them.',
     },
     ...IP_FAMILIES,
   },
@@ -162,20 +174,21 @@ export const EXTRA_SERVICES: Field = {
   keys: ['name'],
   maxItems: 16,
   description:
-    'Further Services for clients, such as those of a former ensemble. An existing one is taken ' +
-    'over with its addresses, once it has the label `zkcluster.dev/cluster` and no controller. ' +
-    'Each is deleted with its entry, and with the ZkCluster.',
+    'Additional client Services, for example to keep the Service name of an ensemble that you ' +
+    'have replaced. The operator takes over an existing Service and keeps its addresses, if ' +
+    'the Service has the label `zkcluster.dev/cluster` and no other controller owns it. A ' +
+    'Service is deleted when you remove its entry or delete the ZkCluster.',
   items: {
     kind: 'object',
     name: 'ExtraService',
-    description: 'A Service in this namespace that leads to the members.',
+    description: 'An additional Service in this namespace that routes clients to the members.',
     fields: {
       name: {
         kind: 'string',
         required: true,
         maxLength: 63,
         pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?$',
-        description: 'Its name.',
+        description: 'Name of the Service.',
         rules: [
           {
             rule: "!self.matches('-(headless|dashboard|observers|[0-9]+-external)$')",
@@ -190,8 +203,14 @@ export const EXTRA_SERVICES: Field = {
           'Type of the Service. If unset, an existing Service keeps its type, and a new one is ' +
           '`ClusterIP`.',
       },
-      port: { ...integer(1, 65_535), description: 'Its port without TLS. Defaults to 2181.' },
-      securePort: { ...integer(1, 65_535), description: 'Its port for TLS. Defaults to 2281.' },
+      port: {
+        ...integer(1, 65_535),
+        description: "The Service's port for plaintext connections. Defaults to 2181.",
+      },
+      securePort: {
+        ...integer(1, 65_535),
+        description: "The Service's port for TLS connections. Defaults to 2281.",
+      },
       annotations: SERVICE.fields['annotations']!,
       ...IP_FAMILIES,
     },

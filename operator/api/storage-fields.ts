@@ -14,16 +14,18 @@ function volume(name: string, description: string): ObjectSchema {
       size: {
         kind: 'quantity',
         description:
-          `Size of the claims. Defaults to the current size, or to ${DEFAULT_SIZE} in a new ` +
-          'cluster. Volumes grow one after another. You can reduce the size until one of the ' +
-          'volumes has grown.',
+          `Size of each member's PVC. Defaults to ${DEFAULT_SIZE} in a new cluster, and to ` +
+          'the current size in an existing one. If you increase it, the operator expands one ' +
+          'volume at a time. You can take back an increase as long as no volume has been ' +
+          'expanded yet.',
       },
       storageClassName: STORAGE_CLASS,
       restoreFrom: {
         ...OBJECT_NAME,
         description:
-          'Name of a VolumeSnapshot of this volume, taken from any voter. A new ensemble starts ' +
-          'with its data. It is read once, for the first voter. You can remove the field later.',
+          'Name of a VolumeSnapshot that a new ensemble starts from. It can be a snapshot of ' +
+          'this volume from any voter. The operator only uses it to create the first voter, ' +
+          'so you can remove the field afterwards.',
       },
     },
     rules: [
@@ -60,31 +62,39 @@ export const SIZE_RULES: readonly ValidationRule[] = (['data', 'log'] as const).
 export const STORAGE: ObjectSchema = {
   kind: 'object',
   name: 'Storage',
-  description: "The members' volumes.",
+  description: 'Settings for the volumes on which the members store their data.',
   default: {},
   fields: {
     ephemeral: {
       kind: 'boolean',
       default: false,
       description:
-        'Keep data only in the pod. A new pod starts empty and gets the data from the ' +
-        'others. If a quorum of pods is lost at once, all data is lost: recreate the ' +
-        'ZkCluster (a single voter starts again by itself).',
+        'Stores the data in the pods instead of on persistent volumes. A replaced pod starts ' +
+        'empty, and copies the data from the other members. If a majority of the pods are ' +
+        'lost at the same time, all data is lost and you have to recreate the ZkCluster. An ' +
+        'ensemble with a single voter restarts empty by itself.',
       rules: [{ rule: 'self == oldSelf', message: 'ephemeral: cannot be changed' }],
     },
     data: {
       ...volume(
         'Volume',
-        'The volume for snapshots, the list of members and, without `log`, transaction logs.',
+        'The volume for snapshots and the dynamic configuration. It also holds the ' +
+          'transaction logs, unless you set `log`.',
       ),
       default: {},
     },
-    log: volume('LogVolume', 'A separate volume for transaction logs. Cannot be added later.'),
+    log: volume(
+      'LogVolume',
+      'A separate volume for transaction logs. You can only set this field when you create ' +
+        'the cluster.',
+    ),
     annotations: {
       kind: 'map',
       maxProperties: 64,
       maxLength: 4096,
-      description: 'Annotations of all claims, new and existing ones. A change restarts no member.',
+      description:
+        "Annotations for all PVCs, including existing ones. Changing them doesn't restart any " +
+        'member.',
       rules: [
         {
           rule: "self.all(key, !key.startsWith('zkcluster.dev/'))",
@@ -96,13 +106,13 @@ export const STORAGE: ObjectSchema = {
       kind: 'string',
       enum: ['Retain', 'Delete'],
       default: 'Retain',
-      description: 'Whether claims are kept or deleted with the ZkCluster.',
+      description: 'Whether the PVCs are kept or deleted when you delete the ZkCluster.',
     },
     whenScaled: {
       kind: 'string',
       enum: ['Retain', 'Delete'],
       default: 'Retain',
-      description: 'Whether the claim of a removed voter is kept or deleted.',
+      description: "Whether a voter's PVCs are kept or deleted when you scale down.",
     },
   },
   rules: [

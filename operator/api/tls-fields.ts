@@ -11,8 +11,9 @@ export const TLS: Field = {
   kind: 'object',
   name: 'Tls',
   description:
-    'Your own keys and certificates come from Secrets in the same namespace, in the format ' +
-    'of cert-manager: `tls.key`, `tls.crt`, `ca.crt`. Members load renewed ones without a restart.',
+    'Enables TLS for clients, between members, or both. If you provide your own certificates, ' +
+    'put them in Secrets in the same namespace, with the keys `tls.key`, `tls.crt` and ' +
+    '`ca.crt` that cert-manager uses. Members load renewed certificates without a restart.',
   rules: [
     {
       rule:
@@ -27,24 +28,29 @@ export const TLS: Field = {
     clients: {
       kind: 'object',
       name: 'ClientTls',
-      description: 'TLS for clients, on port 2281.',
+      description: 'Enables TLS for clients on port 2281.',
       fields: {
         secretName: {
           ...OBJECT_NAME,
           required: true,
           description:
-            "Secret with the members' certificate, and the CA that signs the clients' certificates.",
+            'Name of a Secret with the server certificate, its key, and the CA that signs ' +
+            'client certificates.',
         },
         clientAuth: {
           kind: 'string',
           enum: CLIENT_AUTHS,
           default: 'need',
-          description: 'Whether clients must present a certificate.',
+          description:
+            'Whether a client certificate is required (`need`), optional (`want`) or not ' +
+            'requested (`none`).',
         },
         plaintext: {
           kind: 'boolean',
           default: true,
-          description: 'Whether clients may also use port 2181. `false`: only the super user may.',
+          description:
+            'Whether clients may also connect without TLS, on port 2181. If it is false, only ' +
+            "the operator's super user can use that port.",
         },
       },
     },
@@ -52,9 +58,10 @@ export const TLS: Field = {
       kind: 'object',
       name: 'MemberTls',
       description:
-        'TLS between members. With `{}`, the operator creates a CA for this ensemble, and issues ' +
-        'and renews the certificates. In a running ensemble, TLS is enabled and disabled in ' +
-        'three rounds of restarts, so members can always communicate.',
+        'Enables TLS between members. If you set it to `{}`, the operator creates a CA for ' +
+        'this ensemble, and issues and renews the certificates. Enabling or disabling TLS in ' +
+        'a running ensemble takes three rolling restarts, so that the members can communicate ' +
+        'throughout.',
       rules: [
         {
           rule: '!has(self.secretName) || (!has(self.rotatedAt) && !has(self.lifetimeSeconds))',
@@ -77,9 +84,9 @@ export const TLS: Field = {
         secretName: {
           ...OBJECT_NAME,
           description:
-            'Secret with your own certificate for connections between members. Every program ' +
-            'with a certificate from `ca.crt` can join, so use a separate CA. Cannot ' +
-            'be changed.',
+            'Name of a Secret with your own certificate for connections between members. Use ' +
+            'a dedicated CA, because any program with a certificate from the CA in `ca.crt` ' +
+            "can join the ensemble. You can't change this field later.",
           rules: [
             {
               rule: 'self == oldSelf',
@@ -94,15 +101,16 @@ export const TLS: Field = {
           kind: 'string',
           format: 'date-time',
           description:
-            'A time such as `2026-11-25T14:05:59Z`. Whenever you set a new value, the operator ' +
-            'replaces its CA and the certificates.',
+            'To rotate the CA and the certificates that the operator has issued, set this ' +
+            'field to a new timestamp, such as `2026-11-25T14:05:59Z`.',
         },
         lifetimeSeconds: {
           ...integer(120, 2 * CERTIFICATE_SECONDS),
           description:
-            "How long the operator's certificates are valid. The default is one year. They are " +
-            'renewed after a third of this time, so the operator must never be down or paused ' +
-            'for the other two thirds. The CA lasts ten times as long.',
+            'How long the certificates that the operator issues are valid. The default is one ' +
+            'year. The operator renews them after a third of their lifetime, so they only ' +
+            'expire if it is down or paused for the remaining two thirds. The CA is valid ten ' +
+            'times as long as the certificates.',
         },
       },
     },

@@ -4,1230 +4,1292 @@
  */
 import type { JsonObject } from './crd.ts'
 
-/** Rules for the nodes of the pods. */
+/** Controls which nodes the pods are scheduled on. */
 export interface Placement {
-  /** Run the voters, or the observers of a pool, on different nodes. */
+  /** Whether the voters must run on different nodes. */
   readonly separateNodes: 'Preferred' | 'Required' | 'Off'
-  /** Spread members over zones, if nodes have zone labels. */
+  /** Spreads the pods across zones, if the nodes have zone labels. */
   readonly separateZones: boolean
-  /** Labels that nodes must have. */
+  /** Schedules the pods only on nodes that have these labels. */
   readonly nodeSelector?: Readonly<Record<string, string>>
-  /** Tolerated taints. */
+  /** Tolerations for the pods. */
   readonly tolerations?: readonly JsonObject[]
-  /** Your own affinity, instead of the one from `separateNodes`. */
+  /** Affinity rules for the pods. */
   readonly affinity?: JsonObject
-  /** Your own constraints, instead of those from `separateZones`. */
+  /** Topology spread constraints for the pods. */
   readonly topologySpreadConstraints?: readonly JsonObject[]
   /** PriorityClass of the pods. */
   readonly priorityClassName?: string
 }
 
-/** The Service that clients connect to. */
+/** Settings for the Service that clients connect to. */
 export interface ClientService {
   /** Type of the Service. */
   readonly type: 'ClusterIP' | 'NodePort' | 'LoadBalancer'
-  /** Annotations, for external-dns or a cloud. */
+  /** Annotations for the Service, for example for external-dns or a cloud load balancer. */
   readonly annotations?: Readonly<Record<string, string>>
-  /** Port on the nodes. */
+  /** The node port of the Service. */
   readonly nodePort?: number
-  /** Address ranges that may use the load balancer. */
+  /** The client IP ranges that may connect to the load balancer. */
   readonly loadBalancerSourceRanges?: readonly string[]
-  /** Whether nodes forward outside traffic to other nodes. */
+  /**
+   * Whether a node forwards external traffic to pods on other nodes (`Cluster`), or only to
+   * its own pods (`Local`).
+   */
   readonly externalTrafficPolicy?: 'Cluster' | 'Local'
-  /** Whether the Service has addresses of both IP families. */
+  /** Whether the Service is single-stack or dual-stack (IPv4 and IPv6). */
   readonly ipFamilyPolicy?: 'SingleStack' | 'PreferDualStack' | 'RequireDualStack'
-  /** Its families. */
+  /** The IP families of the Service. */
   readonly ipFamilies?: readonly string[]
 }
 
 /**
- * A Service for each member, for clients outside Kubernetes that choose a member
- * themselves.
+ * Creates a separate Service for each member, so that clients outside Kubernetes can
+ * connect to individual members.
  */
 export interface MemberServices {
   /** Type of the Services. */
   readonly type: 'LoadBalancer' | 'NodePort'
-  /** Host name of a member for clients, such as `$(POD).zk.example.com`. */
+  /**
+   * The host name that external clients use for each member, such as
+   * `$(POD).zk.example.com`.
+   */
   readonly host?: string
-  /** Annotations, for external-dns or a cloud, with $(POD) and $(ID) as in `host`. */
+  /**
+   * Annotations for each Service, for example for external-dns or a cloud load balancer.
+   */
   readonly annotations?: Readonly<Record<string, string>>
-  /** Port on the nodes for the first member. */
+  /** The node port of the first member. */
   readonly firstNodePort?: number
-  /** Class of the load balancers. */
+  /** The load balancer class of the Services. */
   readonly loadBalancerClass?: string
-  /** Address ranges that may use the load balancers. */
+  /** The client IP ranges that may connect to the load balancers. */
   readonly loadBalancerSourceRanges?: readonly string[]
   /**
-   * `Local`: only the member's own node accepts connections, and the member sees the
-   * clients' addresses.
+   * With `Local`, only the node that runs a member accepts its connections, and the member
+   * sees the real client addresses.
    */
   readonly externalTrafficPolicy: 'Cluster' | 'Local'
-  /** Whether the Service has addresses of both IP families. */
+  /** Whether the Service is single-stack or dual-stack (IPv4 and IPv6). */
   readonly ipFamilyPolicy?: 'SingleStack' | 'PreferDualStack' | 'RequireDualStack'
-  /** Its families. */
+  /** The IP families of the Service. */
   readonly ipFamilies?: readonly string[]
 }
 
-/** The operator sets `replicas` according to the load. */
+/** Lets the operator adjust the number of observers to the load. */
 export interface Autoscaling {
-  /**
-   * Minimum number of observers. 0 needs `targetUtilizationPercent` or
-   * `connectionsPerMember`.
-   */
+  /** Minimum number of observers. */
   readonly minReplicas: number
   /** Maximum number of observers. */
   readonly maxReplicas: number
-  /**
-   * Add observers when the members that serve the same clients use more than this share of
-   * the CPU that they can use.
-   */
+  /** Target CPU utilization, as a percentage of the CPU that is available to a member. */
   readonly targetUtilizationPercent?: number
-  /**
-   * Add observers when the same members have more client connections than this on average.
-   */
+  /** Target for the average number of client connections per member. */
   readonly connectionsPerMember?: number
-  /** Client connections for which one observer is enough. */
+  /** Target number of client connections per observer. */
   readonly connectionsPerObserver?: number
-  /**
-   * Above this 99th percentile of read latency on a busy observer, the operator adds one
-   * observer.
-   */
+  /** Target for the 99th percentile of read latency, in milliseconds. */
   readonly readLatencyMs?: number
-  /** How long utilization or latency must stay too high before observers are added. */
+  /**
+   * How long utilization or latency must stay above its target before the operator adds
+   * observers.
+   */
   readonly scaleUpAfterSeconds?: number
-  /** An observer is removed after it has not been needed for this time. */
+  /** How long the load must stay low before the operator removes an observer. */
   readonly scaleDownAfterSeconds: number
 }
 
-/** A pool of observers. */
+/** Adds a pool of observers, which serve clients but don't vote. */
 export interface ObserversSpec {
   /** Number of observers. */
   readonly replicas?: number
-  /**
-   * `Pinned`: observers are added and removed without a reconfiguration, and clients find
-   * them through their Service.
-   */
+  /** Whether the observers are listed in the ensemble's dynamic configuration. */
   readonly membership: 'Dynamic' | 'Pinned'
-  /** Only the Service of the pool leads to these observers. */
+  /** Reserves these observers for clients of the pool's own Service. */
   readonly dedicated: boolean
-  /** Requests and limits of a member. */
+  /** Resource requests and limits for each member. */
   readonly resources: JsonObject
-  /** Rules for the nodes of the pods. */
+  /** Controls which nodes the pods are scheduled on. */
   readonly placement: Placement
-  /** The Service that clients connect to. */
+  /** Settings for the Service that clients connect to. */
   readonly service: ClientService
   /**
-   * A Service for each member, for clients outside Kubernetes that choose a member
-   * themselves.
+   * Creates a separate Service for each member, so that clients outside Kubernetes can
+   * connect to individual members.
    */
   readonly memberServices?: MemberServices
   /**
-   * Number or percentage of observers that may be down at the same time in drains and
-   * restarts.
+   * Number or percentage of observers that may be down at the same time during node drains
+   * and rolling restarts.
    */
   readonly maxUnavailable: string
-  /** The operator sets `replicas` according to the load. */
+  /** Lets the operator adjust the number of observers to the load. */
   readonly autoscaling?: Autoscaling
 }
 
-/** The volume for snapshots, the list of members and, without `log`, transaction logs. */
+/** The volume for snapshots and the dynamic configuration. */
 export interface Volume {
-  /** Size of the claims. */
+  /** Size of each member's PVC. */
   readonly size?: string
-  /** StorageClass of the claims. */
+  /** StorageClass of the PVCs. */
   readonly storageClassName?: string
-  /** Name of a VolumeSnapshot of this volume, taken from any voter. */
+  /** Name of a VolumeSnapshot that a new ensemble starts from. */
   readonly restoreFrom?: string
 }
 
 /** A separate volume for transaction logs. */
 export interface LogVolume {
-  /** Size of the claims. */
+  /** Size of each member's PVC. */
   readonly size?: string
-  /** StorageClass of the claims. */
+  /** StorageClass of the PVCs. */
   readonly storageClassName?: string
-  /** Name of a VolumeSnapshot of this volume, taken from any voter. */
+  /** Name of a VolumeSnapshot that a new ensemble starts from. */
   readonly restoreFrom?: string
 }
 
-/** The members' volumes. */
+/** Settings for the volumes on which the members store their data. */
 export interface Storage {
-  /** Keep data only in the pod. */
+  /** Stores the data in the pods instead of on persistent volumes. */
   readonly ephemeral: boolean
-  /** The volume for snapshots, the list of members and, without `log`, transaction logs. */
+  /** The volume for snapshots and the dynamic configuration. */
   readonly data: Volume
   /** A separate volume for transaction logs. */
   readonly log?: LogVolume
-  /** Annotations of all claims, new and existing ones. */
+  /** Annotations for all PVCs, including existing ones. */
   readonly annotations?: Readonly<Record<string, string>>
-  /** Whether claims are kept or deleted with the ZkCluster. */
+  /** Whether the PVCs are kept or deleted when you delete the ZkCluster. */
   readonly whenDeleted: 'Retain' | 'Delete'
-  /** Whether the claim of a removed voter is kept or deleted. */
+  /** Whether a voter's PVCs are kept or deleted when you scale down. */
   readonly whenScaled: 'Retain' | 'Delete'
 }
 
-/** The archive. */
+/** Where the backups are stored. */
 export interface BackupDestination {
-  /** A path in a bucket that exists: `s3://bucket/path`. */
+  /** Location of the backups in S3, such as `s3://bucket/path`. */
   readonly url?: string
-  /** URL of a store that is compatible with S3. */
+  /** URL of an S3-compatible object store. */
   readonly endpoint?: string
   /** Region of the bucket. */
   readonly region?: string
-  /** With `endpoint`: the bucket is a part of the host name, not of the path. */
-  readonly virtualHosts?: boolean
-  /** Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. */
-  readonly secretName?: string
-  /** Annotations of that ServiceAccount, such as `eks.amazonaws.com/role-arn`. */
-  readonly serviceAccountAnnotations?: Readonly<Record<string, string>>
-  /** Secret with the endpoint's authority in `ca.crt`. */
-  readonly caSecretName?: string
-  /** URL of the STS that accepts the cloud identity. */
-  readonly stsEndpoint?: string
-  /** URL of the HTTP proxy for the store and for STS. */
-  readonly proxy?: string
   /**
-   * Instead of `proxy`: a Secret with that URL in the key `url`, with user and password.
+   * Uses virtual-hosted-style URLs, which have the bucket name in the host name instead of
+   * the path.
    */
+  readonly virtualHosts?: boolean
+  /** Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. */
+  readonly secretName?: string
+  /**
+   * Annotations for the ServiceAccount `<name>-backup`, such as
+   * `eks.amazonaws.com/role-arn`.
+   */
+  readonly serviceAccountAnnotations?: Readonly<Record<string, string>>
+  /** Name of a Secret whose `ca.crt` holds the CA certificate of the object store. */
+  readonly caSecretName?: string
+  /**
+   * URL of the Security Token Service (STS) that issues credentials for the cloud identity.
+   */
+  readonly stsEndpoint?: string
+  /** URL of an HTTP proxy for requests to the object store and to STS. */
+  readonly proxy?: string
+  /** Name of a Secret that holds the proxy's URL in the key `url`. */
   readonly proxySecretName?: string
-  /** Hosts and domains that are reached without the proxy, separated by commas. */
+  /** A comma-separated list of hosts and domains that bypass the proxy. */
   readonly noProxy?: string
-  /** The server-side encryption that each upload asks for. */
+  /** The server-side encryption to request for each upload. */
   readonly encryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse'
-  /** The KMS key of that encryption. */
+  /** ID of the KMS key for server-side encryption. */
   readonly kmsKeyId?: string
-  /** Instead of `url`: a PersistentVolumeClaim that you have created. */
+  /** Name of an existing PersistentVolumeClaim that holds the backups. */
   readonly claimName?: string
-  /** A folder in that claim. */
+  /** The directory for the backups on the volume of `claimName`. */
   readonly path?: string
 }
 
-/** Continuous backups, from which a new ZkCluster can start at any moment. */
+/**
+ * Backs up every transaction continuously, so that you can restore a new ZkCluster to any
+ * point in time.
+ */
 export interface Backup {
-  /** The archive. */
+  /** Where the backups are stored. */
   readonly destination: BackupDestination
-  /** When full copies are taken: five fields of cron, in UTC. */
+  /** The schedule for full backups, as a cron expression with five fields, in UTC. */
   readonly schedule: string
-  /** Every moment of this window stays restorable. */
+  /** How far back you can restore, such as `12h` or `30d`. */
   readonly retention: string
-  /** How long a transaction waits before its upload. */
+  /** How often new transactions are uploaded, in seconds. */
   readonly intervalSeconds: number
-  /**
-   * Takes the archive from the ensemble that wrote this timeline, which the condition
-   * BackupHealthy names.
-   */
+  /** Takes over a destination that holds the backups of another ensemble. */
   readonly takeOver?: string
   /**
-   * Requests and limits of the archiver, which holds the tree while it takes or verifies a
-   * copy.
+   * Resource requests and limits for the archiver, which is the pod that writes the
+   * backups.
    */
   readonly resources?: JsonObject
 }
 
-/** The archive, which must hold a backup. */
+/** The location to restore from, which must contain a backup. */
 export interface RestoreSource {
-  /** A path in a bucket that exists: `s3://bucket/path`. */
+  /** Location of the backups in S3, such as `s3://bucket/path`. */
   readonly url?: string
-  /** URL of a store that is compatible with S3. */
+  /** URL of an S3-compatible object store. */
   readonly endpoint?: string
   /** Region of the bucket. */
   readonly region?: string
-  /** With `endpoint`: the bucket is a part of the host name, not of the path. */
-  readonly virtualHosts?: boolean
-  /** Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. */
-  readonly secretName?: string
-  /** Annotations of that ServiceAccount, such as `eks.amazonaws.com/role-arn`. */
-  readonly serviceAccountAnnotations?: Readonly<Record<string, string>>
-  /** Secret with the endpoint's authority in `ca.crt`. */
-  readonly caSecretName?: string
-  /** URL of the STS that accepts the cloud identity. */
-  readonly stsEndpoint?: string
-  /** URL of the HTTP proxy for the store and for STS. */
-  readonly proxy?: string
   /**
-   * Instead of `proxy`: a Secret with that URL in the key `url`, with user and password.
+   * Uses virtual-hosted-style URLs, which have the bucket name in the host name instead of
+   * the path.
    */
+  readonly virtualHosts?: boolean
+  /** Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. */
+  readonly secretName?: string
+  /**
+   * Annotations for the ServiceAccount `<name>-backup`, such as
+   * `eks.amazonaws.com/role-arn`.
+   */
+  readonly serviceAccountAnnotations?: Readonly<Record<string, string>>
+  /** Name of a Secret whose `ca.crt` holds the CA certificate of the object store. */
+  readonly caSecretName?: string
+  /**
+   * URL of the Security Token Service (STS) that issues credentials for the cloud identity.
+   */
+  readonly stsEndpoint?: string
+  /** URL of an HTTP proxy for requests to the object store and to STS. */
+  readonly proxy?: string
+  /** Name of a Secret that holds the proxy's URL in the key `url`. */
   readonly proxySecretName?: string
-  /** Hosts and domains that are reached without the proxy, separated by commas. */
+  /** A comma-separated list of hosts and domains that bypass the proxy. */
   readonly noProxy?: string
-  /** The server-side encryption that each upload asks for. */
+  /** The server-side encryption to request for each upload. */
   readonly encryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse'
-  /** The KMS key of that encryption. */
+  /** ID of the KMS key for server-side encryption. */
   readonly kmsKeyId?: string
-  /** Instead of `url`: a PersistentVolumeClaim that you have created. */
+  /** Name of an existing PersistentVolumeClaim that holds the backups. */
   readonly claimName?: string
-  /** A folder in that claim. */
+  /** The directory for the backups on the volume of `claimName`. */
   readonly path?: string
 }
 
-/** A new ensemble starts from a backup, by default from its newest state. */
+/** Restores a new ensemble from a backup, by default to the latest state. */
 export interface Restore {
-  /** The archive, which must hold a backup. */
+  /** The location to restore from, which must contain a backup. */
   readonly source?: RestoreSource
-  /** The state at this time, or after the transaction with this zxid. */
+  /** The point in time to restore, as a timestamp or a zxid. */
   readonly at?: string
-  /** The state just before the transaction with this zxid. */
+  /** Restores the state just before the transaction with this zxid. */
   readonly before?: string
-  /** Needed only if the restore lists several timelines, and asks for one. */
+  /** The timeline (an unbroken history in the backups) to restore from. */
   readonly timeline?: string
-  /** Instead of an archive, this snapshot file in the source, from zkcluster or Apache. */
+  /** Restores a single snapshot file from zkcluster or Apache ZooKeeper. */
   readonly snapshot?: string
 }
 
-/** A new cluster takes over a running ensemble, whose clients keep their sessions. */
+/**
+ * Migrates a running ZooKeeper ensemble into this new cluster, while the clients keep their
+ * sessions.
+ */
 export interface MigrateFrom {
-  /** `Check` only lists obstacles. */
+  /** The stage that the migration should advance to. */
   readonly stage: 'Check' | 'Shadow' | 'Switch' | 'Finish'
   /** Connect string of the old ensemble, with ports and without a chroot. */
   readonly servers: string
   /**
-   * Secret with `username` and `password` of a digest user that may reconfigure the old
-   * ensemble.
+   * Name of a Secret with the `username` and `password` of a digest user that is allowed to
+   * reconfigure the old ensemble.
    */
   readonly superUserSecret?: string
   /**
-   * Secret with `username` and `password` with which the operator logs in to old members by
-   * SASL (DIGEST-MD5).
+   * Name of a Secret with the `username` and `password` that the operator uses to log in to
+   * the old ensemble with SASL (DIGEST-MD5).
    */
   readonly saslSecret?: string
-  /**
-   * Secret with `ca.crt`, and optionally `tls.crt` and `tls.key`, if `servers` names ports
-   * for TLS.
-   */
+  /** Name of a Secret for connecting to the old ensemble with TLS. */
   readonly tlsSecret?: string
-  /** Port of the old members' AdminServer, which shows their settings. */
+  /**
+   * The AdminServer port of the old members, from which the operator reads their settings.
+   */
   readonly adminPort: number
-  /** Old members that the NetworkPolicy must let in. */
+  /**
+   * NetworkPolicy peers that match the old members, so that they can connect to the new
+   * ones.
+   */
   readonly peers?: readonly JsonObject[]
-  /** Obstacles that you have dealt with, or whose consequence you accept. */
+  /**
+   * Obstacles from `status.migration.obstacles` that should no longer block the migration,
+   * because you have resolved them or accept the risk.
+   */
   readonly accept?: readonly string[]
 }
 
-/** The Service that gives the pods their DNS names. */
+/** Settings for the headless Service, which gives the pods their DNS names. */
 export interface HeadlessService {
-  /** Whether the Service has addresses of both IP families. */
+  /** Whether the Service is single-stack or dual-stack (IPv4 and IPv6). */
   readonly ipFamilyPolicy?: 'SingleStack' | 'PreferDualStack' | 'RequireDualStack'
-  /** Its families. */
+  /** The IP families of the Service. */
   readonly ipFamilies?: readonly string[]
 }
 
-/** A Service in this namespace that leads to the members. */
+/** An additional Service in this namespace that routes clients to the members. */
 export interface ExtraService {
-  /** Its name. */
+  /** Name of the Service. */
   readonly name: string
   /** Type of the Service. */
   readonly type?: 'ClusterIP' | 'NodePort' | 'LoadBalancer'
-  /** Its port without TLS. */
+  /** The Service's port for plaintext connections. */
   readonly port?: number
-  /** Its port for TLS. */
+  /** The Service's port for TLS connections. */
   readonly securePort?: number
-  /** Annotations, for external-dns or a cloud. */
+  /** Annotations for the Service, for example for external-dns or a cloud load balancer. */
   readonly annotations?: Readonly<Record<string, string>>
-  /** Whether the Service has addresses of both IP families. */
+  /** Whether the Service is single-stack or dual-stack (IPv4 and IPv6). */
   readonly ipFamilyPolicy?: 'SingleStack' | 'PreferDualStack' | 'RequireDualStack'
-  /** Its families. */
+  /** The IP families of the Service. */
   readonly ipFamilies?: readonly string[]
 }
 
-/** Access to the members' ports. */
+/** Settings for the NetworkPolicy that protects the members' ports. */
 export interface NetworkPolicy {
-  /** Only members can reach the quorum ports. */
-  readonly enabled: boolean
   /**
-   * `Labelled`: only pods with the label `zkcluster.dev/client: <name of the cluster>` and
-   * the peers in `clientsFrom` can reach the client ports.
+   * Creates a NetworkPolicy that keeps other pods away from the quorum ports and the
+   * AdminServer.
    */
+  readonly enabled: boolean
+  /** Which pods may connect to the client ports. */
   readonly clients: 'Any' | 'Labelled'
-  /** Additional peers for the client ports. */
+  /** Additional NetworkPolicy peers that may connect to the client ports. */
   readonly clientsFrom?: readonly JsonObject[]
-  /** Additional peers for the AdminServer on port 8080. */
+  /** Additional NetworkPolicy peers that may connect to the AdminServer on port 8080. */
   readonly adminFrom?: readonly JsonObject[]
-  /** The service mesh of the pods. */
+  /** Set this field if the pods run in a service mesh. */
   readonly mesh?: 'IstioAmbient'
 }
 
-/** TLS for clients, on port 2281. */
+/** Enables TLS for clients on port 2281. */
 export interface ClientTls {
   /**
-   * Secret with the members' certificate, and the CA that signs the clients' certificates.
+   * Name of a Secret with the server certificate, its key, and the CA that signs client
+   * certificates.
    */
   readonly secretName: string
-  /** Whether clients must present a certificate. */
+  /**
+   * Whether a client certificate is required (`need`), optional (`want`) or not requested
+   * (`none`).
+   */
   readonly clientAuth: 'need' | 'want' | 'none'
-  /** Whether clients may also use port 2181. */
+  /** Whether clients may also connect without TLS, on port 2181. */
   readonly plaintext: boolean
 }
 
-/** TLS between members. */
+/** Enables TLS between members. */
 export interface MemberTls {
-  /** Secret with your own certificate for connections between members. */
+  /** Name of a Secret with your own certificate for connections between members. */
   readonly secretName?: string
-  /** A time such as `2026-11-25T14:05:59Z`. */
+  /**
+   * To rotate the CA and the certificates that the operator has issued, set this field to a
+   * new timestamp, such as `2026-11-25T14:05:59Z`.
+   */
   readonly rotatedAt?: string
-  /** How long the operator's certificates are valid. */
+  /** How long the certificates that the operator issues are valid. */
   readonly lifetimeSeconds?: number
 }
 
-/**
- * Your own keys and certificates come from Secrets in the same namespace, in the format of
- * cert-manager: `tls.key`, `tls.crt`, `ca.crt`.
- */
+/** Enables TLS for clients, between members, or both. */
 export interface Tls {
-  /** TLS for clients, on port 2281. */
+  /** Enables TLS for clients on port 2281. */
   readonly clients?: ClientTls
-  /** TLS between members. */
+  /** Enables TLS between members. */
   readonly members?: MemberTls
 }
 
-/** Members authenticate each other with Kerberos. */
+/** Makes the members authenticate each other with Kerberos. */
 export interface MemberKerberos {
-  /** The principal that all members share, such as `zkquorum/zk.apps`. */
+  /** The Kerberos principal that all members share, such as `zkquorum/zk.apps`. */
   readonly principal: string
 }
 
-/** Clients may log in with Kerberos, and ACLs may have the scheme `sasl`. */
+/**
+ * Lets clients log in with Kerberos, so that you can use their principals in `sasl` ACLs.
+ */
 export interface Kerberos {
-  /** Secret with the key `keytab`. */
+  /** Name of a Secret that holds the keytab in the key `keytab`. */
   readonly secretName: string
-  /** The text of krb5.conf, with the default realm and its KDCs. */
+  /** The contents of krb5.conf, including the default realm and its KDCs. */
   readonly krb5Conf: string
-  /** Members authenticate each other with Kerberos. */
+  /** Makes the members authenticate each other with Kerberos. */
   readonly members?: MemberKerberos
 }
 
-/** A password in a Secret of your own. */
+/** Reads the password from a Secret that you provide. */
 export interface PasswordSource {
-  /** Secret in the same namespace. */
+  /** Name of the Secret, which must be in the same namespace. */
   readonly secretName: string
-  /** Its key. */
+  /** The key in the Secret that holds the password. */
   readonly key: string
   /**
-   * The key holds a list, separated by commas, semicolons or blanks, and the password has
-   * this position, from 0.
+   * If the key holds a list of passwords, this is the position of the one to use, starting
+   * at 0.
    */
   readonly index?: number
 }
 
-/** Members authenticate each other with a password. */
+/** Makes the members authenticate each other with a password. */
 export interface MemberAuth {
-  /** The user of all members. */
+  /** The user name that members use to log in to each other. */
   readonly username: string
-  /** A password in a Secret of your own. */
+  /** Reads the password from a Secret that you provide. */
   readonly password?: PasswordSource
 }
 
-/** Clients may log in as ZkUsers, and members enforce hard quotas. */
+/** Enables password authentication, so that clients can log in as ZkUsers. */
 export interface Auth {
-  /** Refuse clients that have not logged in with SASL or as the operator's super user. */
+  /**
+   * Rejects clients that haven't logged in, either with SASL or as the operator's super
+   * user.
+   */
   readonly required: boolean
   /**
-   * Replace the ACLs of `/`, `/zookeeper` and `/zookeeper/quota`: SASL users may read them,
-   * and only `rootUsers` may change them.
+   * Restricts the ACLs of `/`, `/zookeeper` and `/zookeeper/quota`, so that every SASL user
+   * can read these znodes, but only `rootUsers` can change them.
    */
   readonly closeRoot: boolean
-  /** `closeRoot` applies only if the operator has closed the root before. */
+  /** Ignores `closeRoot`, unless the operator has already restricted the root's ACL. */
   readonly keepExistingAcls?: boolean
-  /** SASL users that keep all permissions on the znodes of `closeRoot`. */
+  /** The SASL users that keep full permissions on the znodes that `closeRoot` restricts. */
   readonly rootUsers?: readonly string[]
-  /** Members authenticate each other with a password. */
+  /** Makes the members authenticate each other with a password. */
   readonly members?: MemberAuth
 }
 
-/** The limits of each of its paths. */
+/** A quota that applies to each subtree in `paths`. */
 export interface TenantQuota {
-  /** Number of znodes, including the root of the subtree. */
+  /** Maximum number of znodes in the subtree, including its root. */
   readonly znodes?: number
-  /** Size of their data, such as `10Mi`. */
+  /** Maximum total size of the data in the subtree, such as `10Mi`. */
   readonly bytes?: string
 }
 
-/** A namespace and its part of the tree. */
+/** A namespace that may use this cluster, and the subtrees that it may use. */
 export interface Tenant {
-  /** Its name, or `*` for all namespaces without an entry of their own. */
+  /** Name of the namespace. */
   readonly namespace: string
-  /**
-   * Its ZkNodes may have these paths and those below them, and take over the data there.
-   */
+  /** The subtrees in which this namespace may create ZkNodes. */
   readonly paths?: readonly string[]
-  /**
-   * Its ZkUsers can read, change and watch only its `paths`, even if an ACL grants more.
-   */
+  /** Restricts the ZkUsers of this namespace to `paths`. */
   readonly confined?: boolean
-  /** The limits of each of its paths. */
+  /** A quota that applies to each subtree in `paths`. */
   readonly quota?: TenantQuota
 }
 
-/** Allows time to load a large snapshot. */
+/** The startup probe, which gives a member time to load a large snapshot. */
 export interface Probe {
-  /** Time between two probes. */
+  /** How often the probe runs, in seconds. */
   readonly periodSeconds: number
-  /** Time limit for an answer. */
+  /** How long Kubernetes waits for a response, in seconds. */
   readonly timeoutSeconds: number
-  /** Number of failures in a row after which the probe has failed. */
+  /** Number of consecutive failures after which Kubernetes considers the probe failed. */
   readonly failureThreshold: number
 }
 
-/** HTTP probes of the members' AdminServer. */
+/** Timing of the startup, liveness and readiness probes. */
 export interface Probes {
-  /** Allows time to load a large snapshot. */
+  /** The startup probe, which gives a member time to load a large snapshot. */
   readonly startup: Probe
-  /** Succeeds while the process responds, also without a quorum. */
+  /**
+   * The liveness probe, which succeeds as long as the process responds, even without a
+   * quorum.
+   */
   readonly liveness: Probe
-  /** Succeeds while the member serves clients in a quorum. */
+  /**
+   * The readiness probe, which succeeds while the member is part of a quorum and serves
+   * clients.
+   */
   readonly readiness: Probe
 }
 
-/**
- * A page with the live ensemble and its znodes, protected by a password, at the Service
- * `<name>-dashboard`.
- */
+/** Enables the web dashboard, which shows the ensemble and its znodes. */
 export interface Dashboard {
   /**
-   * Secret of the type `kubernetes.io/basic-auth` with the `username` and `password` for
-   * the page.
+   * Name of a Secret of type `kubernetes.io/basic-auth`, with the `username` and `password`
+   * for the dashboard.
    */
   readonly secretName: string
-  /** Allow changes of znodes. */
+  /** Lets dashboard users create, edit and delete znodes. */
   readonly writable: boolean
-  /** The Service of the page, on port 80. */
+  /** Settings for the dashboard's Service, which listens on port 80. */
   readonly service: ClientService
 }
 
 /** Additional settings for the pods of voters and observers. */
 export interface PodSettings {
-  /** Additional labels. */
+  /** Additional labels for the pods. */
   readonly labels?: Readonly<Record<string, string>>
-  /** Additional annotations. */
+  /** Additional annotations for the pods. */
   readonly annotations?: Readonly<Record<string, string>>
-  /** Additional environment variables. */
+  /** Additional environment variables for the ZooKeeper container. */
   readonly env?: readonly JsonObject[]
   /** ConfigMaps and Secrets whose keys become environment variables. */
   readonly envFrom?: readonly JsonObject[]
-  /** An existing ServiceAccount for the members. */
+  /** Name of an existing ServiceAccount for the pods. */
   readonly serviceAccountName?: string
-  /** Annotations of the ServiceAccount that the operator creates. */
+  /** Annotations for the ServiceAccount that the operator creates. */
   readonly serviceAccountAnnotations?: Readonly<Record<string, string>>
-  /** Mount the token of the ServiceAccount, for sidecars that need it. */
+  /** Mounts the ServiceAccount token in the pods, for sidecars that need it. */
   readonly automountServiceAccountToken?: boolean
-  /** Additional volumes. */
+  /** Additional volumes for the pods. */
   readonly volumes?: readonly JsonObject[]
-  /** Mount paths of the volumes in the member. */
+  /** Where to mount the additional volumes in the ZooKeeper container. */
   readonly volumeMounts?: readonly JsonObject[]
-  /** Additional containers. */
+  /** Sidecar containers to add to each pod. */
   readonly sidecars?: readonly JsonObject[]
-  /** Containers that run before the member. */
+  /** Init containers to add to each pod. */
   readonly initContainers?: readonly JsonObject[]
-  /** Security context of the pod. */
+  /** Security context of the pods. */
   readonly securityContext: JsonObject
   /**
-   * Time for a member to hand over leadership, close client connections and flush the log.
+   * How long a stopping member has to hand over leadership, close its client connections
+   * and flush its log.
    */
   readonly terminationGracePeriodSeconds: number
 }
 
-/** How members are restarted. */
+/** Controls how the operator restarts members after a change. */
 export interface Update {
-  /** `Rolling`: one member at a time, unready ones first, the leader last. */
+  /**
+   * With `Rolling`, the operator restarts one member at a time, starting with members that
+   * aren't ready and ending with the leader.
+   */
   readonly strategy: 'Rolling' | 'OnDelete'
-  /** Allow an image with an older version in its tag than all voters run. */
+  /**
+   * Allows an image whose tag has an older version than the one that all voters are
+   * running.
+   */
   readonly allowDowngrade: boolean
-  /** How long a member must have been ready before the next one restarts. */
+  /**
+   * How long a restarted member must be ready before the operator restarts the next one.
+   */
   readonly minReadySeconds: number
-  /** How long the first voter runs with a new template before the second one restarts. */
+  /**
+   * How long the operator waits after it has updated the first voter, before it updates the
+   * others.
+   */
   readonly canarySeconds: number
-  /** If a member is not ready after this time, the cluster is `Degraded`. */
+  /**
+   * How long a member may take to become ready before the cluster is reported as
+   * `Degraded`.
+   */
   readonly progressDeadlineSeconds: number
 }
 
-/**
- * Decides that the data of one member is right, after a quorum of disks was lost or when
- * disks hold different histories.
- */
+/** Chooses the member whose data the ensemble continues with. */
 export interface Recover {
-  /** Pod of a voter, such as `zk-1`. */
+  /** Name of the voter's pod, such as `zk-1`. */
   readonly member: string
-  /** The present value of `status.recovery.token`. */
+  /** The current value of `status.recovery.token`. */
   readonly token: string
 }
 
-/** The desired ensemble. */
+/** The desired state of the ensemble. */
 export interface ZkClusterSpec {
-  /** Number of voters. 3 voters survive the loss of one, 5 voters the loss of two. */
+  /** Number of voting members. */
   readonly voters: number
-  /** Allow an even number of voters. */
+  /** Allows an even number of voters. */
   readonly allowEvenVoters: boolean
-  /** Id of the voter with the ordinal 0. */
+  /** Server ID (myid) of the first voter, `<name>-0`. */
   readonly firstId?: number
-  /** A pool of observers. */
+  /** Adds a pool of observers, which serve clients but don't vote. */
   readonly observers?: ObserversSpec
-  /** Image of the members. */
+  /** Container image of the members. */
   readonly image?: string
-  /** When nodes pull the image. */
+  /** The pull policy for the image. */
   readonly imagePullPolicy: 'IfNotPresent' | 'Always' | 'Never'
-  /** Secrets for the registry. */
+  /** Secrets with the credentials for pulling the image. */
   readonly imagePullSecrets?: readonly JsonObject[]
-  /** Keys of zoo.cfg, such as `maxClientCnxns: "300"`. */
+  /** Additional zoo.cfg settings, such as `maxClientCnxns: "300"`. */
   readonly config: Readonly<Record<string, string>>
   /** Log level of the members. */
   readonly logLevel: 'trace' | 'debug' | 'info' | 'warn' | 'error'
-  /** The members' volumes. */
+  /** Settings for the volumes on which the members store their data. */
   readonly storage: Storage
   /**
-   * Take over the claims of an Apache ZooKeeper of this name, from Bitnami's or Pinot's
-   * chart or from pravega's operator (docs/migrate/volumes.md).
+   * Takes over the PersistentVolumeClaims of an Apache ZooKeeper ensemble that has the same
+   * name as this ZkCluster.
    */
   readonly adoptFrom?: 'Bitnami' | 'Pravega' | 'Pinot'
-  /** Continuous backups, from which a new ZkCluster can start at any moment. */
+  /**
+   * Backs up every transaction continuously, so that you can restore a new ZkCluster to any
+   * point in time.
+   */
   readonly backup?: Backup
-  /** A new ensemble starts from a backup, by default from its newest state. */
+  /** Restores a new ensemble from a backup, by default to the latest state. */
   readonly restore?: Restore
-  /** A new cluster takes over a running ensemble, whose clients keep their sessions. */
+  /**
+   * Migrates a running ZooKeeper ensemble into this new cluster, while the clients keep
+   * their sessions.
+   */
   readonly migrateFrom?: MigrateFrom
-  /** Requests and limits of a member. */
+  /** Resource requests and limits for each member. */
   readonly resources: JsonObject
-  /** Rules for the nodes of the pods. */
+  /** Controls which nodes the pods are scheduled on. */
   readonly placement: Placement
-  /** The Service that clients connect to. */
+  /** Settings for the Service that clients connect to. */
   readonly clientService: ClientService
   /**
-   * A Service for each member, for clients outside Kubernetes that choose a member
-   * themselves.
+   * Creates a separate Service for each member, so that clients outside Kubernetes can
+   * connect to individual members.
    */
   readonly memberServices?: MemberServices
-  /** The Service that gives the pods their DNS names. */
+  /** Settings for the headless Service, which gives the pods their DNS names. */
   readonly headlessService?: HeadlessService
-  /** Further Services for clients, such as those of a former ensemble. */
+  /**
+   * Additional client Services, for example to keep the Service name of an ensemble that
+   * you have replaced.
+   */
   readonly extraServices?: readonly ExtraService[]
-  /** Create a PodDisruptionBudget that allows one voter to be down. */
+  /** Creates a PodDisruptionBudget that allows one voter to be down at a time. */
   readonly disruptionBudget: boolean
-  /** Access to the members' ports. */
+  /** Settings for the NetworkPolicy that protects the members' ports. */
   readonly networkPolicy: NetworkPolicy
-  /**
-   * Your own keys and certificates come from Secrets in the same namespace, in the format
-   * of cert-manager: `tls.key`, `tls.crt`, `ca.crt`.
-   */
+  /** Enables TLS for clients, between members, or both. */
   readonly tls?: Tls
-  /** Clients may log in with Kerberos, and ACLs may have the scheme `sasl`. */
-  readonly kerberos?: Kerberos
-  /** Clients may log in as ZkUsers, and members enforce hard quotas. */
-  readonly auth?: Auth
-  /** Other namespaces whose ZkUsers and ZkNodes may use this cluster. */
-  readonly tenants?: readonly Tenant[]
-  /** HTTP probes of the members' AdminServer. */
-  readonly probes: Probes
-  /** Serve /metrics on port 7000. */
-  readonly metrics: boolean
   /**
-   * A page with the live ensemble and its znodes, protected by a password, at the Service
-   * `<name>-dashboard`.
+   * Lets clients log in with Kerberos, so that you can use their principals in `sasl` ACLs.
    */
+  readonly kerberos?: Kerberos
+  /** Enables password authentication, so that clients can log in as ZkUsers. */
+  readonly auth?: Auth
+  /** Other namespaces that may create ZkUsers and ZkNodes for this cluster. */
+  readonly tenants?: readonly Tenant[]
+  /** Timing of the startup, liveness and readiness probes. */
+  readonly probes: Probes
+  /** Serves Prometheus metrics at /metrics on port 7000. */
+  readonly metrics: boolean
+  /** Enables the web dashboard, which shows the ensemble and its znodes. */
   readonly dashboard?: Dashboard
   /** Additional settings for the pods of voters and observers. */
   readonly pod: PodSettings
-  /** How members are restarted. */
+  /** Controls how the operator restarts members after a change. */
   readonly update: Update
-  /** A time such as `2026-11-25T14:05:59Z`. */
+  /**
+   * To start a rolling restart, set this field to a later timestamp than its previous
+   * value, such as `2026-11-25T14:05:59Z`.
+   */
   readonly restartedAt?: string
-  /** Spread the clients evenly after members have restarted or were added. */
+  /** Spreads the clients evenly across the members after a restart or a scale-up. */
   readonly rebalanceClients: boolean
-  /**
-   * With `EphemeralOwners`, rebalancing never disconnects a session that owns ephemeral
-   * znodes, such as a lock holder.
-   */
+  /** Which sessions are never moved by rebalancing. */
   readonly rebalanceExempt?: 'None' | 'EphemeralOwners'
-  /**
-   * Decides that the data of one member is right, after a quorum of disks was lost or when
-   * disks hold different histories.
-   */
+  /** Chooses the member whose data the ensemble continues with. */
   readonly recover?: Recover
-  /** The operator reports the status, but changes nothing. */
+  /** Pauses reconciliation. */
   readonly paused: boolean
-  /** Stop all members and the archiver. */
+  /** Stops all members and the backup pod, but keeps the PVCs and Services. */
   readonly stopped: boolean
 }
 
-/** A condition. */
+/** One aspect of the object's current state. */
 export interface Condition {
   /** Name of the condition. */
   readonly type: string
-  /** Whether it is true. */
+  /** Whether the condition is True, False or Unknown. */
   readonly status: 'True' | 'False' | 'Unknown'
-  /** The reason in one word, for programs. */
+  /** A machine-readable reason for the condition's status. */
   readonly reason: string
-  /** The reason in a sentence, for people. */
+  /** A human-readable explanation of the condition's status. */
   readonly message: string
-  /** Last change of `status`. */
+  /** When the condition's status last changed. */
   readonly lastTransitionTime: string
-  /** The generation of the spec that was observed. */
+  /** The `metadata.generation` that this condition is based on. */
   readonly observedGeneration: number
 }
 
-/** The state of a member, as it reports it. */
+/** The state that one member reports. */
 export interface MemberStatus {
-  /** Id in the ensemble. */
+  /** The member's server ID (myid). */
   readonly id: number
   /** Name of the pod. */
   readonly pod: string
-  /** Current role. */
+  /** The member's current role in the ensemble. */
   readonly role: 'leader' | 'follower' | 'observer' | 'looking' | 'unreachable'
-  /** Whether the committed configuration lists it as a voter. */
+  /** Whether the member is a voter in the ensemble's current configuration. */
   readonly voter: boolean
   /** Whether the pod is ready. */
   readonly ready: boolean
-  /** Whether it serves clients in the quorum. */
+  /** Whether the member is in sync with the leader and serves clients. */
   readonly synced: boolean
-  /** Client connections. */
+  /** Number of client connections. */
   readonly connections?: number
-  /** How much of the CPU that the member can use is in use. */
+  /** The member's CPU usage, as a percentage of the CPU that is available to it. */
   readonly utilizationPercent?: number
-  /** Last transaction. */
+  /** The zxid of the member's last transaction. */
   readonly zxid?: string
-  /** Number of transactions behind the leader, in the same epoch. */
+  /** Number of transactions by which the member is behind the leader. */
   readonly lag?: number
-  /** Version and build of the member, as `3.9.6-zkcluster-VERSION-BUILD`. */
+  /** The member's version, in the format `3.9.6-zkcluster-VERSION-BUILD`. */
   readonly version?: string
-  /** Address for clients outside Kubernetes, with `memberServices`. */
+  /** The member's address for clients outside Kubernetes, if `memberServices` is set. */
   readonly externalAddress?: string
 }
 
-/** The last change of the number of observers that the load caused. */
+/** The last time that the autoscaler added or removed observers. */
 export interface ScalingStep {
-  /** Time of the decision. */
+  /** When the autoscaler changed the number of observers. */
   readonly time: string
-  /** Number of observers before the step. */
+  /** Number of observers before the change. */
   readonly from: number
-  /** Number of observers after the step. */
+  /** Number of observers after the change. */
   readonly to: number
-  /** Generation of the ZkObservers before the step. */
+  /** The `metadata.generation` of the ZkObservers before the change. */
   readonly generation: number
-  /** The reason for the step. */
+  /** Why the autoscaler changed the number of observers. */
   readonly message: string
 }
 
-/** The state of the autoscaler of one pool. */
+/** The autoscaler's state for one observer pool. */
 export interface PoolScaling {
   /** Name of the ZkObservers. */
   readonly pool: string
-  /** The state in one word; docs/kubernetes/observers.md explains them. */
+  /** The state of the autoscaler as a single word. */
   readonly reason?: string
-  /** The state in a sentence. */
+  /** A human-readable description of the autoscaler's state. */
   readonly message?: string
-  /** The last change of the number of observers that the load caused. */
+  /** The last time that the autoscaler added or removed observers. */
   readonly lastStep?: ScalingStep
 }
 
-/** The rounds so far, while clients move. */
+/**
+ * Progress of the current rebalancing, in which the operator disconnects clients in several
+ * rounds.
+ */
 export interface RebalanceProgress {
-  /** Number of rounds. */
+  /** Number of rounds so far. */
   readonly rounds: number
-  /** Connections before the last round. */
+  /** Total number of client connections before the last round. */
   readonly total: number
-  /** Connections that the last round was to close. */
+  /**
+   * Number of connections that the operator asked the members to close in the last round.
+   */
   readonly shed: number
-  /** How often the operator has waited for those clients. */
+  /** How many times the operator has waited for the disconnected clients to reconnect. */
   readonly waits: number
-  /** The members that should gain clients. */
+  /** The members that have too few clients. */
   readonly receivers?: readonly number[]
-  /** Connections that they lacked when the effect was last checked. */
+  /**
+   * Number of connections that still had to move when the operator last checked the
+   * progress.
+   */
   readonly checkedSurplus: number
-  /** Connections that were to close since then. */
+  /**
+   * Number of connections that the operator has asked the members to close since it last
+   * checked the progress.
+   */
   readonly shedSinceCheck: number
 }
 
-/** A rebalancing of the members behind one Service. */
+/** The state of client rebalancing among the members behind one Service. */
 export interface RebalanceStatus {
   /** Name of the Service. */
   readonly service: string
-  /** Stands for its pods and their restarts. */
+  /** A hash of the pods and their restarts. */
   readonly podsHash: string
-  /**
-   * `Waiting` or `Moving`, then `Balanced`, `NoEffect`, `ClientsMissing` or
-   * `TooManyRounds`.
-   */
+  /** The state is `Waiting` or `Moving` while rebalancing is in progress. */
   readonly state: string
-  /** The state in a sentence. */
+  /** A human-readable description of the state. */
   readonly message: string
-  /** Time of the last change. */
+  /** When this entry last changed. */
   readonly time: string
-  /** The rounds so far, while clients move. */
+  /**
+   * Progress of the current rebalancing, in which the operator disconnects clients in
+   * several rounds.
+   */
   readonly progress?: RebalanceProgress
 }
 
-/** The limit for a pool of observers or for the archiver. */
+/** The temporary limit for one observer pool, or for the backup pod. */
 export interface RoomLimit {
   /** The name of the StatefulSet or Deployment. */
   readonly workload: string
-  /** The number of pods. */
+  /** Maximum number of pods while the limit applies. */
   readonly replicas: number
 }
 
-/** Present while a voter competes with observers or the archiver for a node or a quota. */
+/**
+ * Present while a voter can't be scheduled because observers or the backup pod use the node
+ * capacity or ResourceQuota that it needs.
+ */
 export interface RoomStatus {
-  /** The name of the voter's pod. */
+  /** Name of the pod that is waiting for capacity. */
   readonly voter: string
-  /** A hash of the voter's situation. */
+  /** A hash of the voter's scheduling state. */
   readonly situation: string
-  /** When this situation began. */
+  /** When the voter entered its current scheduling state. */
   readonly since: string
-  /** When `limits` last changed. */
+  /** When the operator last changed `limits`. */
   readonly time: string
-  /** The last running observer or archiver that was stopped for the voter. */
+  /**
+   * The last observer or backup pod that the operator stopped to free capacity for the
+   * voter.
+   */
   readonly lastStopped?: string
-  /** How many pods may exist for now. */
+  /** Temporary limits on the number of observers and backup pods. */
   readonly limits?: readonly RoomLimit[]
 }
 
-/** The set-aside data of one member. */
+/** The old data that one member has saved. */
 export interface SetAsideStatus {
   /** Name of the pod. */
   readonly pod: string
-  /** The folders that hold the data. */
+  /** The directories that contain the saved data. */
   readonly folders: readonly string[]
 }
 
-/** What a disk holds. */
+/** A summary of the data on one voter's disk. */
 export interface DiskStatus {
   /** Name of the pod. */
   readonly member: string
-  /** Whether it serves clients. */
+  /** Whether this member is serving clients. */
   readonly serving: boolean
-  /** Number of znodes. */
+  /** Number of znodes on this disk. */
   readonly znodes: number
-  /** Last transaction. */
+  /** The zxid of the last transaction on this disk. */
   readonly zxid: string
-  /** Time of the last change of a znode. */
+  /** When a znode on this disk was last changed. */
   readonly lastWrite?: string
-  /** The command that chooses this disk. */
+  /** The command to run if you want to continue with this disk's data. */
   readonly command: string
 }
 
-/**
- * The choice for `spec.recover`, without a leader, in a split, or while a member stays out.
- */
+/** The disks that you can choose from in `spec.recover`. */
 export interface RecoveryStatus {
-  /** Identifies the state of these disks. */
+  /** A token that identifies the current state of the disks. */
   readonly token: string
-  /** The disks of the voters that answer. */
+  /** The disk of each voter that the operator can reach. */
   readonly disks: readonly DiskStatus[]
 }
 
-/** The last report of the archiver. */
+/** The progress of continuous backups. */
 export interface BackupStatus {
-  /** The timeline that it writes. */
+  /** ID of the timeline that new backups are written to. */
   readonly timeline?: string
-  /** Beginning of the window without a gap. */
+  /** The earliest time from which the backups continue without a gap. */
   readonly restorableFrom?: string
-  /** End of that window. */
+  /** The latest time that you can restore to. */
   readonly restorableUntil?: string
-  /** The newest archived transaction. */
+  /** The zxid of the last transaction that was backed up. */
   readonly lastZxid?: string
-  /** Time of that transaction. */
+  /** Time of the last transaction that was backed up. */
   readonly lastTransactionTime?: string
-  /** Time of the newest full copy. */
+  /** When the latest full backup was taken. */
   readonly lastCopyTime?: string
-  /** When the next one is due. */
+  /** When the next full backup is due. */
   readonly nextCopyTime?: string
-  /** When the newest chain was last restored and compared. */
+  /** When the latest backup was last verified by a test restore. */
   readonly lastVerificationTime?: string
-  /** Beginning of a gap before this timeline, which cannot be restored. */
+  /** Start of the most recent gap in the backups. */
   readonly gapFrom?: string
-  /** End of that gap. */
+  /** End of the most recent gap in the backups. */
   readonly gapUntil?: string
 }
 
-/** The state from which the ensemble started. */
+/** Describes the data that this ensemble was restored from. */
 export interface RestoreStatus {
-  /** Its timeline in the archive. */
+  /** ID of the backup timeline that contains this data. */
   readonly timeline?: string
-  /** Its last transaction. */
+  /** The zxid of the last transaction that the data includes. */
   readonly zxid?: string
-  /** Its time. */
+  /** The point in time that the data reflects. */
   readonly time?: string
-  /** Number of its znodes. */
+  /** Number of znodes in the data. */
   readonly znodes?: number
-  /** The digest that the original had. */
+  /** The digest (checksum) that this data had in the original ensemble. */
   readonly digest?: string
 }
 
-/** What you have to do next. */
+/** The next step that you need to take. */
 export interface NextStep {
-  /** What to do, and why. */
+  /** An explanation of the step. */
   readonly description: string
-  /** A shell command that does it. */
+  /** A shell command that performs the step. */
   readonly command?: string
 }
 
-/** An obstacle. */
+/** A problem that blocks a stage of the migration. */
 export interface ObstacleStatus {
-  /** One word, also for `accept`. */
+  /** Name of the obstacle, which you can use in `migrateFrom.accept`. */
   readonly name: string
-  /** The stage that waits. */
+  /** The stage that this obstacle blocks. */
   readonly blocks: 'Check' | 'Shadow' | 'Switch' | 'Finish'
-  /** What was found. */
+  /** A description of the problem. */
   readonly message: string
-  /** What to do. */
+  /** How to resolve the problem. */
   readonly remedy: string
 }
 
-/** The state of an old member. */
+/** The state of one member of the old ensemble. */
 export interface OldMemberStatus {
-  /** Id in the ensemble. */
+  /** The member's server ID (myid). */
   readonly id: number
-  /** Its client address. */
+  /** The address at which clients connect to this member. */
   readonly address: string
-  /** As in `members`. */
+  /** The member's current role, such as `leader`, `follower` or `observer`. */
   readonly role: string
-  /** Since when it has this role. */
+  /** When the member took on its current role. */
   readonly since?: string
-  /** Number of its clients. */
+  /** Number of clients that are connected to this member. */
   readonly connections?: number
 }
 
-/** How it reaches the old ensemble. */
+/** The settings that the operator uses to connect to the old ensemble. */
 export interface MigrationSource {
   /** Connect string of the old ensemble, with ports and without a chroot. */
   readonly servers: string
   /**
-   * Secret with `username` and `password` of a digest user that may reconfigure the old
-   * ensemble.
+   * Name of a Secret with the `username` and `password` of a digest user that is allowed to
+   * reconfigure the old ensemble.
    */
   readonly superUserSecret?: string
   /**
-   * Secret with `username` and `password` with which the operator logs in to old members by
-   * SASL (DIGEST-MD5).
+   * Name of a Secret with the `username` and `password` that the operator uses to log in to
+   * the old ensemble with SASL (DIGEST-MD5).
    */
   readonly saslSecret?: string
-  /**
-   * Secret with `ca.crt`, and optionally `tls.crt` and `tls.key`, if `servers` names ports
-   * for TLS.
-   */
+  /** Name of a Secret for connecting to the old ensemble with TLS. */
   readonly tlsSecret?: string
-  /** Port of the old members' AdminServer, which shows their settings. */
+  /**
+   * The AdminServer port of the old members, from which the operator reads their settings.
+   */
   readonly adminPort: number
-  /** Old members that the NetworkPolicy must let in. */
+  /**
+   * NetworkPolicy peers that match the old members, so that they can connect to the new
+   * ones.
+   */
   readonly peers?: readonly JsonObject[]
 }
 
-/** Internal state of the migration, which survives spec changes. */
+/**
+ * Internal state that the operator keeps, so that the migration can continue if the spec
+ * changes.
+ */
 export interface MigrationRecord {
-  /** How it reaches the old ensemble. */
+  /** The settings that the operator uses to connect to the old ensemble. */
   readonly source: MigrationSource
-  /** UID of the ZkCluster, so that a copy ignores the record. */
+  /** UID of the ZkCluster that started the migration. */
   readonly uid: string
-  /** Id of the first new voter. */
+  /** Server ID of the first new voter. */
   readonly firstId: number
-  /** Server lines of the last configuration that the voters committed. */
+  /** The `server.N` lines of the ensemble's last committed configuration. */
   readonly members?: string
-  /** Old members that vote after a rollback. */
+  /** The old members that become voters again if you roll back. */
   readonly oldVoters: readonly number[]
 }
 
-/** The state of `spec.migrateFrom`. */
+/** The progress of the migration that `spec.migrateFrom` has started. */
 export interface MigrationStatus {
-  /** The stage that is reached. */
+  /** The stage that the migration has reached. */
   readonly stage: 'Check' | 'Shadow' | 'Switch' | 'Finish' | 'Switching'
-  /** What you have to do next. */
+  /** The next step that you need to take. */
   readonly next?: NextStep
-  /** How to delete the old ensemble after Finish. */
+  /** Instructions for deleting the old ensemble after the Finish stage. */
   readonly afterFinish?: NextStep
-  /** Obstacles to later stages that are not accepted. */
+  /** Problems that block a later stage, except for those that you have accepted. */
   readonly obstacles?: readonly ObstacleStatus[]
-  /** The old members in the configuration. */
+  /** The old members that are still part of the ensemble. */
   readonly oldMembers?: readonly OldMemberStatus[]
-  /** Transactions that the slowest new member lacks. */
+  /** Number of transactions by which the slowest new member is behind. */
   readonly lag?: number
-  /** Whether the new members' trees have had the leader's digest all the time. */
+  /**
+   * Whether the data of the new members has always matched the leader's digest (checksum).
+   */
   readonly digests?: 'Equal' | 'Differed' | 'Unknown'
-  /** Since when `digests` has this value. */
+  /** When the value of `digests` last changed. */
   readonly digestsSince?: string
-  /** A memory limit with which the present tree fills 80 % of its share. */
+  /** The recommended memory limit for the new members. */
   readonly memoryNeeded?: string
-  /** Internal state of the migration, which survives spec changes. */
+  /**
+   * Internal state that the operator keeps, so that the migration can continue if the spec
+   * changes.
+   */
   readonly record?: MigrationRecord
 }
 
 /** The state that the operator last observed. */
 export interface ZkClusterStatus {
-  /** The generation of the spec that this status describes. */
+  /** The `metadata.generation` that this status is based on. */
   readonly observedGeneration?: number
-  /** Conditions; docs/reference/conditions.md explains them. */
+  /** The current conditions of this object. */
   readonly conditions?: readonly Condition[]
-  /** The current state in one sentence. */
+  /** A one-sentence summary of the current state. */
   readonly summary?: string
-  /** Whether the ensemble exists. */
+  /** Whether the ensemble has been created. */
   readonly initialized?: boolean
-  /** Number of voters in the committed configuration. */
+  /** Number of voters in the ensemble's current configuration. */
   readonly voters?: number
   /** Number of voters that are ready. */
   readonly readyVoters?: number
   /** Number of observers that are ready, in all pools. */
   readonly observers?: number
-  /** Pod of the leader. */
+  /** Name of the leader's pod. */
   readonly leader?: string
-  /** Version and build, if all members run the same one. */
+  /** The version that the members are running. */
   readonly version?: string
-  /** Version of the committed configuration. */
+  /** Version of the ensemble's dynamic configuration. */
   readonly configVersion?: string
   /** Size of the smallest data volume. */
   readonly dataSize?: string
-  /** The same for log volumes. */
+  /** Size of the smallest log volume. */
   readonly logSize?: string
   /** Label selector for the voters' pods. */
   readonly selector?: string
   /** Connect string for clients. */
   readonly clientEndpoint?: string
-  /** Connect string for clients with TLS, with `tls.clients`. */
+  /** Connect string for TLS clients, if `tls.clients` is set. */
   readonly secureClientEndpoint?: string
-  /**
-   * Connect string for clients outside Kubernetes, with the addresses of `memberServices`.
-   */
+  /** Connect string for clients outside Kubernetes. */
   readonly externalEndpoint?: string
-  /** All members. */
+  /** The state of each voter and observer. */
   readonly members?: readonly MemberStatus[]
-  /**
-   * The load for people, followed by the target of the autoscaler if there is one:
-   * `85%/60%`.
-   */
+  /** The current load, as `kubectl get` shows it. */
   readonly load?: string
-  /** The pools that the operator scales. */
+  /** A summary for each autoscaled observer pool. */
   readonly autoscaling?: readonly PoolScaling[]
-  /** The last rebalancing of the cluster and of each dedicated pool. */
+  /**
+   * The most recent client rebalancing for the cluster, and for each dedicated observer
+   * pool.
+   */
   readonly rebalance?: readonly RebalanceStatus[]
   /**
-   * Present while a voter competes with observers or the archiver for a node or a quota.
+   * Present while a voter can't be scheduled because observers or the backup pod use the
+   * node capacity or ResourceQuota that it needs.
    */
   readonly room?: RoomStatus
-  /** Members that keep data which the ensemble does not serve. */
-  readonly setAside?: readonly SetAsideStatus[]
   /**
-   * The choice for `spec.recover`, without a leader, in a split, or while a member stays
-   * out.
+   * Members that saved a copy of their old data before they replaced it with the leader's,
+   * for example after a recovery.
    */
+  readonly setAside?: readonly SetAsideStatus[]
+  /** The disks that you can choose from in `spec.recover`. */
   readonly recovery?: RecoveryStatus
-  /** The last report of the archiver. */
+  /** The progress of continuous backups. */
   readonly backup?: BackupStatus
-  /** The state from which the ensemble started. */
+  /** Describes the data that this ensemble was restored from. */
   readonly restore?: RestoreStatus
-  /** The state of `spec.migrateFrom`. */
+  /** The progress of the migration that `spec.migrateFrom` has started. */
   readonly migration?: MigrationStatus
 }
 
-/** The desired pool. */
+/** The desired state of the observer pool. */
 export interface ZkObserversSpec {
   /** Name of the ZkCluster. */
   readonly cluster: string
   /** Number of observers. */
   readonly replicas: number
-  /**
-   * `Pinned`: observers are added and removed without a reconfiguration, and clients find
-   * them through their Service.
-   */
+  /** Whether the observers are listed in the ensemble's dynamic configuration. */
   readonly membership: 'Dynamic' | 'Pinned'
-  /** Only the Service of the pool leads to these observers. */
+  /** Reserves these observers for clients of the pool's own Service. */
   readonly dedicated: boolean
-  /** Requests and limits of a member. */
+  /** Resource requests and limits for each member. */
   readonly resources: JsonObject
-  /** Rules for the nodes of the pods. */
+  /** Controls which nodes the pods are scheduled on. */
   readonly placement: Placement
-  /** The Service that clients connect to. */
+  /** Settings for the Service that clients connect to. */
   readonly service: ClientService
   /**
-   * A Service for each member, for clients outside Kubernetes that choose a member
-   * themselves.
+   * Creates a separate Service for each member, so that clients outside Kubernetes can
+   * connect to individual members.
    */
   readonly memberServices?: MemberServices
   /**
-   * Number or percentage of observers that may be down at the same time in drains and
-   * restarts.
+   * Number or percentage of observers that may be down at the same time during node drains
+   * and rolling restarts.
    */
   readonly maxUnavailable: string
-  /** The operator sets `replicas` according to the load. */
+  /** Lets the operator adjust the number of observers to the load. */
   readonly autoscaling?: Autoscaling
 }
 
-/** The load before the last scale-up, until the overload has ended. */
+/** The load just before the last scale-up. */
 export interface ScalingBaseline {
-  /** Number of members that served the clients. */
+  /** Number of members that served clients before the scale-up. */
   readonly members: number
-  /** Their utilization. */
+  /** CPU utilization of the members before the scale-up. */
   readonly utilizationPercent: number
-  /** The reads that they served together. */
+  /** Total reads per second before the scale-up. */
   readonly readsPerSecond: number
 }
 
 /** The state of the operator's autoscaler. */
 export interface AutoscalingStatus {
-  /** The state in one word; docs/kubernetes/observers.md explains them. */
+  /** The state of the autoscaler as a single word. */
   readonly reason?: string
-  /** The state in a sentence. */
+  /** A human-readable description of the autoscaler's state. */
   readonly message?: string
-  /** The last change of the number of observers that the load caused. */
+  /** The last time that the autoscaler added or removed observers. */
   readonly lastStep?: ScalingStep
-  /** Number of observers that the current load needs. */
+  /** Number of observers needed for the current load. */
   readonly wantedReplicas: number
-  /** Since when utilization or latency has been too high. */
+  /** When utilization or latency rose above its target. */
   readonly highSince?: string
-  /** Since when fewer observers have been enough. */
+  /** When the load became low enough to remove an observer. */
   readonly lowSince?: string
-  /** Client connections of the pool. */
+  /** Number of client connections to this pool. */
   readonly connections: number
   /**
-   * Mean utilization of the voters, or of a pool with the same clients if that is higher.
+   * Average CPU utilization of the voters, or of an observer pool that serves the same
+   * clients, whichever is higher.
    */
   readonly utilizationPercent?: number
-  /** Highest 99th percentile of read latency among the observers. */
+  /** The 99th percentile of read latency on the slowest observer, in milliseconds. */
   readonly readLatencyMs?: number
-  /** The load before the last scale-up, until the overload has ended. */
+  /** The load just before the last scale-up. */
   readonly baseline?: ScalingBaseline
 }
 
-/** Present while clients move away from observers that are about to stop. */
+/** Progress of moving clients off observers that are about to be removed. */
 export interface DrainStatus {
-  /** Number of observers that stay. */
+  /** Number of observers that will remain after the scale-down. */
   readonly replicas: number
-  /** Remaining rounds in which clients are disconnected. */
+  /**
+   * The operator disconnects clients in batches, and this is the number of batches left.
+   */
   readonly roundsLeft: number
-  /** When the drain began. */
+  /** When the operator began to move clients. */
   readonly since: string
-  /** Time of the last round. */
+  /** When the operator last disconnected a batch of clients. */
   readonly time: string
 }
 
 /** The state that the operator last observed. */
 export interface ZkObserversStatus {
-  /** The generation of the spec that this status describes. */
+  /** The `metadata.generation` that this status is based on. */
   readonly observedGeneration?: number
-  /** Conditions; docs/reference/conditions.md explains them. */
+  /** The current conditions of this object. */
   readonly conditions?: readonly Condition[]
-  /** Number of observers with a pod. */
+  /** Number of observer pods that exist. */
   readonly replicas?: number
   /** Number of observers that are ready. */
   readonly readyReplicas?: number
   /** Label selector for the pool's pods. */
   readonly selector?: string
-  /**
-   * Connect string for clients outside Kubernetes, with the addresses of `memberServices`.
-   */
+  /** Connect string for clients outside Kubernetes. */
   readonly externalEndpoint?: string
-  /** Id of the first observer; the others follow. */
+  /** Server ID of the first observer. */
   readonly firstId?: number
-  /**
-   * The load for people, followed by the target of the autoscaler if there is one:
-   * `85%/60%`.
-   */
+  /** The current load, as `kubectl get` shows it. */
   readonly load?: string
   /** The state of the operator's autoscaler. */
   readonly autoscaling?: AutoscalingStatus
-  /** Present while clients move away from observers that are about to stop. */
+  /** Progress of moving clients off observers that are about to be removed. */
   readonly drain?: DrainStatus
 }
 
-/** The desired copy. */
+/** Specifies which cluster to back up. */
 export interface ZkBackupSpec {
-  /** Name of the ZkCluster in the same namespace. */
+  /** Name of the ZkCluster, which must be in the same namespace. */
   readonly cluster: string
 }
 
-/** The copy, once it is complete. */
+/** The progress of the backup, and what it contains once it is complete. */
 export interface ZkBackupStatus {
-  /** The generation of the spec that this status describes. */
+  /** The `metadata.generation` that this status is based on. */
   readonly observedGeneration?: number
-  /** Conditions; docs/reference/conditions.md explains them. */
+  /** The current conditions of this object. */
   readonly conditions?: readonly Condition[]
-  /** Its timeline in the archive. */
+  /** ID of the backup timeline that contains this data. */
   readonly timeline?: string
-  /** Its last transaction. */
+  /** The zxid of the last transaction that the data includes. */
   readonly zxid?: string
-  /** Its time. */
+  /** The point in time that the data reflects. */
   readonly time?: string
-  /** Number of its znodes. */
+  /** Number of znodes in the data. */
   readonly znodes?: number
-  /** Its compressed size. */
+  /** Compressed size of the backup, in bytes. */
   readonly bytes?: number
 }
 
-/** The desired user. */
+/** The name, password and allowed paths of the user. */
 export interface ZkUserSpec {
   /** Name of the ZkCluster. */
   readonly cluster: string
-  /** Namespace of the ZkCluster, whose `tenants` must admit this one. */
+  /** Namespace of the ZkCluster. */
   readonly clusterNamespace?: string
-  /** The login name. */
+  /** The login name, which defaults to the name of this object. */
   readonly username?: string
-  /** A password in a Secret of your own. */
+  /** Reads the password from a Secret that you provide. */
   readonly password?: PasswordSource
-  /**
-   * The user can read, change and watch only these subtrees, even if an ACL grants more.
-   */
+  /** Restricts the user to these subtrees. */
   readonly paths?: readonly string[]
-  /** A time such as `2026-11-25T14:05:59Z`. */
+  /**
+   * To rotate the password, set this field to a new timestamp, such as
+   * `2026-11-25T14:05:59Z`.
+   */
   readonly rotatedAt?: string
-  /** For this long after a change, members also accept the previous password. */
+  /** How long the previous password remains valid after a password change, in seconds. */
   readonly overlapSeconds: number
 }
 
-/** The log-in. */
+/** The current state of the user. */
 export interface ZkUserStatus {
-  /** The generation of the spec that this status describes. */
+  /** The `metadata.generation` that this status is based on. */
   readonly observedGeneration?: number
-  /** Conditions; docs/reference/conditions.md explains them. */
+  /** The current conditions of this object. */
   readonly conditions?: readonly Condition[]
-  /** The name for log-ins and ACLs. */
+  /** The name to use for logging in and in ACLs. */
   readonly username?: string
-  /** The Secret with the password. */
+  /** Name of the Secret that holds the password. */
   readonly secretName?: string
-  /** When the operator gave the present password to the members. */
+  /** When the operator sent the current password to the members. */
   readonly passwordSetAt?: string
 }
 
-/** Permissions of a ZkUser, or of any id. */
+/** An ACL entry, which grants permissions either to a ZkUser or to a scheme and ID. */
 export interface AclGrant {
-  /** Name of a ZkUser of this cluster, in this namespace. */
+  /** Name of a ZkUser that is in this namespace and belongs to the same cluster. */
   readonly user?: string
-  /** Scheme of `id`. */
+  /** The ZooKeeper ACL scheme that `id` belongs to. */
   readonly scheme?: 'world' | 'sasl' | 'digest' | 'x509' | 'ip'
-  /** An id as in ZooKeeper, such as `anyone` for the scheme `world`. */
+  /** A ZooKeeper ACL ID, such as `anyone` for the scheme `world`. */
   readonly id?: string
-  /** Letters for create, delete, read, write and admin. */
+  /**
+   * The permissions to grant, as letters: c (create), d (delete), r (read), w (write) and a
+   * (admin).
+   */
   readonly permissions: string
 }
 
-/** Members refuse writes above these limits. */
+/** The quota of the subtree. */
 export interface NodeQuota {
-  /** Number of znodes, including the root of the subtree. */
+  /** Maximum number of znodes in the subtree, including its root. */
   readonly znodes?: number
-  /** Size of their data, such as `10Mi`. */
+  /** Maximum total size of the data in the subtree, such as `10Mi`. */
   readonly bytes?: string
 }
 
-/** The desired subtree. */
+/** The path, ACL and quota of the application's subtree. */
 export interface ZkNodeSpec {
   /** Name of the ZkCluster. */
   readonly cluster: string
-  /** Namespace of the ZkCluster, whose `tenants` must admit this one. */
+  /** Namespace of the ZkCluster. */
   readonly clusterNamespace?: string
-  /** Root of the subtree. */
+  /** Path of the znode at the root of the subtree. */
   readonly path: string
-  /** The ACL of `path`. */
+  /** The ACL of the znode at `path`. */
   readonly acl: readonly AclGrant[]
-  /** Members refuse writes above these limits. */
+  /** The quota of the subtree. */
   readonly quota?: NodeQuota
-  /** What happens to the subtree and its quota when this object is deleted. */
+  /** Whether the subtree and its quota are kept or deleted when you delete this object. */
   readonly whenDeleted: 'Retain' | 'Delete'
 }
 
-/** The subtree. */
+/** The current state of the subtree. */
 export interface ZkNodeStatus {
-  /** The generation of the spec that this status describes. */
+  /** The `metadata.generation` that this status is based on. */
   readonly observedGeneration?: number
-  /** Conditions; docs/reference/conditions.md explains them. */
+  /** The current conditions of this object. */
   readonly conditions?: readonly Condition[]
-  /** The path, while this object holds it. */
+  /** The path that this ZkNode currently manages. */
   readonly path?: string
-  /** Connect string with the path as chroot. */
+  /** The connect string for the application, with the path as its chroot. */
   readonly connectString?: string
-  /** Znodes in the subtree, with `quota`. */
+  /** Number of znodes in the subtree. */
   readonly znodes?: number
-  /** Bytes of their data, with `quota`. */
+  /** Total size of the data in the subtree, in bytes. */
   readonly bytes?: number
 }

@@ -11,20 +11,24 @@ export const ZK_BACKUP: Resource = {
   singular: 'zkbackup',
   shortNames: ['zkb'],
   description:
-    'One full copy of a ZkCluster with `spec.backup`, taken now. Its condition Complete is True ' +
-    'when the copy is stored and verified. Retention deletes the copy; deleting this object does not.',
+    'Takes an immediate full backup of a ZkCluster that has `spec.backup`. The Complete ' +
+    'condition becomes True once the backup has been stored and verified. Deleting this ' +
+    "object doesn't delete the backup, which expires according to the cluster's " +
+    '`backup.retention`.',
   rules: [],
   spec: {
     kind: 'object',
     name: 'ZkBackupSpec',
-    description: 'The desired copy.',
+    description: 'Specifies which cluster to back up.',
     fields: {
       cluster: {
         kind: 'string',
         required: true,
         minLength: 1,
         maxLength: 63,
-        description: 'Name of the ZkCluster in the same namespace. Cannot be changed.',
+        description:
+          "Name of the ZkCluster, which must be in the same namespace. You can't change this " +
+          'field later.',
         rules: [{ rule: 'self == oldSelf', message: 'cluster: cannot be changed' }],
       },
     },
@@ -32,19 +36,24 @@ export const ZK_BACKUP: Resource = {
   status: {
     kind: 'object',
     name: 'ZkBackupStatus',
-    description: 'The copy, once it is complete.',
+    description: 'The progress of the backup, and what it contains once it is complete.',
     fields: {
       observedGeneration: OBSERVED_GENERATION,
       conditions: CONDITIONS,
       ...STATE_FIELDS,
-      bytes: { ...integer(0), description: 'Its compressed size.' },
+      bytes: { ...integer(0), description: 'Compressed size of the backup, in bytes.' },
     },
   },
   columns: [
-    column('Cluster', 'string', '.spec.cluster', 'The ZkCluster.'),
-    column('Complete', 'string', `${COMPLETE}.status`, 'The copy is stored and verified.'),
-    column('Zxid', 'string', '.status.zxid', 'Its last transaction.'),
-    column('Status', 'string', `${COMPLETE}.message`, 'The current state.'),
-    column('Age', 'date', '.metadata.creationTimestamp', 'Time of creation.'),
+    column('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),
+    column(
+      'Complete',
+      'string',
+      `${COMPLETE}.status`,
+      'Whether the backup has been stored and verified.',
+    ),
+    column('Zxid', 'string', '.status.zxid', 'The last transaction in the backup.'),
+    column('Status', 'string', `${COMPLETE}.message`, 'A summary of the current state.'),
+    column('Age', 'date', '.metadata.creationTimestamp', 'Time since the object was created.'),
   ],
 }

@@ -113,39 +113,42 @@ function refusedKeysRule(): ValidationRule {
 const ZK_CLUSTER_SPEC: ObjectSchema = {
   kind: 'object',
   name: 'ZkClusterSpec',
-  description: 'The desired ensemble.',
+  description: 'The desired state of the ensemble.',
   default: {},
   fields: {
     voters: {
       ...integer(1, VOTERS_MAX),
       default: 3,
       description:
-        'Number of voters. 3 voters survive the loss of one, 5 voters the loss of two. The ' +
-        'operator adds and removes them one at a time.',
+        'Number of voting members. An ensemble of 3 voters tolerates one failure, and an ' +
+        'ensemble of 5 tolerates two. When you change the number, the operator adds or ' +
+        'removes one voter at a time.',
     },
     allowEvenVoters: {
       kind: 'boolean',
       default: false,
       description:
-        'Allow an even number of voters. It survives no more failures than the odd number below.',
+        'Allows an even number of voters. This is rarely useful, because 4 voters tolerate no ' +
+        'more failures than 3.',
     },
     firstId: {
       ...integer(0, ID_MAX + 1 - VOTERS_MAX),
       description:
-        'Id of the voter with the ordinal 0. The others follow. Defaults to ' +
-        `${VOTER_ID_OFFSET}. Cannot be changed.`,
+        'Server ID (myid) of the first voter, `<name>-0`. The other voters have consecutive ' +
+        `IDs. Defaults to ${VOTER_ID_OFFSET}. You can't change this field later.`,
     },
     observers: {
       kind: 'object',
       name: 'ObserversSpec',
       description:
-        'A pool of observers. The operator creates a ZkObservers of the same name for it.',
+        "Adds a pool of observers, which serve clients but don't vote. The operator manages " +
+        'the pool through a ZkObservers object that has the same name as the cluster.',
       fields: {
         replicas: {
           ...integer(0, 20),
           description:
-            'Number of observers. If unset, kubectl scale, a HorizontalPodAutoscaler or ' +
-            '`autoscaling` sets it in the ZkObservers.',
+            'Number of observers. Leave it unset if you scale the pool with `autoscaling`, ' +
+            '`kubectl scale` or a HorizontalPodAutoscaler.',
         },
         ...POOL_FIELDS,
       },
@@ -161,15 +164,20 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       kind: 'string',
       maxLength: 512,
       pattern: '^[a-zA-Z0-9][-a-zA-Z0-9._:/@]*$',
-      description: "Image of the members. Defaults to the image set in the operator's chart.",
+      description:
+        "Container image of the members. Defaults to the image that is set in the operator's " +
+        'Helm chart.',
     },
     imagePullPolicy: {
       kind: 'string',
       enum: ['IfNotPresent', 'Always', 'Never'],
       default: 'IfNotPresent',
-      description: 'When nodes pull the image.',
+      description: 'The pull policy for the image.',
     },
-    imagePullSecrets: foreignList('core/v1 LocalObjectReference', 'Secrets for the registry.'),
+    imagePullSecrets: foreignList(
+      'core/v1 LocalObjectReference',
+      'Secrets with the credentials for pulling the image.',
+    ),
     config: {
       kind: 'map',
       maxProperties: 100,
@@ -177,8 +185,9 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       pattern: '^[^\\n\\r]*$',
       default: {},
       description:
-        'Keys of zoo.cfg, such as `maxClientCnxns: "300"`. A change restarts members one by one, ' +
-        'except for 4lw.commands.whitelist, which members re-read.',
+        'Additional zoo.cfg settings, such as `maxClientCnxns: "300"`. Changing them causes a ' +
+        'rolling restart, except for `4lw.commands.whitelist`, which members reload while ' +
+        'they run.',
       rules: [refusedKeysRule(), SCHEMES_RULE, NUMBER_RULE, TIMING_RULE],
       newValueRules: [PASSWORD_RULE],
     },
@@ -186,7 +195,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       kind: 'string',
       enum: ['trace', 'debug', 'info', 'warn', 'error'],
       default: 'info',
-      description: 'Log level of the members. It changes without a restart.',
+      description: 'Log level of the members. You can change it without a restart.',
     },
     storage: STORAGE,
     adoptFrom: ADOPT_FROM,
@@ -203,8 +212,9 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       kind: 'boolean',
       default: true,
       description:
-        'Create a PodDisruptionBudget that allows one voter to be down. A single voter ' +
-        'gets none, because it would block every drain.',
+        'Creates a PodDisruptionBudget that allows one voter to be down at a time. An ' +
+        'ensemble with a single voter gets no budget, because the budget would block every ' +
+        'node drain.',
     },
     networkPolicy: NETWORK_POLICY,
     tls: TLS,
@@ -215,7 +225,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
     metrics: {
       kind: 'boolean',
       default: true,
-      description: 'Serve /metrics on port 7000.',
+      description: 'Serves Prometheus metrics at /metrics on port 7000.',
     },
     dashboard: DASHBOARD,
     pod: POD,
@@ -224,8 +234,9 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       kind: 'string',
       format: 'date-time',
       description:
-        'A time such as `2026-11-25T14:05:59Z`. A later time than before restarts all members, ' +
-        'one by one. `kubectl wait --for=condition=Ready` waits until they have restarted.',
+        'To start a rolling restart, set this field to a later timestamp than its previous ' +
+        'value, such as `2026-11-25T14:05:59Z`. You can wait for the restart to finish with ' +
+        '`kubectl wait --for=condition=Ready`.',
     },
     rebalanceClients: REBALANCE_CLIENTS,
     rebalanceExempt: REBALANCE_EXEMPT,
@@ -233,14 +244,16 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
     paused: {
       kind: 'boolean',
       default: false,
-      description: 'The operator reports the status, but changes nothing.',
+      description:
+        'Pauses reconciliation. The operator keeps updating the status, but makes no other ' +
+        'changes.',
     },
     stopped: {
       kind: 'boolean',
       default: false,
       description:
-        'Stop all members and the archiver. Claims and Services stay, and the ensemble ' +
-        'continues with its data when this is false again.',
+        'Stops all members and the backup pod, but keeps the PVCs and Services. When you set ' +
+        'it back to false, the ensemble starts again with its data.',
     },
   },
   newValueRules: OPTIONAL_VOLUMES,
@@ -272,46 +285,58 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
 const STATUS_MEMBER: ObjectSchema = {
   kind: 'object',
   name: 'MemberStatus',
-  description: 'The state of a member, as it reports it.',
+  description: 'The state that one member reports.',
   fields: {
-    id: { ...integer(0, 255), required: true, description: 'Id in the ensemble.' },
+    id: { ...integer(0, 255), required: true, description: "The member's server ID (myid)." },
     pod: { kind: 'string', required: true, maxLength: 253, description: 'Name of the pod.' },
     role: {
       kind: 'string',
       required: true,
       enum: ['leader', 'follower', 'observer', 'looking', 'unreachable'],
-      description: 'Current role.',
+      description: "The member's current role in the ensemble.",
     },
     voter: {
       kind: 'boolean',
       required: true,
-      description: 'Whether the committed configuration lists it as a voter.',
+      description: "Whether the member is a voter in the ensemble's current configuration.",
     },
     ready: { kind: 'boolean', required: true, description: 'Whether the pod is ready.' },
     synced: {
       kind: 'boolean',
       required: true,
-      description: 'Whether it serves clients in the quorum.',
+      description: 'Whether the member is in sync with the leader and serves clients.',
     },
-    connections: { ...integer(0), description: 'Client connections. Updated about once a minute.' },
+    connections: {
+      ...integer(0),
+      description: 'Number of client connections. This value is updated about once a minute.',
+    },
     utilizationPercent: {
       ...integer(0, 100),
-      description: 'How much of the CPU that the member can use is in use. Updated as often.',
+      description:
+        "The member's CPU usage, as a percentage of the CPU that is available to it. This " +
+        'value is updated about once a minute.',
     },
-    zxid: { kind: 'string', maxLength: 18, description: 'Last transaction.' },
+    zxid: {
+      kind: 'string',
+      maxLength: 18,
+      description: "The zxid of the member's last transaction.",
+    },
     lag: {
       ...integer(0),
-      description: 'Number of transactions behind the leader, in the same epoch.',
+      description:
+        'Number of transactions by which the member is behind the leader. It is only reported ' +
+        'while both are in the same epoch.',
     },
     version: {
       kind: 'string',
       maxLength: 128,
-      description: 'Version and build of the member, as `3.9.6-zkcluster-VERSION-BUILD`.',
+      description: "The member's version, in the format `3.9.6-zkcluster-VERSION-BUILD`.",
     },
     externalAddress: {
       kind: 'string',
       maxLength: 512,
-      description: 'Address for clients outside Kubernetes, with `memberServices`.',
+      description:
+        "The member's address for clients outside Kubernetes, if `memberServices` is set.",
     },
   },
 }
@@ -319,7 +344,7 @@ const STATUS_MEMBER: ObjectSchema = {
 const STATUS_SET_ASIDE: ObjectSchema = {
   kind: 'object',
   name: 'SetAsideStatus',
-  description: 'The set-aside data of one member.',
+  description: 'The old data that one member has saved.',
   fields: {
     pod: { kind: 'string', required: true, maxLength: 253, description: 'Name of the pod.' },
     folders: {
@@ -327,8 +352,12 @@ const STATUS_SET_ASIDE: ObjectSchema = {
       listType: 'atomic',
       required: true,
       maxItems: SET_ASIDE_MAX,
-      description: 'The folders that hold the data.',
-      items: { kind: 'string', maxLength: 4096, description: 'A path in the pod.' },
+      description: 'The directories that contain the saved data.',
+      items: {
+        kind: 'string',
+        maxLength: 4096,
+        description: 'Path of a directory inside the pod.',
+      },
     },
   },
 }
@@ -342,30 +371,45 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
   fields: {
     observedGeneration: OBSERVED_GENERATION,
     conditions: CONDITIONS,
-    summary: { kind: 'string', maxLength: 4096, description: 'The current state in one sentence.' },
+    summary: {
+      kind: 'string',
+      maxLength: 4096,
+      description: 'A one-sentence summary of the current state.',
+    },
     initialized: {
       kind: 'boolean',
-      description: 'Whether the ensemble exists. Once it does, no member votes with an empty disk.',
+      description:
+        'Whether the ensemble has been created. From then on, a member with an empty disk ' +
+        'must copy the data from the others before it can vote.',
     },
-    voters: { ...COUNT, description: 'Number of voters in the committed configuration.' },
+    voters: { ...COUNT, description: "Number of voters in the ensemble's current configuration." },
     readyVoters: { ...COUNT, description: 'Number of voters that are ready.' },
     observers: { ...COUNT, description: 'Number of observers that are ready, in all pools.' },
-    leader: { kind: 'string', maxLength: 253, description: 'Pod of the leader.' },
+    leader: { kind: 'string', maxLength: 253, description: "Name of the leader's pod." },
     version: {
       kind: 'string',
       maxLength: 128,
-      description: 'Version and build, if all members run the same one.',
+      description:
+        'The version that the members are running. It is omitted while they run different ' +
+        'versions.',
     },
     configVersion: {
       kind: 'string',
       maxLength: 18,
-      description: 'Version of the committed configuration. Without a leader, the last known one.',
+      description:
+        "Version of the ensemble's dynamic configuration. While there is no leader, this is " +
+        'the last known version.',
     },
     dataSize: {
       kind: 'quantity',
-      description: 'Size of the smallest data volume. `storage.data.size` cannot be below it.',
+      description:
+        "Size of the smallest data volume. You can't set `storage.data.size` to less than this.",
     },
-    logSize: { kind: 'quantity', description: 'The same for log volumes.' },
+    logSize: {
+      kind: 'quantity',
+      description:
+        "Size of the smallest log volume. You can't set `storage.log.size` to less than this.",
+    },
     selector: {
       kind: 'string',
       maxLength: 1024,
@@ -375,7 +419,7 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
     secureClientEndpoint: {
       kind: 'string',
       maxLength: 512,
-      description: 'Connect string for clients with TLS, with `tls.clients`.',
+      description: 'Connect string for TLS clients, if `tls.clients` is set.',
     },
     externalEndpoint: EXTERNAL_ENDPOINT,
     members: {
@@ -383,7 +427,7 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
       listType: 'map',
       keys: ['id'],
       maxItems: 256,
-      description: 'All members.',
+      description: 'The state of each voter and observer.',
       items: STATUS_MEMBER,
     },
     load: LOAD,
@@ -395,7 +439,10 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
       listType: 'map',
       keys: ['pod'],
       maxItems: 256,
-      description: 'Members that keep data which the ensemble does not serve.',
+      description:
+        'Members that saved a copy of their old data before they replaced it with the ' +
+        "leader's, for example after a recovery. A member stays in this list until you delete " +
+        'its copy.',
       items: STATUS_SET_ASIDE,
     },
     recovery: RECOVERY,
@@ -410,7 +457,7 @@ export const ZK_CLUSTER: Resource = {
   plural: 'zkclusters',
   singular: 'zkcluster',
   shortNames: ['zk'],
-  description: 'A ZooKeeper ensemble.',
+  description: 'A ZooKeeper ensemble that the operator manages.',
   spec: ZK_CLUSTER_SPEC,
   status: ZK_CLUSTER_STATUS,
   rules: [...NAME_RULES, ...SIZE_RULES],
@@ -419,15 +466,15 @@ export const ZK_CLUSTER: Resource = {
       'Ready',
       'string',
       ".status.conditions[?(@.type=='Ready')].status",
-      'The ensemble matches its spec.',
+      'Whether the ensemble matches its spec.',
     ),
-    column('Voters', 'string', '.status.readyVoters', 'Voters that are ready.'),
+    column('Voters', 'string', '.status.readyVoters', 'Number of voters that are ready.'),
     column('Observers', 'integer', '.status.observers', 'Number of observers that are ready.'),
-    column('Leader', 'string', '.status.leader', 'Pod of the leader.'),
-    column('Version', 'string', '.status.version', 'Version that all members run.'),
-    column('Load', 'string', '.status.load', 'The load, and the target of the autoscaler.'),
-    column('Status', 'string', '.status.summary', 'The current state.'),
-    column('Age', 'date', '.metadata.creationTimestamp', 'Time of creation.'),
+    column('Leader', 'string', '.status.leader', "Name of the leader's pod."),
+    column('Version', 'string', '.status.version', 'The version that all members are running.'),
+    column('Load', 'string', '.status.load', "The current load and the autoscaler's target."),
+    column('Status', 'string', '.status.summary', 'A summary of the current state.'),
+    column('Age', 'date', '.metadata.creationTimestamp', 'Time since the object was created.'),
     {
       ...column('Endpoint', 'string', '.status.clientEndpoint', 'Connect string for clients.'),
       priority: 1,

@@ -6,26 +6,31 @@ import { column, integer, OBJECT_NAME, type ObjectSchema, type Resource } from '
 const ACL_ENTRY: ObjectSchema = {
   kind: 'object',
   name: 'AclGrant',
-  description: 'Permissions of a ZkUser, or of any id.',
+  description: 'An ACL entry, which grants permissions either to a ZkUser or to a scheme and ID.',
   fields: {
-    user: { ...OBJECT_NAME, description: 'Name of a ZkUser of this cluster, in this namespace.' },
+    user: {
+      ...OBJECT_NAME,
+      description: 'Name of a ZkUser that is in this namespace and belongs to the same cluster.',
+    },
     scheme: {
       kind: 'string',
       enum: ['world', 'sasl', 'digest', 'x509', 'ip'],
-      description: 'Scheme of `id`.',
+      description: 'The ZooKeeper ACL scheme that `id` belongs to.',
     },
     id: {
       kind: 'string',
       minLength: 1,
       maxLength: 512,
-      description: 'An id as in ZooKeeper, such as `anyone` for the scheme `world`.',
+      description: 'A ZooKeeper ACL ID, such as `anyone` for the scheme `world`.',
     },
     permissions: {
       kind: 'string',
       maxLength: 5,
       pattern: '^[cdrwa]+$',
       default: 'cdrwa',
-      description: 'Letters for create, delete, read, write and admin.',
+      description:
+        'The permissions to grant, as letters: c (create), d (delete), r (read), w (write) ' +
+        'and a (admin).',
     },
   },
   rules: [
@@ -42,20 +47,22 @@ export const ZK_NODE: Resource = {
   singular: 'zknode',
   shortNames: ['zkn'],
   description:
-    'A subtree for an application, and a ConfigMap of the same name with its connect string. ' +
-    'Its condition Ready is True when znode, ACL, quota and ConfigMap match the spec.',
+    'Creates a znode for an application to use as its chroot, and a ConfigMap with the ' +
+    'connect string. The ConfigMap has the same name as this object. The Ready condition is ' +
+    'True when the znode, its ACL, its quota and the ConfigMap all match the spec.',
   rules: [],
   spec: {
     kind: 'object',
     name: 'ZkNodeSpec',
-    description: 'The desired subtree.',
+    description: "The path, ACL and quota of the application's subtree.",
     fields: {
       ...CLUSTER_FIELDS,
       path: {
         ...PATH,
         required: true,
         description:
-          'Root of the subtree. No other ZkNode may have this path, or one above or below it.',
+          'Path of the znode at the root of the subtree. It must not overlap with the subtree ' +
+          'of another ZkNode.',
       },
       acl: {
         kind: 'list',
@@ -63,14 +70,17 @@ export const ZK_NODE: Resource = {
         required: true,
         maxItems: 64,
         items: ACL_ENTRY,
-        description: 'The ACL of `path`. Znodes below it have the ACLs that clients give them.',
+        description:
+          "The ACL of the znode at `path`. It isn't inherited, so clients set the ACLs of the " +
+          'znodes that they create below it.',
       },
       quota: QUOTA,
       whenDeleted: {
         kind: 'string',
         enum: ['Retain', 'Delete'],
         default: 'Retain',
-        description: 'What happens to the subtree and its quota when this object is deleted.',
+        description:
+          'Whether the subtree and its quota are kept or deleted when you delete this object.',
       },
     },
     rules: [unchanged('clusterNamespace'), unchanged('path')],
@@ -78,26 +88,35 @@ export const ZK_NODE: Resource = {
   status: {
     kind: 'object',
     name: 'ZkNodeStatus',
-    description: 'The subtree.',
+    description: 'The current state of the subtree.',
     fields: {
       observedGeneration: OBSERVED_GENERATION,
       conditions: CONDITIONS,
       path: {
         kind: 'string',
         maxLength: 512,
-        description: 'The path, while this object holds it.',
+        description: 'The path that this ZkNode currently manages.',
       },
       connectString: {
         kind: 'string',
         maxLength: 1024,
-        description: 'Connect string with the path as chroot.',
+        description: 'The connect string for the application, with the path as its chroot.',
       },
-      znodes: { ...integer(0), description: 'Znodes in the subtree, with `quota`.' },
-      bytes: { ...integer(0), description: 'Bytes of their data, with `quota`.' },
+      znodes: {
+        ...integer(0),
+        description:
+          'Number of znodes in the subtree. It is only reported if the subtree has a quota.',
+      },
+      bytes: {
+        ...integer(0),
+        description:
+          'Total size of the data in the subtree, in bytes. It is only reported if the subtree ' +
+          'has a quota.',
+      },
     },
   },
   columns: columnsAround(
-    column('Path', 'string', '.spec.path', 'The top of the subtree.'),
+    column('Path', 'string', '.spec.path', 'Path of the subtree.'),
     column('Znodes', 'integer', '.status.znodes', 'Znodes that count towards the quota.'),
     column('Bytes', 'integer', '.status.bytes', 'Bytes that count towards the quota.'),
   ),

@@ -10,22 +10,22 @@ export const ZK_OBSERVERS: Resource = {
   singular: 'zkobservers',
   shortNames: ['zkobs'],
   description:
-    'A pool of observers of a ZkCluster in the same namespace. `kubectl scale` and ' +
-    'autoscalers can change its size.',
+    'A pool of observers for a ZkCluster in the same namespace. Observers serve clients, but ' +
+    "don't vote. You can resize the pool with `kubectl scale` or an autoscaler.",
   rules: NAME_RULES,
   spec: {
     kind: 'object',
     name: 'ZkObserversSpec',
     description:
-      'The desired pool. The ZkCluster has the image, the configuration and the ' +
-      'settings of pods.',
+      'The desired state of the observer pool. The image, the ZooKeeper configuration and the ' +
+      'pod settings come from the ZkCluster.',
     fields: {
       cluster: {
         kind: 'string',
         required: true,
         minLength: 1,
         maxLength: 63,
-        description: 'Name of the ZkCluster. Cannot be changed.',
+        description: "Name of the ZkCluster. You can't change this field later.",
         rules: [{ rule: 'self == oldSelf', message: 'cluster: cannot be changed' }],
       },
       replicas: {
@@ -44,7 +44,7 @@ export const ZK_OBSERVERS: Resource = {
     fields: {
       observedGeneration: OBSERVED_GENERATION,
       conditions: CONDITIONS,
-      replicas: { ...integer(0, 1000), description: 'Number of observers with a pod.' },
+      replicas: { ...integer(0, 1000), description: 'Number of observer pods that exist.' },
       readyReplicas: { ...integer(0, 1000), description: 'Number of observers that are ready.' },
       selector: {
         kind: 'string',
@@ -52,25 +52,28 @@ export const ZK_OBSERVERS: Resource = {
         description: "Label selector for the pool's pods.",
       },
       externalEndpoint: EXTERNAL_ENDPOINT,
-      firstId: { ...integer(0, 255), description: 'Id of the first observer; the others follow.' },
+      firstId: {
+        ...integer(0, 255),
+        description: 'Server ID of the first observer. The other observers have consecutive IDs.',
+      },
       load: LOAD,
       autoscaling: AUTOSCALING_STATUS,
       drain: DRAIN_STATUS,
     },
   },
   columns: [
-    column('Cluster', 'string', '.spec.cluster', 'The ZkCluster.'),
+    column('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),
     column('Ready', 'integer', '.status.readyReplicas', 'Number of observers that are ready.'),
     column('Desired', 'integer', '.spec.replicas', 'Desired number of observers.'),
     column(
       'Membership',
       'string',
       '.spec.membership',
-      'Whether the configuration names the observers.',
+      'Whether the observers are listed in the dynamic configuration.',
     ),
-    column('Load', 'string', '.status.load', 'The load, and the target of the autoscaler.'),
+    column('Load', 'string', '.status.load', "The current load and the autoscaler's target."),
     column('Scaling', 'string', '.status.autoscaling.reason', 'The state of the autoscaler.'),
-    column('Age', 'date', '.metadata.creationTimestamp', 'Time of creation.'),
+    column('Age', 'date', '.metadata.creationTimestamp', 'Time since the object was created.'),
     column(
       'Last step',
       'string',

@@ -16,8 +16,9 @@ export const ZK_USER: Resource = {
   singular: 'zkuser',
   shortNames: ['zku'],
   description:
-    'A SASL user of a ZkCluster with `spec.auth`. Its condition Ready is True when all members ' +
-    'accept its password. Users are added, changed and removed without a restart.',
+    'A user that can log in with SASL to a ZkCluster that has `spec.auth`. The Ready ' +
+    "condition is True once all members accept the user's password. You can add, change and " +
+    'remove users without restarting the ensemble.',
   rules: [
     {
       rule: `self.metadata.name.size() <= ${USER_NAME.maxLength}`,
@@ -27,14 +28,14 @@ export const ZK_USER: Resource = {
   spec: {
     kind: 'object',
     name: 'ZkUserSpec',
-    description: 'The desired user.',
+    description: 'The name, password and allowed paths of the user.',
     fields: {
       ...CLUSTER_FIELDS,
       username: {
         ...USER_NAME,
         description:
-          "The login name. Defaults to the name of this object. Outside the cluster's " +
-          'namespace, the user logs in as `<namespace>/<username>`.',
+          'The login name, which defaults to the name of this object. If the ZkUser is in a ' +
+          'different namespace than the cluster, it logs in as `<namespace>/<username>`.',
       },
       password: PASSWORD,
       paths: {
@@ -42,22 +43,27 @@ export const ZK_USER: Resource = {
         listType: 'atomic',
         // All users of a cluster must fit into one Secret.
         maxItems: 4,
-        items: { ...PATH, maxLength: 100, description: 'The top of a subtree.' },
+        items: { ...PATH, maxLength: 100, description: 'The path of a subtree.' },
         description:
-          'The user can read, change and watch only these subtrees, even if an ACL grants more. ' +
-          'Defaults to the paths of a `confined` tenant, and otherwise to the whole tree.',
+          "Restricts the user to these subtrees. The user can't read, change or watch other " +
+          'znodes, even if an ACL would allow it. If the namespace is a `confined` tenant, ' +
+          "the default is the tenant's paths. Otherwise, the user isn't restricted by " +
+          'default.',
       },
       rotatedAt: {
         kind: 'string',
         format: 'date-time',
         description:
-          'A time such as `2026-11-25T14:05:59Z`. Another time than before replaces a generated ' +
-          'password, and has a given one read at once.',
+          'To rotate the password, set this field to a new timestamp, such as ' +
+          '`2026-11-25T14:05:59Z`. The operator then generates a new password. If you provide ' +
+          'the password in your own Secret, the operator rereads that Secret immediately ' +
+          'instead.',
       },
       overlapSeconds: {
         ...integer(0, 30 * 86_400),
         default: 0,
-        description: 'For this long after a change, members also accept the previous password.',
+        description:
+          'How long the previous password remains valid after a password change, in seconds.',
       },
     },
     rules: [unchanged('clusterNamespace'), unchanged('username')],
@@ -65,21 +71,29 @@ export const ZK_USER: Resource = {
   status: {
     kind: 'object',
     name: 'ZkUserStatus',
-    description: 'The log-in.',
+    description: 'The current state of the user.',
     fields: {
       observedGeneration: OBSERVED_GENERATION,
       conditions: CONDITIONS,
-      username: { kind: 'string', maxLength: 127, description: 'The name for log-ins and ACLs.' },
-      secretName: { kind: 'string', maxLength: 253, description: 'The Secret with the password.' },
+      username: {
+        kind: 'string',
+        maxLength: 127,
+        description: 'The name to use for logging in and in ACLs.',
+      },
+      secretName: {
+        kind: 'string',
+        maxLength: 253,
+        description: 'Name of the Secret that holds the password.',
+      },
       passwordSetAt: {
         kind: 'string',
         format: 'date-time',
-        description: 'When the operator gave the present password to the members.',
+        description: 'When the operator sent the current password to the members.',
       },
     },
   },
   columns: columnsAround(
-    column('User', 'string', '.status.username', 'The name for log-ins and ACLs.'),
-    column('Secret', 'string', '.status.secretName', 'The Secret with the password.'),
+    column('User', 'string', '.status.username', 'The name to use for logging in and in ACLs.'),
+    column('Secret', 'string', '.status.secretName', 'Name of the Secret that holds the password.'),
   ),
 }

@@ -16,35 +16,39 @@ const SOURCE_FIELDS: Readonly<Record<string, Field>> = {
     maxLength: 2048,
     pattern: `^${SERVER}(,${SERVER})*$`,
     description:
-      'Connect string of the old ensemble, with ports and without a chroot. One server is enough. ' +
-      'A change has no effect once the stage Shadow has begun.',
+      'Connect string of the old ensemble, with ports and without a chroot. It is enough to ' +
+      'list one server. Changes to this field are ignored once the Shadow stage has begun.',
   },
   superUserSecret: {
     ...OBJECT_NAME,
     description:
-      'Secret with `username` and `password` of a digest user that may reconfigure the old ensemble.',
+      'Name of a Secret with the `username` and `password` of a digest user that is allowed ' +
+      'to reconfigure the old ensemble.',
   },
   saslSecret: {
     ...OBJECT_NAME,
     description:
-      'Secret with `username` and `password` with which the operator logs in to old members by ' +
-      'SASL (DIGEST-MD5).',
+      'Name of a Secret with the `username` and `password` that the operator uses to log in ' +
+      'to the old ensemble with SASL (DIGEST-MD5).',
   },
   tlsSecret: {
     ...OBJECT_NAME,
     description:
-      'Secret with `ca.crt`, and optionally `tls.crt` and `tls.key`, if `servers` names ports ' +
-      'for TLS. For TLS between members, set `tls.members.secretName`.',
+      'Name of a Secret for connecting to the old ensemble with TLS. It must contain ' +
+      '`ca.crt`, and may contain a client certificate in `tls.crt` and `tls.key`. For TLS ' +
+      'between the old and the new members, set `tls.members.secretName`.',
   },
   adminPort: {
     ...integer(1, 65_535),
     default: 8080,
-    description: "Port of the old members' AdminServer, which shows their settings.",
+    description:
+      'The AdminServer port of the old members, from which the operator reads their settings.',
   },
   peers: foreignList(
     'networking/v1 NetworkPolicyPeer',
-    'Old members that the NetworkPolicy must let in. Not needed if their server lines have IP ' +
-      'addresses or the full names of pods.',
+    'NetworkPolicy peers that match the old members, so that they can connect to the new ' +
+      "ones. You don't need this field if the old `server.N` lines contain IP addresses or " +
+      'fully qualified pod names.',
   ),
 }
 
@@ -52,18 +56,21 @@ export const MIGRATE_FROM: Field = {
   kind: 'object',
   name: 'MigrateFrom',
   description:
-    'A new cluster takes over a running ensemble, whose clients keep their sessions. If the field ' +
-    'is removed before the end, no vote moves until it is back. After the end it has no effect.',
+    'Migrates a running ZooKeeper ensemble into this new cluster, while the clients keep ' +
+    'their sessions. If you remove this field during the migration, the migration pauses ' +
+    'until you add it again. The field has no effect once the migration has finished.',
   fields: {
     stage: {
       kind: 'string',
       enum: STAGES,
       default: 'Check',
       description:
-        '`Check` only lists obstacles. `Shadow` starts members that follow without a vote. ' +
-        '`Switch` moves the votes to them, and `Shadow` moves them back. `Finish` removes the old ' +
-        'members from the configuration, and cannot be undone. Back at `Check`, the status names the ' +
-        'steps that give the migration up.',
+        'The stage that the migration should advance to. `Check` only reports problems that ' +
+        'would block the migration. `Shadow` starts the new members as observers of the old ' +
+        'ensemble. `Switch` makes the new members the voters, which you can undo by going ' +
+        "back to `Shadow`. `Finish` removes the old members from the ensemble, and can't be " +
+        'undone. To abandon a migration, go back to `Check` and follow the steps in the ' +
+        'status.',
     },
     ...SOURCE_FIELDS,
     accept: {
@@ -74,12 +81,13 @@ export const MIGRATE_FROM: Field = {
         kind: 'string',
         maxLength: 32,
         pattern: `^(${ACCEPTABLE.join('|')}|MemberDown:[0-9]+)$`,
-        description: 'The name of an obstacle.',
+        description: 'The name of an obstacle from `status.migration.obstacles`.',
       },
       description:
-        'Obstacles that you have dealt with, or whose consequence you accept. ' +
-        '`MemberDown:2` says that old member 2 is gone. Without an id it counts only while one ' +
-        'member is down, or all are.',
+        'Obstacles from `status.migration.obstacles` that should no longer block the ' +
+        'migration, because you have resolved them or accept the risk. For example, ' +
+        '`MemberDown:2` confirms that the old member with ID 2 is gone for good. `MemberDown` ' +
+        'without an ID only applies while either one old member or all of them are down.',
     },
   },
 }
@@ -104,23 +112,37 @@ function list(items: Field, description: string): Field {
 const RECORD: Field = {
   kind: 'object',
   name: 'MigrationRecord',
-  description: 'Internal state of the migration, which survives spec changes.',
+  isInternal: true,
+  description:
+    'Internal state that the operator keeps, so that the migration can continue if the spec ' +
+    'changes.',
   fields: {
     source: {
       kind: 'object',
       name: 'MigrationSource',
       required: true,
-      description: 'How it reaches the old ensemble.',
+      description: 'The settings that the operator uses to connect to the old ensemble.',
       fields: SOURCE_FIELDS,
     },
     uid: {
-      ...text(64, 'UID of the ZkCluster, so that a copy ignores the record.'),
+      ...text(
+        64,
+        'UID of the ZkCluster that started the migration. A copy of the ZkCluster has a ' +
+          'different UID, and therefore ignores this record.',
+      ),
       required: true,
     },
-    firstId: { ...integer(1, 255), required: true, description: 'Id of the first new voter.' },
-    members: text(65_536, 'Server lines of the last configuration that the voters committed.'),
+    firstId: {
+      ...integer(1, 255),
+      required: true,
+      description: 'Server ID of the first new voter.',
+    },
+    members: text(65_536, "The `server.N` lines of the ensemble's last committed configuration."),
     oldVoters: {
-      ...list({ ...integer(0), description: 'An id.' }, 'Old members that vote after a rollback.'),
+      ...list(
+        { ...integer(0), description: 'The server ID of an old member.' },
+        'The old members that become voters again if you roll back.',
+      ),
       required: true,
     },
   },
@@ -129,37 +151,60 @@ const RECORD: Field = {
 const OBSTACLE: Field = {
   kind: 'object',
   name: 'ObstacleStatus',
-  description: 'An obstacle.',
+  description: 'A problem that blocks a stage of the migration.',
   fields: {
-    name: { ...text(64, 'One word, also for `accept`.'), required: true },
-    blocks: { kind: 'string', enum: STAGES, required: true, description: 'The stage that waits.' },
-    message: { ...text(2048, 'What was found.'), required: true },
-    remedy: { ...text(2048, 'What to do.'), required: true },
+    name: {
+      ...text(64, 'Name of the obstacle, which you can use in `migrateFrom.accept`.'),
+      required: true,
+    },
+    blocks: {
+      kind: 'string',
+      enum: STAGES,
+      required: true,
+      description: 'The stage that this obstacle blocks.',
+    },
+    message: { ...text(2048, 'A description of the problem.'), required: true },
+    remedy: { ...text(2048, 'How to resolve the problem.'), required: true },
   },
 }
 
 const OLD_MEMBER: Field = {
   kind: 'object',
   name: 'OldMemberStatus',
-  description: 'The state of an old member.',
+  description: 'The state of one member of the old ensemble.',
   fields: {
-    id: { ...integer(0), required: true, description: 'Id in the ensemble.' },
-    address: { ...text(512, 'Its client address.'), required: true },
-    role: { ...text(32, 'As in `members`.'), required: true },
-    since: { kind: 'string', format: 'date-time', description: 'Since when it has this role.' },
-    connections: { ...integer(0), description: 'Number of its clients.' },
+    id: { ...integer(0), required: true, description: "The member's server ID (myid)." },
+    address: {
+      ...text(512, 'The address at which clients connect to this member.'),
+      required: true,
+    },
+    role: {
+      ...text(32, "The member's current role, such as `leader`, `follower` or `observer`."),
+      required: true,
+    },
+    since: {
+      kind: 'string',
+      format: 'date-time',
+      description: 'When the member took on its current role.',
+    },
+    connections: {
+      ...integer(0),
+      description: 'Number of clients that are connected to this member.',
+    },
   },
 }
 
 const NEXT_STEP: Field = {
   kind: 'object',
   name: 'NextStep',
-  description: 'What you have to do next. It is omitted while the operator is working.',
+  description:
+    'The next step that you need to take. It is omitted while the operator is still working.',
   fields: {
-    description: { ...text(4096, 'What to do, and why.'), required: true },
+    description: { ...text(4096, 'An explanation of the step.'), required: true },
     command: text(
       8192,
-      'A shell command that does it. It is omitted if you have to wait or make a decision.',
+      'A shell command that performs the step. It is omitted if you have to wait or make a ' +
+        'decision.',
     ),
   },
 }
@@ -167,34 +212,47 @@ const NEXT_STEP: Field = {
 export const MIGRATION_STATUS: Field = {
   kind: 'object',
   name: 'MigrationStatus',
-  description: 'The state of `spec.migrateFrom`.',
+  description: 'The progress of the migration that `spec.migrateFrom` has started.',
   fields: {
     stage: {
       kind: 'string',
       required: true,
       enum: [...STAGES, 'Switching'],
-      description: 'The stage that is reached. `Switching`: both kinds of members vote.',
+      description:
+        'The stage that the migration has reached. `Switching` means that both old and new ' +
+        'members are currently voters.',
     },
     next: NEXT_STEP,
-    afterFinish: { ...NEXT_STEP, description: 'How to delete the old ensemble after Finish.' },
-    obstacles: list(OBSTACLE, 'Obstacles to later stages that are not accepted.'),
-    oldMembers: list(OLD_MEMBER, 'The old members in the configuration.'),
-    lag: { ...integer(0), description: 'Transactions that the slowest new member lacks.' },
+    afterFinish: {
+      ...NEXT_STEP,
+      description: 'Instructions for deleting the old ensemble after the Finish stage.',
+    },
+    obstacles: list(
+      OBSTACLE,
+      'Problems that block a later stage, except for those that you have accepted.',
+    ),
+    oldMembers: list(OLD_MEMBER, 'The old members that are still part of the ensemble.'),
+    lag: {
+      ...integer(0),
+      description: 'Number of transactions by which the slowest new member is behind.',
+    },
     digests: {
       kind: 'string',
       enum: ['Equal', 'Differed', 'Unknown'],
       description:
-        "Whether the new members' trees have had the leader's digest all the time. `Unknown`: " +
-        'the leader has sent no digest yet.',
+        "Whether the data of the new members has always matched the leader's digest " +
+        "(checksum). `Unknown` means that the leader hasn't sent a digest yet.",
     },
     digestsSince: {
       kind: 'string',
       format: 'date-time',
-      description: 'Since when `digests` has this value.',
+      description: 'When the value of `digests` last changed.',
     },
     memoryNeeded: {
       kind: 'quantity',
-      description: 'A memory limit with which the present tree fills 80 % of its share.',
+      description:
+        'The recommended memory limit for the new members. With this limit, the current data ' +
+        'would fill 80% of the memory that a member allows for znodes.',
     },
     record: RECORD,
   },

@@ -23,31 +23,32 @@ spec:
         - name: Cluster
           type: string
           jsonPath: .spec.cluster
-          description: The ZkCluster.
+          description: Name of the ZkCluster.
         - name: Complete
           type: string
           jsonPath: .status.conditions[?(@.type=='Complete')].status
-          description: The copy is stored and verified.
+          description: Whether the backup has been stored and verified.
         - name: Zxid
           type: string
           jsonPath: .status.zxid
-          description: Its last transaction.
+          description: The last transaction in the backup.
         - name: Status
           type: string
           jsonPath: .status.conditions[?(@.type=='Complete')].message
-          description: The current state.
+          description: A summary of the current state.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-          description: Time of creation.
+          description: Time since the object was created.
       subresources:
         status: {}
       schema:
         openAPIV3Schema:
           type: object
-          description: One full copy of a ZkCluster with `spec.backup`, taken now. Its condition Complete is
-            True when the copy is stored and verified. Retention deletes the copy; deleting this
-            object does not.
+          description: Takes an immediate full backup of a ZkCluster that has `spec.backup`. The Complete
+            condition becomes True once the backup has been stored and verified. Deleting this
+            object doesn't delete the backup, which expires according to the cluster's
+            `backup.retention`.
           required:
             - spec
           properties:
@@ -66,11 +67,12 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 63
-                  description: Name of the ZkCluster in the same namespace. Cannot be changed.
+                  description: Name of the ZkCluster, which must be in the same namespace. You can't change this field
+                    later.
                   x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: "cluster: cannot be changed"
-              description: The desired copy.
+              description: Specifies which cluster to back up.
             status:
               type: object
               properties:
@@ -79,7 +81,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 9007199254740991
-                  description: The generation of the spec that this status describes.
+                  description: The `metadata.generation` that this status is based on.
                 conditions:
                   type: array
                   maxItems: 32
@@ -106,51 +108,52 @@ spec:
                           - "True"
                           - "False"
                           - Unknown
-                        description: Whether it is true.
+                        description: Whether the condition is True, False or Unknown.
                       reason:
                         type: string
                         maxLength: 128
-                        description: The reason in one word, for programs.
+                        description: A machine-readable reason for the condition's status.
                       message:
                         type: string
                         maxLength: 4096
-                        description: The reason in a sentence, for people.
+                        description: A human-readable explanation of the condition's status.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Last change of `status`.
+                        description: When the condition's status last changed.
                       observedGeneration:
                         type: integer
                         format: int64
                         minimum: 0
                         maximum: 9007199254740991
-                        description: The generation of the spec that was observed.
-                    description: A condition.
-                  description: Conditions; docs/reference/conditions.md explains them.
+                        description: The `metadata.generation` that this condition is based on.
+                    description: One aspect of the object's current state.
+                  description: The current conditions of this object. See docs/reference/conditions.md for their
+                    meanings.
                 timeline:
                   type: string
                   maxLength: 32
-                  description: Its timeline in the archive.
+                  description: ID of the backup timeline that contains this data.
                 zxid:
                   type: string
                   maxLength: 18
-                  description: Its last transaction.
+                  description: The zxid of the last transaction that the data includes.
                 time:
                   type: string
                   format: date-time
-                  description: Its time.
+                  description: The point in time that the data reflects.
                 znodes:
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 9007199254740991
-                  description: Number of its znodes.
+                  description: Number of znodes in the data.
                 bytes:
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 9007199254740991
-                  description: Its compressed size.
-              description: The copy, once it is complete.
+                  description: Compressed size of the backup, in bytes.
+              description: The progress of the backup, and what it contains once it is complete.
               default:
                 observedGeneration: 0

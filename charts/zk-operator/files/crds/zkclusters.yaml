@@ -23,11 +23,11 @@ spec:
         - name: Ready
           type: string
           jsonPath: .status.conditions[?(@.type=='Ready')].status
-          description: The ensemble matches its spec.
+          description: Whether the ensemble matches its spec.
         - name: Voters
           type: string
           jsonPath: .status.readyVoters
-          description: Voters that are ready.
+          description: Number of voters that are ready.
         - name: Observers
           type: integer
           jsonPath: .status.observers
@@ -35,23 +35,23 @@ spec:
         - name: Leader
           type: string
           jsonPath: .status.leader
-          description: Pod of the leader.
+          description: Name of the leader's pod.
         - name: Version
           type: string
           jsonPath: .status.version
-          description: Version that all members run.
+          description: The version that all members are running.
         - name: Load
           type: string
           jsonPath: .status.load
-          description: The load, and the target of the autoscaler.
+          description: The current load and the autoscaler's target.
         - name: Status
           type: string
           jsonPath: .status.summary
-          description: The current state.
+          description: A summary of the current state.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-          description: Time of creation.
+          description: Time since the object was created.
         - name: Endpoint
           type: string
           jsonPath: .status.clientEndpoint
@@ -71,7 +71,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A ZooKeeper ensemble.
+          description: A ZooKeeper ensemble that the operator manages.
           required:
             - spec
           properties:
@@ -89,20 +89,22 @@ spec:
                   format: int64
                   minimum: 1
                   maximum: 9
-                  description: Number of voters. 3 voters survive the loss of one, 5 voters the loss of two. The
-                    operator adds and removes them one at a time.
+                  description: Number of voting members. An ensemble of 3 voters tolerates one failure, and an
+                    ensemble of 5 tolerates two. When you change the number, the operator adds or
+                    removes one voter at a time.
                   default: 3
                 allowEvenVoters:
                   type: boolean
-                  description: Allow an even number of voters. It survives no more failures than the odd number below.
+                  description: Allows an even number of voters. This is rarely useful, because 4 voters tolerate no
+                    more failures than 3.
                   default: false
                 firstId:
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 246
-                  description: Id of the voter with the ordinal 0. The others follow. Defaults to 1. Cannot be
-                    changed.
+                  description: Server ID (myid) of the first voter, `<name>-0`. The other voters have consecutive IDs.
+                    Defaults to 1. You can't change this field later.
                 observers:
                   type: object
                   properties:
@@ -111,21 +113,22 @@ spec:
                       format: int64
                       minimum: 0
                       maximum: 20
-                      description: Number of observers. If unset, kubectl scale, a HorizontalPodAutoscaler or
-                        `autoscaling` sets it in the ZkObservers.
+                      description: Number of observers. Leave it unset if you scale the pool with `autoscaling`, `kubectl
+                        scale` or a HorizontalPodAutoscaler.
                     membership:
                       type: string
                       enum:
                         - Dynamic
                         - Pinned
-                      description: "`Pinned`: observers are added and removed without a reconfiguration, and clients find
-                        them through their Service. `Dynamic`: /zookeeper/config names them, for
-                        clients that follow it."
+                      description: Whether the observers are listed in the ensemble's dynamic configuration. With
+                        `Pinned`, they aren't listed, so scaling needs no reconfiguration, and
+                        clients find them through a Service. With `Dynamic`, they are listed in
+                        /zookeeper/config, for clients that read their server list from that znode.
                       default: Pinned
                     dedicated:
                       type: boolean
-                      description: Only the Service of the pool leads to these observers. Otherwise the Service of the
-                        cluster does, too.
+                      description: Reserves these observers for clients of the pool's own Service. By default, the
+                        cluster's client Service also sends clients to them.
                       default: false
                     resources:
                       type: object
@@ -145,7 +148,7 @@ spec:
                               x-kubernetes-validations:
                                 - rule: type(self) == int || isQuantity(self)
                                   message: expected an amount of memory such as 512Mi, 1Gi or 1G; units have no B
-                          description: Guaranteed resources.
+                          description: The resources that Kubernetes reserves for the container.
                         limits:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
@@ -161,7 +164,7 @@ spec:
                               x-kubernetes-validations:
                                 - rule: type(self) == int || isQuantity(self)
                                   message: expected an amount of memory such as 512Mi, 1Gi or 1G; units have no B
-                          description: Maximum resources.
+                          description: The maximum resources that the container may use.
                         claims:
                           type: array
                           maxItems: 64
@@ -169,9 +172,9 @@ spec:
                           items:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
-                            description: An entry.
-                          description: Devices.
-                      description: Requests and limits of a member.
+                            description: A reference to a resource claim of the pod.
+                          description: Resource claims that the container uses, as in a Kubernetes container.
+                      description: Resource requests and limits for each member.
                       default:
                         requests:
                           cpu: 100m
@@ -187,11 +190,12 @@ spec:
                             - Preferred
                             - Required
                             - Off
-                          description: Run the voters, or the observers of a pool, on different nodes.
+                          description: Whether the voters must run on different nodes. For an observer pool, it applies to the
+                            observers of that pool.
                           default: Preferred
                         separateZones:
                           type: boolean
-                          description: Spread members over zones, if nodes have zone labels.
+                          description: Spreads the pods across zones, if the nodes have zone labels.
                           default: true
                         nodeSelector:
                           type: object
@@ -199,7 +203,7 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 63
-                          description: Labels that nodes must have.
+                          description: Schedules the pods only on nodes that have these labels.
                         tolerations:
                           type: array
                           maxItems: 32
@@ -207,12 +211,12 @@ spec:
                           items:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
-                            description: A toleration.
-                          description: Tolerated taints.
+                            description: A Kubernetes toleration.
+                          description: Tolerations for the pods.
                         affinity:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
-                          description: Your own affinity, instead of the one from `separateNodes`.
+                          description: Affinity rules for the pods. They replace the rule that `separateNodes` would create.
                         topologySpreadConstraints:
                           type: array
                           maxItems: 16
@@ -220,13 +224,14 @@ spec:
                           items:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
-                            description: A constraint.
-                          description: Your own constraints, instead of those from `separateZones`.
+                            description: A Kubernetes topology spread constraint.
+                          description: Topology spread constraints for the pods. They replace the constraint that
+                            `separateZones` would create.
                         priorityClassName:
                           type: string
                           maxLength: 253
                           description: PriorityClass of the pods.
-                      description: Rules for the nodes of the pods.
+                      description: Controls which nodes the pods are scheduled on.
                       default: {}
                     service:
                       type: object
@@ -237,8 +242,9 @@ spec:
                             - ClusterIP
                             - NodePort
                             - LoadBalancer
-                          description: Type of the Service. Clients outside Kubernetes must not follow /zookeeper/config,
-                            because its names resolve only inside.
+                          description: Type of the Service. Clients outside Kubernetes must not read their server list from
+                            /zookeeper/config, because the host names in that znode only resolve
+                            inside Kubernetes.
                           default: ClusterIP
                         annotations:
                           type: object
@@ -246,13 +252,13 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 4096
-                          description: Annotations, for external-dns or a cloud.
+                          description: Annotations for the Service, for example for external-dns or a cloud load balancer.
                         nodePort:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 65535
-                          description: Port on the nodes. By default, Kubernetes chooses one.
+                          description: The node port of the Service. By default, Kubernetes chooses one.
                         loadBalancerSourceRanges:
                           type: array
                           maxItems: 64
@@ -260,21 +266,23 @@ spec:
                           items:
                             type: string
                             maxLength: 64
-                            description: A range such as 10.0.0.0/8.
-                          description: Address ranges that may use the load balancer.
+                            description: A CIDR range, such as 10.0.0.0/8.
+                          description: The client IP ranges that may connect to the load balancer.
                         externalTrafficPolicy:
                           type: string
                           enum:
                             - Cluster
                             - Local
-                          description: Whether nodes forward outside traffic to other nodes.
+                          description: Whether a node forwards external traffic to pods on other nodes (`Cluster`), or only to
+                            its own pods (`Local`).
                         ipFamilyPolicy:
                           type: string
                           enum:
                             - SingleStack
                             - PreferDualStack
                             - RequireDualStack
-                          description: Whether the Service has addresses of both IP families. By default, it uses one family.
+                          description: Whether the Service is single-stack or dual-stack (IPv4 and IPv6). It is single-stack
+                            by default.
                         ipFamilies:
                           type: array
                           maxItems: 2
@@ -284,9 +292,10 @@ spec:
                             enum:
                               - IPv4
                               - IPv6
-                            description: A family.
-                          description: Its families. To change the first one, also delete the Service.
-                      description: The Service that clients connect to.
+                            description: An IP family.
+                          description: The IP families of the Service. If you change the first entry, also delete the Service,
+                            so that the operator recreates it.
+                      description: Settings for the Service that clients connect to.
                       default: {}
                       x-kubernetes-validations:
                         - rule: "!has(self.nodePort) || self.type != 'ClusterIP'"
@@ -309,26 +318,31 @@ spec:
                           type: string
                           pattern: ^[-a-z0-9.$()A-Z]+$
                           maxLength: 253
-                          description: Host name of a member for clients, such as `$(POD).zk.example.com`. $(POD) is the name
-                            of the pod, $(ID) the id. `status` shows it instead of an address.
+                          description: The host name that external clients use for each member, such as
+                            `$(POD).zk.example.com`. $(POD) is replaced by the pod's name, and $(ID)
+                            by the member's server ID. The status then shows these names instead of
+                            IP addresses.
                         annotations:
                           type: object
                           maxProperties: 64
                           additionalProperties:
                             type: string
                             maxLength: 4096
-                          description: Annotations, for external-dns or a cloud, with $(POD) and $(ID) as in `host`.
+                          description: Annotations for each Service, for example for external-dns or a cloud load balancer.
+                            You can use $(POD) for the pod's name, and $(ID) for the member's server
+                            ID.
                         firstNodePort:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 65535
-                          description: Port on the nodes for the first member. The next members have the next ports. By
-                            default, Kubernetes chooses them.
+                          description: The node port of the first member. The other members get consecutive ports. By default,
+                            Kubernetes chooses the ports.
                         loadBalancerClass:
                           type: string
                           maxLength: 253
-                          description: Class of the load balancers. If unset, the default class is used. Cannot be changed.
+                          description: The load balancer class of the Services. If it is unset, Kubernetes uses its default.
+                            You can't change this field later.
                         loadBalancerSourceRanges:
                           type: array
                           maxItems: 64
@@ -336,15 +350,15 @@ spec:
                           items:
                             type: string
                             maxLength: 64
-                            description: A range such as 10.0.0.0/8.
-                          description: Address ranges that may use the load balancers.
+                            description: A CIDR range, such as 10.0.0.0/8.
+                          description: The client IP ranges that may connect to the load balancers.
                         externalTrafficPolicy:
                           type: string
                           enum:
                             - Cluster
                             - Local
-                          description: "`Local`: only the member's own node accepts connections, and the member sees the
-                            clients' addresses."
+                          description: With `Local`, only the node that runs a member accepts its connections, and the member
+                            sees the real client addresses. With `Cluster`, every node accepts them.
                           default: Cluster
                         ipFamilyPolicy:
                           type: string
@@ -352,7 +366,8 @@ spec:
                             - SingleStack
                             - PreferDualStack
                             - RequireDualStack
-                          description: Whether the Service has addresses of both IP families. By default, it uses one family.
+                          description: Whether the Service is single-stack or dual-stack (IPv4 and IPv6). It is single-stack
+                            by default.
                         ipFamilies:
                           type: array
                           maxItems: 2
@@ -362,11 +377,14 @@ spec:
                             enum:
                               - IPv4
                               - IPv6
-                            description: A family.
-                          description: Its families. To change the first one, also delete the Service.
-                      description: A Service for each member, for clients outside Kubernetes that choose a member
-                        themselves. `status` has the addresses. These clients must not follow
-                        /zookeeper/config, because its names resolve only inside.
+                            description: An IP family.
+                          description: The IP families of the Service. If you change the first entry, also delete the Service,
+                            so that the operator recreates it.
+                      description: Creates a separate Service for each member, so that clients outside Kubernetes can
+                        connect to individual members. The addresses appear in
+                        `status.externalEndpoint`. These clients must not read their server list
+                        from /zookeeper/config, because the host names in that znode only resolve
+                        inside Kubernetes.
                       x-kubernetes-validations:
                         - rule: "!has(self.loadBalancerSourceRanges) || self.type == 'LoadBalancer'"
                           message: "loadBalancerSourceRanges: only with type LoadBalancer"
@@ -380,8 +398,8 @@ spec:
                     maxUnavailable:
                       type: string
                       pattern: ^([1-9][0-9]*|[1-9][0-9]?%|100%)$
-                      description: Number or percentage of observers that may be down at the same time in drains and
-                        restarts.
+                      description: Number or percentage of observers that may be down at the same time during node drains
+                        and rolling restarts.
                       default: 34%
                     autoscaling:
                       type: object
@@ -393,8 +411,8 @@ spec:
                           format: int64
                           minimum: 0
                           maximum: 20
-                          description: Minimum number of observers. 0 needs `targetUtilizationPercent` or
-                            `connectionsPerMember`.
+                          description: Minimum number of observers. To scale down to 0, you must also set
+                            `targetUtilizationPercent` or `connectionsPerMember`.
                           default: 1
                         maxReplicas:
                           type: integer
@@ -407,55 +425,60 @@ spec:
                           format: int64
                           minimum: 10
                           maximum: 80
-                          description: Add observers when the members that serve the same clients use more than this share of
-                            the CPU that they can use. That includes the voters, unless the pool is
-                            dedicated. Set `rebalanceClients` too, so that connected clients move to
-                            the new observers.
+                          description: Target CPU utilization, as a percentage of the CPU that is available to a member. The
+                            operator adds observers when the utilization is above this target. It
+                            measures the voters as well as the observers, unless the pool is
+                            dedicated. Also set `rebalanceClients`, so that connected clients move
+                            to the new observers.
                         connectionsPerMember:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 100000
-                          description: Add observers when the same members have more client connections than this on average.
+                          description: Target for the average number of client connections per member. The average includes
+                            the voters, unless the pool is dedicated.
                         connectionsPerObserver:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 100000
-                          description: Client connections for which one observer is enough. Only the pool's own connections
-                            count. The default is 500, unless one of the two targets above is set.
+                          description: Target number of client connections per observer. Only connections to this pool are
+                            counted. Defaults to 500, unless you set `targetUtilizationPercent` or
+                            `connectionsPerMember`.
                         readLatencyMs:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 60000
-                          description: Above this 99th percentile of read latency on a busy observer, the operator adds one
-                            observer.
+                          description: Target for the 99th percentile of read latency, in milliseconds. If a busy observer is
+                            slower than this, the operator adds one observer.
                         scaleUpAfterSeconds:
                           type: integer
                           format: int64
                           minimum: 15
                           maximum: 3600
-                          description: How long utilization or latency must stay too high before observers are added. The
-                            default is 30.
+                          description: How long utilization or latency must stay above its target before the operator adds
+                            observers. Defaults to 30 seconds.
                         scaleDownAfterSeconds:
                           type: integer
                           format: int64
                           minimum: 30
                           maximum: 86400
-                          description: An observer is removed after it has not been needed for this time. Use at least the
-                            session timeout, because its clients must reconnect.
+                          description: How long the load must stay low before the operator removes an observer. Set it to at
+                            least the session timeout, because the clients of a removed observer
+                            have to reconnect.
                           default: 300
-                      description: The operator sets `replicas` according to the load. With several targets, the one that
-                        needs the most observers applies. Do not combine it with a
-                        HorizontalPodAutoscaler.
+                      description: Lets the operator adjust the number of observers to the load. If you set several
+                        targets, the operator follows the one that needs the most observers. Don't
+                        use a HorizontalPodAutoscaler for the same pool.
                       x-kubernetes-validations:
                         - rule: self.minReplicas <= self.maxReplicas
                           message: "minReplicas: at most maxReplicas"
                         - rule: self.minReplicas > 0 || has(self.targetUtilizationPercent) || has(self.connectionsPerMember)
                           message: "minReplicas: 0 needs targetUtilizationPercent or connectionsPerMember, because the other
                             targets measure only running observers"
-                  description: A pool of observers. The operator creates a ZkObservers of the same name for it.
+                  description: Adds a pool of observers, which serve clients but don't vote. The operator manages the
+                    pool through a ZkObservers object that has the same name as the cluster.
                   x-kubernetes-validations:
                     - rule: "!has(self.replicas) || !has(self.autoscaling)"
                       message: "replicas: not together with autoscaling"
@@ -466,14 +489,15 @@ spec:
                   type: string
                   pattern: ^[a-zA-Z0-9][-a-zA-Z0-9._:/@]*$
                   maxLength: 512
-                  description: Image of the members. Defaults to the image set in the operator's chart.
+                  description: Container image of the members. Defaults to the image that is set in the operator's
+                    Helm chart.
                 imagePullPolicy:
                   type: string
                   enum:
                     - IfNotPresent
                     - Always
                     - Never
-                  description: When nodes pull the image.
+                  description: The pull policy for the image.
                   default: IfNotPresent
                 imagePullSecrets:
                   type: array
@@ -482,8 +506,8 @@ spec:
                   items:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
-                    description: An entry.
-                  description: Secrets for the registry.
+                    description: An entry in the standard Kubernetes format.
+                  description: Secrets with the credentials for pulling the image.
                 config:
                   type: object
                   maxProperties: 100
@@ -491,8 +515,9 @@ spec:
                     type: string
                     maxLength: 1024
                     pattern: ^[^\n\r]*$
-                  description: 'Keys of zoo.cfg, such as `maxClientCnxns: "300"`. A change restarts members one by
-                    one, except for 4lw.commands.whitelist, which members re-read.'
+                  description: 'Additional zoo.cfg settings, such as `maxClientCnxns: "300"`. Changing them causes a
+                    rolling restart, except for `4lw.commands.whitelist`, which members reload while
+                    they run.'
                   default: {}
                   x-kubernetes-validations:
                     - rule: self.all(key, !(key in ['dataDir', 'dataLogDir', 'clientPort', 'clientPortAddress',
@@ -550,16 +575,17 @@ spec:
                     - info
                     - warn
                     - error
-                  description: Log level of the members. It changes without a restart.
+                  description: Log level of the members. You can change it without a restart.
                   default: info
                 storage:
                   type: object
                   properties:
                     ephemeral:
                       type: boolean
-                      description: "Keep data only in the pod. A new pod starts empty and gets the data from the others.
-                        If a quorum of pods is lost at once, all data is lost: recreate the
-                        ZkCluster (a single voter starts again by itself)."
+                      description: Stores the data in the pods instead of on persistent volumes. A replaced pod starts
+                        empty, and copies the data from the other members. If a majority of the pods
+                        are lost at the same time, all data is lost and you have to recreate the
+                        ZkCluster. An ensemble with a single voter restarts empty by itself.
                       default: false
                       x-kubernetes-validations:
                         - rule: self == oldSelf
@@ -570,25 +596,28 @@ spec:
                         size:
                           type: string
                           maxLength: 32
-                          description: Size of the claims. Defaults to the current size, or to 8Gi in a new cluster. Volumes
-                            grow one after another. You can reduce the size until one of the volumes
-                            has grown.
+                          description: Size of each member's PVC. Defaults to 8Gi in a new cluster, and to the current size in
+                            an existing one. If you increase it, the operator expands one volume at
+                            a time. You can take back an increase as long as no volume has been
+                            expanded yet.
                           x-kubernetes-validations:
                             - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                               message: expected a size such as 8Gi or 500M; units have no B
                         storageClassName:
                           type: string
                           maxLength: 253
-                          description: StorageClass of the claims. If unset, new claims get the default class. After a change,
-                            one voter after the other gets new claims, and its old ones are deleted.
+                          description: StorageClass of the PVCs. If it is unset, new PVCs use the default class. If you change
+                            it, the operator moves one voter at a time to new PVCs, and deletes the
+                            old ones.
                         restoreFrom:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Name of a VolumeSnapshot of this volume, taken from any voter. A new ensemble starts
-                            with its data. It is read once, for the first voter. You can remove the
-                            field later.
-                      description: The volume for snapshots, the list of members and, without `log`, transaction logs.
+                          description: Name of a VolumeSnapshot that a new ensemble starts from. It can be a snapshot of this
+                            volume from any voter. The operator only uses it to create the first
+                            voter, so you can remove the field afterwards.
+                      description: The volume for snapshots and the dynamic configuration. It also holds the transaction
+                        logs, unless you set `log`.
                       default: {}
                       x-kubernetes-validations:
                         - rule: "!has(self.restoreFrom) || (has(oldSelf.restoreFrom) && self.restoreFrom ==
@@ -600,25 +629,28 @@ spec:
                         size:
                           type: string
                           maxLength: 32
-                          description: Size of the claims. Defaults to the current size, or to 8Gi in a new cluster. Volumes
-                            grow one after another. You can reduce the size until one of the volumes
-                            has grown.
+                          description: Size of each member's PVC. Defaults to 8Gi in a new cluster, and to the current size in
+                            an existing one. If you increase it, the operator expands one volume at
+                            a time. You can take back an increase as long as no volume has been
+                            expanded yet.
                           x-kubernetes-validations:
                             - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                               message: expected a size such as 8Gi or 500M; units have no B
                         storageClassName:
                           type: string
                           maxLength: 253
-                          description: StorageClass of the claims. If unset, new claims get the default class. After a change,
-                            one voter after the other gets new claims, and its old ones are deleted.
+                          description: StorageClass of the PVCs. If it is unset, new PVCs use the default class. If you change
+                            it, the operator moves one voter at a time to new PVCs, and deletes the
+                            old ones.
                         restoreFrom:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Name of a VolumeSnapshot of this volume, taken from any voter. A new ensemble starts
-                            with its data. It is read once, for the first voter. You can remove the
-                            field later.
-                      description: A separate volume for transaction logs. Cannot be added later.
+                          description: Name of a VolumeSnapshot that a new ensemble starts from. It can be a snapshot of this
+                            volume from any voter. The operator only uses it to create the first
+                            voter, so you can remove the field afterwards.
+                      description: A separate volume for transaction logs. You can only set this field when you create the
+                        cluster.
                       x-kubernetes-validations:
                         - rule: "!has(self.restoreFrom) || (has(oldSelf.restoreFrom) && self.restoreFrom ==
                             oldSelf.restoreFrom)"
@@ -629,7 +661,8 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 4096
-                      description: Annotations of all claims, new and existing ones. A change restarts no member.
+                      description: Annotations for all PVCs, including existing ones. Changing them doesn't restart any
+                        member.
                       x-kubernetes-validations:
                         - rule: self.all(key, !key.startsWith('zkcluster.dev/'))
                           message: "annotations: the operator sets zkcluster.dev/* itself; use other keys"
@@ -638,16 +671,16 @@ spec:
                       enum:
                         - Retain
                         - Delete
-                      description: Whether claims are kept or deleted with the ZkCluster.
+                      description: Whether the PVCs are kept or deleted when you delete the ZkCluster.
                       default: Retain
                     whenScaled:
                       type: string
                       enum:
                         - Retain
                         - Delete
-                      description: Whether the claim of a removed voter is kept or deleted.
+                      description: Whether a voter's PVCs are kept or deleted when you scale down.
                       default: Retain
-                  description: The members' volumes.
+                  description: Settings for the volumes on which the members store their data.
                   default: {}
                   x-kubernetes-validations:
                     - rule: has(self.log) == has(oldSelf.log)
@@ -664,10 +697,11 @@ spec:
                     - Bitnami
                     - Pravega
                     - Pinot
-                  description: Take over the claims of an Apache ZooKeeper of this name, from Bitnami's or Pinot's
-                    chart or from pravega's operator (docs/migrate/volumes.md). The cluster keeps
-                    their folders and the names of their claims and Services, so the field cannot be
-                    changed or removed.
+                  description: "Takes over the PersistentVolumeClaims of an Apache ZooKeeper ensemble that has the
+                    same name as this ZkCluster. The value says how that ensemble was installed:
+                    with Bitnami's chart, Pinot's chart or pravega's operator. You can't change or
+                    remove this field later, because the ZkCluster keeps the old ensemble's data
+                    directories, PVC names and Service names. See docs/migrate/volumes.md."
                 backup:
                   type: object
                   required:
@@ -679,14 +713,15 @@ spec:
                         url:
                           type: string
                           maxLength: 1024
-                          description: "A path in a bucket that exists: `s3://bucket/path`."
+                          description: Location of the backups in S3, such as `s3://bucket/path`. The bucket must already
+                            exist.
                           x-kubernetes-validations:
                             - rule: self.matches('^s3://[^/ ]+(/[^ ]*)?$')
                               message: expected s3://bucket/path
                         endpoint:
                           type: string
                           maxLength: 1024
-                          description: URL of a store that is compatible with S3. Defaults to AWS.
+                          description: URL of an S3-compatible object store. Defaults to Amazon S3.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ ]+$')
                               message: expected a URL that begins with https:// or http://
@@ -696,38 +731,41 @@ spec:
                           description: Region of the bucket. Defaults to us-east-1.
                         virtualHosts:
                           type: boolean
-                          description: "With `endpoint`: the bucket is a part of the host name, not of the path."
+                          description: Uses virtual-hosted-style URLs, which have the bucket name in the host name instead of
+                            the path. It only applies together with `endpoint`.
                         secretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. New keys need no
-                            restart. Defaults to the cloud identity of the ServiceAccount
-                            `<name>-backup`.
+                          description: Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. You can
+                            rotate the keys without a restart. If this field is omitted, the cloud
+                            identity of the ServiceAccount `<name>-backup` is used.
                         serviceAccountAnnotations:
                           type: object
                           maxProperties: 16
                           additionalProperties:
                             type: string
                             maxLength: 1024
-                          description: Annotations of that ServiceAccount, such as `eks.amazonaws.com/role-arn`.
+                          description: Annotations for the ServiceAccount `<name>-backup`, such as
+                            `eks.amazonaws.com/role-arn`.
                         caSecretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Secret with the endpoint's authority in `ca.crt`. By default, public CAs are trusted.
+                          description: Name of a Secret whose `ca.crt` holds the CA certificate of the object store. By
+                            default, public CAs are trusted.
                         stsEndpoint:
                           type: string
                           maxLength: 1024
-                          description: URL of the STS that accepts the cloud identity. Defaults to AWS STS, even with
-                            `endpoint`.
+                          description: URL of the Security Token Service (STS) that issues credentials for the cloud identity.
+                            Defaults to AWS STS, even if you set `endpoint`.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ ]+$')
                               message: expected a URL that begins with https:// or http://
                         proxy:
                           type: string
                           maxLength: 1024
-                          description: URL of the HTTP proxy for the store and for STS.
+                          description: URL of an HTTP proxy for requests to the object store and to STS.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ @]+$')
                               message: expected a URL such as http://proxy:3128; one with a password belongs in proxySecretName
@@ -735,37 +773,41 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: "Instead of `proxy`: a Secret with that URL in the key `url`, with user and password.
-                            The archiver reads it when its pod starts."
+                          description: Name of a Secret that holds the proxy's URL in the key `url`. Use it instead of `proxy`
+                            if the URL contains a password. The backup pod only reads this Secret
+                            when it starts.
                         noProxy:
                           type: string
                           maxLength: 1024
-                          description: Hosts and domains that are reached without the proxy, separated by commas.
+                          description: A comma-separated list of hosts and domains that bypass the proxy.
                         encryption:
                           type: string
                           enum:
                             - AES256
                             - aws:kms
                             - aws:kms:dsse
-                          description: The server-side encryption that each upload asks for. Defaults to the bucket's setting,
-                            or to `aws:kms` with `kmsKeyId`.
+                          description: The server-side encryption to request for each upload. Defaults to `aws:kms` if you set
+                            `kmsKeyId`, and otherwise to the bucket's own setting.
                         kmsKeyId:
                           type: string
                           maxLength: 2048
-                          description: The KMS key of that encryption.
+                          description: ID of the KMS key for server-side encryption.
                         claimName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: "Instead of `url`: a PersistentVolumeClaim that you have created."
+                          description: Name of an existing PersistentVolumeClaim that holds the backups. Set either this field
+                            or `url`.
                         path:
                           type: string
                           maxLength: 256
-                          description: A folder in that claim. Defaults to the volume's root.
+                          description: The directory for the backups on the volume of `claimName`. Defaults to the root of the
+                            volume.
                           x-kubernetes-validations:
                             - rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                               message: expected a relative path such as backups/zk
-                      description: The archive. It holds all data and ACLs without encryption. Give each ensemble its own.
+                      description: Where the backups are stored. They contain all data and ACLs, and zkcluster doesn't
+                        encrypt them. Use a separate destination for each ensemble.
                       x-kubernetes-validations:
                         - rule: has(self.url) != has(self.claimName)
                           message: expected either url or claimName
@@ -778,7 +820,7 @@ spec:
                     schedule:
                       type: string
                       maxLength: 128
-                      description: "When full copies are taken: five fields of cron, in UTC."
+                      description: The schedule for full backups, as a cron expression with five fields, in UTC.
                       default: 0 0 * * *
                       x-kubernetes-validations:
                         - rule: self.matches('^([-0-9A-Za-z*/,?#]+( [-0-9A-Za-z*/,?#]+){4}|@(hourly|daily|weekly|monthly))$')
@@ -786,7 +828,8 @@ spec:
                     retention:
                       type: string
                       maxLength: 8
-                      description: Every moment of this window stays restorable. The newest chain is never deleted.
+                      description: How far back you can restore, such as `12h` or `30d`. The newest full backup and the
+                        transactions after it are never deleted.
                       default: 7d
                       x-kubernetes-validations:
                         - rule: self.matches('^[1-9][0-9]{0,4}[mhd]$')
@@ -796,13 +839,14 @@ spec:
                       format: int64
                       minimum: 1
                       maximum: 3600
-                      description: How long a transaction waits before its upload.
+                      description: How often new transactions are uploaded, in seconds.
                       default: 5
                     takeOver:
                       type: string
                       maxLength: 32
-                      description: Takes the archive from the ensemble that wrote this timeline, which the condition
-                        BackupHealthy names. It acts once, and deletes no backup of that ensemble.
+                      description: Takes over a destination that holds the backups of another ensemble. Set it to the
+                        timeline ID from the message of the BackupHealthy condition. The takeover
+                        happens only once, and doesn't delete the other ensemble's backups.
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}$')
                           message: expected a timeline such as 20261125T140500Z-1f3a9c07
@@ -814,13 +858,13 @@ spec:
                           additionalProperties:
                             x-kubernetes-preserve-unknown-fields: true
                             pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                          description: Guaranteed resources.
+                          description: The resources that Kubernetes reserves for the container.
                         limits:
                           type: object
                           additionalProperties:
                             x-kubernetes-preserve-unknown-fields: true
                             pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                          description: Maximum resources.
+                          description: The maximum resources that the container may use.
                         claims:
                           type: array
                           maxItems: 64
@@ -828,13 +872,15 @@ spec:
                           items:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
-                            description: An entry.
-                          description: Devices.
-                      description: Requests and limits of the archiver, which holds the tree while it takes or verifies a
-                        copy. Defaults to a voter's resources, but with a CPU request of at most
-                        100m.
-                  description: Continuous backups, from which a new ZkCluster can start at any moment. Deleting the
-                    ZkCluster or this field deletes no backup. A change restarts no member.
+                            description: A reference to a resource claim of the pod.
+                          description: Resource claims that the container uses, as in a Kubernetes container.
+                      description: Resource requests and limits for the archiver, which is the pod that writes the
+                        backups. It loads all znodes into memory whenever it takes or verifies a
+                        full backup. Defaults to the resources of a voter, but with a CPU request of
+                        at most 100m.
+                  description: Backs up every transaction continuously, so that you can restore a new ZkCluster to any
+                    point in time. The backups are kept if you delete the ZkCluster or remove this
+                    field. Changing these settings doesn't restart any member.
                 restore:
                   type: object
                   properties:
@@ -844,14 +890,15 @@ spec:
                         url:
                           type: string
                           maxLength: 1024
-                          description: "A path in a bucket that exists: `s3://bucket/path`."
+                          description: Location of the backups in S3, such as `s3://bucket/path`. The bucket must already
+                            exist.
                           x-kubernetes-validations:
                             - rule: self.matches('^s3://[^/ ]+(/[^ ]*)?$')
                               message: expected s3://bucket/path
                         endpoint:
                           type: string
                           maxLength: 1024
-                          description: URL of a store that is compatible with S3. Defaults to AWS.
+                          description: URL of an S3-compatible object store. Defaults to Amazon S3.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ ]+$')
                               message: expected a URL that begins with https:// or http://
@@ -861,38 +908,41 @@ spec:
                           description: Region of the bucket. Defaults to us-east-1.
                         virtualHosts:
                           type: boolean
-                          description: "With `endpoint`: the bucket is a part of the host name, not of the path."
+                          description: Uses virtual-hosted-style URLs, which have the bucket name in the host name instead of
+                            the path. It only applies together with `endpoint`.
                         secretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. New keys need no
-                            restart. Defaults to the cloud identity of the ServiceAccount
-                            `<name>-backup`.
+                          description: Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. You can
+                            rotate the keys without a restart. If this field is omitted, the cloud
+                            identity of the ServiceAccount `<name>-backup` is used.
                         serviceAccountAnnotations:
                           type: object
                           maxProperties: 16
                           additionalProperties:
                             type: string
                             maxLength: 1024
-                          description: Annotations of that ServiceAccount, such as `eks.amazonaws.com/role-arn`.
+                          description: Annotations for the ServiceAccount `<name>-backup`, such as
+                            `eks.amazonaws.com/role-arn`.
                         caSecretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Secret with the endpoint's authority in `ca.crt`. By default, public CAs are trusted.
+                          description: Name of a Secret whose `ca.crt` holds the CA certificate of the object store. By
+                            default, public CAs are trusted.
                         stsEndpoint:
                           type: string
                           maxLength: 1024
-                          description: URL of the STS that accepts the cloud identity. Defaults to AWS STS, even with
-                            `endpoint`.
+                          description: URL of the Security Token Service (STS) that issues credentials for the cloud identity.
+                            Defaults to AWS STS, even if you set `endpoint`.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ ]+$')
                               message: expected a URL that begins with https:// or http://
                         proxy:
                           type: string
                           maxLength: 1024
-                          description: URL of the HTTP proxy for the store and for STS.
+                          description: URL of an HTTP proxy for requests to the object store and to STS.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ @]+$')
                               message: expected a URL such as http://proxy:3128; one with a password belongs in proxySecretName
@@ -900,39 +950,42 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: "Instead of `proxy`: a Secret with that URL in the key `url`, with user and password.
-                            The archiver reads it when its pod starts."
+                          description: Name of a Secret that holds the proxy's URL in the key `url`. Use it instead of `proxy`
+                            if the URL contains a password. The backup pod only reads this Secret
+                            when it starts.
                         noProxy:
                           type: string
                           maxLength: 1024
-                          description: Hosts and domains that are reached without the proxy, separated by commas.
+                          description: A comma-separated list of hosts and domains that bypass the proxy.
                         encryption:
                           type: string
                           enum:
                             - AES256
                             - aws:kms
                             - aws:kms:dsse
-                          description: The server-side encryption that each upload asks for. Defaults to the bucket's setting,
-                            or to `aws:kms` with `kmsKeyId`.
+                          description: The server-side encryption to request for each upload. Defaults to `aws:kms` if you set
+                            `kmsKeyId`, and otherwise to the bucket's own setting.
                         kmsKeyId:
                           type: string
                           maxLength: 2048
-                          description: The KMS key of that encryption.
+                          description: ID of the KMS key for server-side encryption.
                         claimName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: "Instead of `url`: a PersistentVolumeClaim that you have created."
+                          description: Name of an existing PersistentVolumeClaim that holds the backups. Set either this field
+                            or `url`.
                         path:
                           type: string
                           maxLength: 256
-                          description: A folder in that claim. Defaults to the volume's root.
+                          description: The directory for the backups on the volume of `claimName`. Defaults to the root of the
+                            volume.
                           x-kubernetes-validations:
                             - rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                               message: expected a relative path such as backups/zk
-                      description: The archive, which must hold a backup. Defaults to `backup.destination`. If that has no
-                        backup yet and no point in time is given, the ensemble starts empty, with a
-                        warning.
+                      description: The location to restore from, which must contain a backup. Defaults to
+                        `backup.destination`. If you use that default without a point in time and
+                        there is no backup yet, the ensemble starts empty and reports a warning.
                       x-kubernetes-validations:
                         - rule: has(self.url) != has(self.claimName)
                           message: expected either url or claimName
@@ -945,7 +998,8 @@ spec:
                     at:
                       type: string
                       maxLength: 40
-                      description: The state at this time, or after the transaction with this zxid.
+                      description: The point in time to restore, as a timestamp or a zxid. The transaction with that zxid
+                        is included.
                       x-kubernetes-validations:
                         - rule: self.matches('^(0x[0-9a-fA-F]{1,16}|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2}))$')
                           message: expected a time such as 2026-11-25T14:05:00Z, or a zxid in quotation marks such as
@@ -953,28 +1007,30 @@ spec:
                     before:
                       type: string
                       maxLength: 18
-                      description: The state just before the transaction with this zxid.
+                      description: Restores the state just before the transaction with this zxid.
                       x-kubernetes-validations:
                         - rule: self.matches('^0x[0-9a-fA-F]{1,16}$')
                           message: expected a zxid in quotation marks such as "0x100000a2f"
                     timeline:
                       type: string
                       maxLength: 32
-                      description: Needed only if the restore lists several timelines, and asks for one.
+                      description: The timeline (an unbroken history in the backups) to restore from. You only need it if
+                        the restore fails with a message that asks you to choose a timeline.
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}$')
                           message: expected a timeline such as 20261125T140500Z-1f3a9c07
                     snapshot:
                       type: string
                       maxLength: 256
-                      description: Instead of an archive, this snapshot file in the source, from zkcluster or Apache.
+                      description: Restores a single snapshot file from zkcluster or Apache ZooKeeper. The path is
+                        relative to `source`.
                       x-kubernetes-validations:
                         - rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                           message: expected a relative path such as nightly/zk.snapshot
-                  description: A new ensemble starts from a backup, by default from its newest state. Clients are
-                    admitted afterwards. The field has no effect on an ensemble that exists.
-                    Existing claims are used, unless the field names another moment
-                    (`ClaimInTheWay`).
+                  description: Restores a new ensemble from a backup, by default to the latest state. Clients can
+                    connect once the restore has finished. This field has no effect on an existing
+                    ensemble. If PVCs of this cluster already exist, the operator keeps their data,
+                    and reports `ClaimInTheWay` if you asked for a different point in time.
                   x-kubernetes-validations:
                     - rule: "[has(self.at), has(self.before), has(self.snapshot)].filter(each, each).size() <= 1"
                       message: expected only one of at, before and snapshot
@@ -990,41 +1046,45 @@ spec:
                         - Shadow
                         - Switch
                         - Finish
-                      description: "`Check` only lists obstacles. `Shadow` starts members that follow without a vote.
-                        `Switch` moves the votes to them, and `Shadow` moves them back. `Finish`
-                        removes the old members from the configuration, and cannot be undone. Back
-                        at `Check`, the status names the steps that give the migration up."
+                      description: The stage that the migration should advance to. `Check` only reports problems that
+                        would block the migration. `Shadow` starts the new members as observers of
+                        the old ensemble. `Switch` makes the new members the voters, which you can
+                        undo by going back to `Shadow`. `Finish` removes the old members from the
+                        ensemble, and can't be undone. To abandon a migration, go back to `Check`
+                        and follow the steps in the status.
                       default: Check
                     servers:
                       type: string
                       pattern: ^([-a-zA-Z0-9_.]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5}(,([-a-zA-Z0-9_.]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5})*$
                       maxLength: 2048
-                      description: Connect string of the old ensemble, with ports and without a chroot. One server is
-                        enough. A change has no effect once the stage Shadow has begun.
+                      description: Connect string of the old ensemble, with ports and without a chroot. It is enough to
+                        list one server. Changes to this field are ignored once the Shadow stage has
+                        begun.
                     superUserSecret:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
-                      description: Secret with `username` and `password` of a digest user that may reconfigure the old
-                        ensemble.
+                      description: Name of a Secret with the `username` and `password` of a digest user that is allowed to
+                        reconfigure the old ensemble.
                     saslSecret:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
-                      description: Secret with `username` and `password` with which the operator logs in to old members by
-                        SASL (DIGEST-MD5).
+                      description: Name of a Secret with the `username` and `password` that the operator uses to log in to
+                        the old ensemble with SASL (DIGEST-MD5).
                     tlsSecret:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
-                      description: Secret with `ca.crt`, and optionally `tls.crt` and `tls.key`, if `servers` names ports
-                        for TLS. For TLS between members, set `tls.members.secretName`.
+                      description: Name of a Secret for connecting to the old ensemble with TLS. It must contain `ca.crt`,
+                        and may contain a client certificate in `tls.crt` and `tls.key`. For TLS
+                        between the old and the new members, set `tls.members.secretName`.
                     adminPort:
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 65535
-                      description: Port of the old members' AdminServer, which shows their settings.
+                      description: The AdminServer port of the old members, from which the operator reads their settings.
                       default: 8080
                     peers:
                       type: array
@@ -1033,9 +1093,10 @@ spec:
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: An entry.
-                      description: Old members that the NetworkPolicy must let in. Not needed if their server lines have
-                        IP addresses or the full names of pods.
+                        description: An entry in the standard Kubernetes format.
+                      description: NetworkPolicy peers that match the old members, so that they can connect to the new
+                        ones. You don't need this field if the old `server.N` lines contain IP
+                        addresses or fully qualified pod names.
                     accept:
                       type: array
                       maxItems: 32
@@ -1044,13 +1105,16 @@ spec:
                         type: string
                         pattern: ^(ClientSasl|ClientTls|ClientsLeft|DigestsDiffered|MemberDown|MemberSasl|MemberTls|PlugIns|PodsUnreachable|PravegaProbe|SessionTimeouts|Settings|SettingsUnknown|SkipAcl|StaticServers|Ticks|MemberDown:[0-9]+)$
                         maxLength: 32
-                        description: The name of an obstacle.
-                      description: Obstacles that you have dealt with, or whose consequence you accept. `MemberDown:2`
-                        says that old member 2 is gone. Without an id it counts only while one
-                        member is down, or all are.
-                  description: A new cluster takes over a running ensemble, whose clients keep their sessions. If the
-                    field is removed before the end, no vote moves until it is back. After the end
-                    it has no effect.
+                        description: The name of an obstacle from `status.migration.obstacles`.
+                      description: Obstacles from `status.migration.obstacles` that should no longer block the migration,
+                        because you have resolved them or accept the risk. For example,
+                        `MemberDown:2` confirms that the old member with ID 2 is gone for good.
+                        `MemberDown` without an ID only applies while either one old member or all
+                        of them are down.
+                  description: Migrates a running ZooKeeper ensemble into this new cluster, while the clients keep
+                    their sessions. If you remove this field during the migration, the migration
+                    pauses until you add it again. The field has no effect once the migration has
+                    finished.
                 resources:
                   type: object
                   properties:
@@ -1069,7 +1133,7 @@ spec:
                           x-kubernetes-validations:
                             - rule: type(self) == int || isQuantity(self)
                               message: expected an amount of memory such as 512Mi, 1Gi or 1G; units have no B
-                      description: Guaranteed resources.
+                      description: The resources that Kubernetes reserves for the container.
                     limits:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -1085,7 +1149,7 @@ spec:
                           x-kubernetes-validations:
                             - rule: type(self) == int || isQuantity(self)
                               message: expected an amount of memory such as 512Mi, 1Gi or 1G; units have no B
-                      description: Maximum resources.
+                      description: The maximum resources that the container may use.
                     claims:
                       type: array
                       maxItems: 64
@@ -1093,9 +1157,9 @@ spec:
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: An entry.
-                      description: Devices.
-                  description: Requests and limits of a member.
+                        description: A reference to a resource claim of the pod.
+                      description: Resource claims that the container uses, as in a Kubernetes container.
+                  description: Resource requests and limits for each member.
                   default:
                     requests:
                       cpu: 100m
@@ -1111,11 +1175,12 @@ spec:
                         - Preferred
                         - Required
                         - Off
-                      description: Run the voters, or the observers of a pool, on different nodes.
+                      description: Whether the voters must run on different nodes. For an observer pool, it applies to the
+                        observers of that pool.
                       default: Preferred
                     separateZones:
                       type: boolean
-                      description: Spread members over zones, if nodes have zone labels.
+                      description: Spreads the pods across zones, if the nodes have zone labels.
                       default: true
                     nodeSelector:
                       type: object
@@ -1123,7 +1188,7 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 63
-                      description: Labels that nodes must have.
+                      description: Schedules the pods only on nodes that have these labels.
                     tolerations:
                       type: array
                       maxItems: 32
@@ -1131,12 +1196,12 @@ spec:
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: A toleration.
-                      description: Tolerated taints.
+                        description: A Kubernetes toleration.
+                      description: Tolerations for the pods.
                     affinity:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
-                      description: Your own affinity, instead of the one from `separateNodes`.
+                      description: Affinity rules for the pods. They replace the rule that `separateNodes` would create.
                     topologySpreadConstraints:
                       type: array
                       maxItems: 16
@@ -1144,13 +1209,14 @@ spec:
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: A constraint.
-                      description: Your own constraints, instead of those from `separateZones`.
+                        description: A Kubernetes topology spread constraint.
+                      description: Topology spread constraints for the pods. They replace the constraint that
+                        `separateZones` would create.
                     priorityClassName:
                       type: string
                       maxLength: 253
                       description: PriorityClass of the pods.
-                  description: Rules for the nodes of the pods.
+                  description: Controls which nodes the pods are scheduled on.
                   default: {}
                 clientService:
                   type: object
@@ -1161,8 +1227,9 @@ spec:
                         - ClusterIP
                         - NodePort
                         - LoadBalancer
-                      description: Type of the Service. Clients outside Kubernetes must not follow /zookeeper/config,
-                        because its names resolve only inside.
+                      description: Type of the Service. Clients outside Kubernetes must not read their server list from
+                        /zookeeper/config, because the host names in that znode only resolve inside
+                        Kubernetes.
                       default: ClusterIP
                     annotations:
                       type: object
@@ -1170,13 +1237,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 4096
-                      description: Annotations, for external-dns or a cloud.
+                      description: Annotations for the Service, for example for external-dns or a cloud load balancer.
                     nodePort:
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 65535
-                      description: Port on the nodes. By default, Kubernetes chooses one.
+                      description: The node port of the Service. By default, Kubernetes chooses one.
                     loadBalancerSourceRanges:
                       type: array
                       maxItems: 64
@@ -1184,21 +1251,23 @@ spec:
                       items:
                         type: string
                         maxLength: 64
-                        description: A range such as 10.0.0.0/8.
-                      description: Address ranges that may use the load balancer.
+                        description: A CIDR range, such as 10.0.0.0/8.
+                      description: The client IP ranges that may connect to the load balancer.
                     externalTrafficPolicy:
                       type: string
                       enum:
                         - Cluster
                         - Local
-                      description: Whether nodes forward outside traffic to other nodes.
+                      description: Whether a node forwards external traffic to pods on other nodes (`Cluster`), or only to
+                        its own pods (`Local`).
                     ipFamilyPolicy:
                       type: string
                       enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
-                      description: Whether the Service has addresses of both IP families. By default, it uses one family.
+                      description: Whether the Service is single-stack or dual-stack (IPv4 and IPv6). It is single-stack
+                        by default.
                     ipFamilies:
                       type: array
                       maxItems: 2
@@ -1208,9 +1277,10 @@ spec:
                         enum:
                           - IPv4
                           - IPv6
-                        description: A family.
-                      description: Its families. To change the first one, also delete the Service.
-                  description: The Service that clients connect to.
+                        description: An IP family.
+                      description: The IP families of the Service. If you change the first entry, also delete the Service,
+                        so that the operator recreates it.
+                  description: Settings for the Service that clients connect to.
                   default: {}
                   x-kubernetes-validations:
                     - rule: "!has(self.nodePort) || self.type != 'ClusterIP'"
@@ -1233,26 +1303,30 @@ spec:
                       type: string
                       pattern: ^[-a-z0-9.$()A-Z]+$
                       maxLength: 253
-                      description: Host name of a member for clients, such as `$(POD).zk.example.com`. $(POD) is the name
-                        of the pod, $(ID) the id. `status` shows it instead of an address.
+                      description: The host name that external clients use for each member, such as
+                        `$(POD).zk.example.com`. $(POD) is replaced by the pod's name, and $(ID) by
+                        the member's server ID. The status then shows these names instead of IP
+                        addresses.
                     annotations:
                       type: object
                       maxProperties: 64
                       additionalProperties:
                         type: string
                         maxLength: 4096
-                      description: Annotations, for external-dns or a cloud, with $(POD) and $(ID) as in `host`.
+                      description: Annotations for each Service, for example for external-dns or a cloud load balancer.
+                        You can use $(POD) for the pod's name, and $(ID) for the member's server ID.
                     firstNodePort:
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 65535
-                      description: Port on the nodes for the first member. The next members have the next ports. By
-                        default, Kubernetes chooses them.
+                      description: The node port of the first member. The other members get consecutive ports. By default,
+                        Kubernetes chooses the ports.
                     loadBalancerClass:
                       type: string
                       maxLength: 253
-                      description: Class of the load balancers. If unset, the default class is used. Cannot be changed.
+                      description: The load balancer class of the Services. If it is unset, Kubernetes uses its default.
+                        You can't change this field later.
                     loadBalancerSourceRanges:
                       type: array
                       maxItems: 64
@@ -1260,15 +1334,15 @@ spec:
                       items:
                         type: string
                         maxLength: 64
-                        description: A range such as 10.0.0.0/8.
-                      description: Address ranges that may use the load balancers.
+                        description: A CIDR range, such as 10.0.0.0/8.
+                      description: The client IP ranges that may connect to the load balancers.
                     externalTrafficPolicy:
                       type: string
                       enum:
                         - Cluster
                         - Local
-                      description: "`Local`: only the member's own node accepts connections, and the member sees the
-                        clients' addresses."
+                      description: With `Local`, only the node that runs a member accepts its connections, and the member
+                        sees the real client addresses. With `Cluster`, every node accepts them.
                       default: Cluster
                     ipFamilyPolicy:
                       type: string
@@ -1276,7 +1350,8 @@ spec:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
-                      description: Whether the Service has addresses of both IP families. By default, it uses one family.
+                      description: Whether the Service is single-stack or dual-stack (IPv4 and IPv6). It is single-stack
+                        by default.
                     ipFamilies:
                       type: array
                       maxItems: 2
@@ -1286,11 +1361,14 @@ spec:
                         enum:
                           - IPv4
                           - IPv6
-                        description: A family.
-                      description: Its families. To change the first one, also delete the Service.
-                  description: A Service for each member, for clients outside Kubernetes that choose a member
-                    themselves. `status` has the addresses. These clients must not follow
-                    /zookeeper/config, because its names resolve only inside.
+                        description: An IP family.
+                      description: The IP families of the Service. If you change the first entry, also delete the Service,
+                        so that the operator recreates it.
+                  description: Creates a separate Service for each member, so that clients outside Kubernetes can
+                    connect to individual members. The addresses appear in
+                    `status.externalEndpoint`. These clients must not read their server list from
+                    /zookeeper/config, because the host names in that znode only resolve inside
+                    Kubernetes.
                   x-kubernetes-validations:
                     - rule: "!has(self.loadBalancerSourceRanges) || self.type == 'LoadBalancer'"
                       message: "loadBalancerSourceRanges: only with type LoadBalancer"
@@ -1310,7 +1388,8 @@ spec:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
-                      description: Whether the Service has addresses of both IP families. By default, it uses one family.
+                      description: Whether the Service is single-stack or dual-stack (IPv4 and IPv6). It is single-stack
+                        by default.
                     ipFamilies:
                       type: array
                       maxItems: 2
@@ -1320,9 +1399,10 @@ spec:
                         enum:
                           - IPv4
                           - IPv6
-                        description: A family.
-                      description: Its families. To change the first one, also delete the Service.
-                  description: The Service that gives the pods their DNS names.
+                        description: An IP family.
+                      description: The IP families of the Service. If you change the first entry, also delete the Service,
+                        so that the operator recreates it.
+                  description: Settings for the headless Service, which gives the pods their DNS names.
                 extraServices:
                   type: array
                   maxItems: 16
@@ -1338,7 +1418,7 @@ spec:
                         type: string
                         pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                         maxLength: 63
-                        description: Its name.
+                        description: Name of the Service.
                         x-kubernetes-validations:
                           - rule: "!self.matches('-(headless|dashboard|observers|[0-9]+-external)$')"
                             message: the endings -headless, -dashboard, -observers and -N-external are reserved
@@ -1355,27 +1435,28 @@ spec:
                         format: int64
                         minimum: 1
                         maximum: 65535
-                        description: Its port without TLS. Defaults to 2181.
+                        description: The Service's port for plaintext connections. Defaults to 2181.
                       securePort:
                         type: integer
                         format: int64
                         minimum: 1
                         maximum: 65535
-                        description: Its port for TLS. Defaults to 2281.
+                        description: The Service's port for TLS connections. Defaults to 2281.
                       annotations:
                         type: object
                         maxProperties: 64
                         additionalProperties:
                           type: string
                           maxLength: 4096
-                        description: Annotations, for external-dns or a cloud.
+                        description: Annotations for the Service, for example for external-dns or a cloud load balancer.
                       ipFamilyPolicy:
                         type: string
                         enum:
                           - SingleStack
                           - PreferDualStack
                           - RequireDualStack
-                        description: Whether the Service has addresses of both IP families. By default, it uses one family.
+                        description: Whether the Service is single-stack or dual-stack (IPv4 and IPv6). It is single-stack
+                          by default.
                       ipFamilies:
                         type: array
                         maxItems: 2
@@ -1385,32 +1466,37 @@ spec:
                           enum:
                             - IPv4
                             - IPv6
-                          description: A family.
-                        description: Its families. To change the first one, also delete the Service.
-                    description: A Service in this namespace that leads to the members.
-                  description: Further Services for clients, such as those of a former ensemble. An existing one is
-                    taken over with its addresses, once it has the label `zkcluster.dev/cluster` and
-                    no controller. Each is deleted with its entry, and with the ZkCluster.
+                          description: An IP family.
+                        description: The IP families of the Service. If you change the first entry, also delete the Service,
+                          so that the operator recreates it.
+                    description: An additional Service in this namespace that routes clients to the members.
+                  description: Additional client Services, for example to keep the Service name of an ensemble that
+                    you have replaced. The operator takes over an existing Service and keeps its
+                    addresses, if the Service has the label `zkcluster.dev/cluster` and no other
+                    controller owns it. A Service is deleted when you remove its entry or delete the
+                    ZkCluster.
                 disruptionBudget:
                   type: boolean
-                  description: Create a PodDisruptionBudget that allows one voter to be down. A single voter gets
-                    none, because it would block every drain.
+                  description: Creates a PodDisruptionBudget that allows one voter to be down at a time. An ensemble
+                    with a single voter gets no budget, because the budget would block every node
+                    drain.
                   default: true
                 networkPolicy:
                   type: object
                   properties:
                     enabled:
                       type: boolean
-                      description: Only members can reach the quorum ports. Only members and the operator can reach the
-                        AdminServer.
+                      description: Creates a NetworkPolicy that keeps other pods away from the quorum ports and the
+                        AdminServer. The operator can still reach the AdminServer.
                       default: true
                     clients:
                       type: string
                       enum:
                         - Any
                         - Labelled
-                      description: "`Labelled`: only pods with the label `zkcluster.dev/client: <name of the cluster>` and
-                        the peers in `clientsFrom` can reach the client ports."
+                      description: "Which pods may connect to the client ports. `Labelled` allows only pods with the label
+                        `zkcluster.dev/client: <name of the cluster>`, and the peers in
+                        `clientsFrom`."
                       default: Any
                     clientsFrom:
                       type: array
@@ -1419,8 +1505,8 @@ spec:
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: An entry.
-                      description: Additional peers for the client ports.
+                        description: An entry in the standard Kubernetes format.
+                      description: Additional NetworkPolicy peers that may connect to the client ports.
                     adminFrom:
                       type: array
                       maxItems: 64
@@ -1428,16 +1514,17 @@ spec:
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: An entry.
-                      description: Additional peers for the AdminServer on port 8080.
+                        description: An entry in the standard Kubernetes format.
+                      description: Additional NetworkPolicy peers that may connect to the AdminServer on port 8080.
                     mesh:
                       type: string
                       enum:
                         - IstioAmbient
-                      description: The service mesh of the pods. `IstioAmbient` admits its probes, and its tunnel on port
-                        15008. The tunnel leads to every port, so the mesh must close the other
-                        ports.
-                  description: Access to the members' ports.
+                      description: Set this field if the pods run in a service mesh. `IstioAmbient` allows Istio's health
+                        probes and its tunnel on port 15008. That tunnel can reach every port, so
+                        use an Istio AuthorizationPolicy to protect the quorum ports and the
+                        AdminServer.
+                  description: Settings for the NetworkPolicy that protects the members' ports.
                   default: {}
                 tls:
                   type: object
@@ -1451,20 +1538,23 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Secret with the members' certificate, and the CA that signs the clients' certificates.
+                          description: Name of a Secret with the server certificate, its key, and the CA that signs client
+                            certificates.
                         clientAuth:
                           type: string
                           enum:
                             - need
                             - want
                             - none
-                          description: Whether clients must present a certificate.
+                          description: Whether a client certificate is required (`need`), optional (`want`) or not requested
+                            (`none`).
                           default: need
                         plaintext:
                           type: boolean
-                          description: "Whether clients may also use port 2181. `false`: only the super user may."
+                          description: Whether clients may also connect without TLS, on port 2181. If it is false, only the
+                            operator's super user can use that port.
                           default: true
-                      description: TLS for clients, on port 2281.
+                      description: Enables TLS for clients on port 2281.
                     members:
                       type: object
                       properties:
@@ -1472,9 +1562,9 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Secret with your own certificate for connections between members. Every program with a
-                            certificate from `ca.crt` can join, so use a separate CA. Cannot be
-                            changed.
+                          description: Name of a Secret with your own certificate for connections between members. Use a
+                            dedicated CA, because any program with a certificate from the CA in
+                            `ca.crt` can join the ensemble. You can't change this field later.
                           x-kubernetes-validations:
                             - rule: self == oldSelf
                               message: "secretName: cannot be changed, because members with the old and the new one might not
@@ -1483,19 +1573,21 @@ spec:
                         rotatedAt:
                           type: string
                           format: date-time
-                          description: A time such as `2026-11-25T14:05:59Z`. Whenever you set a new value, the operator
-                            replaces its CA and the certificates.
+                          description: To rotate the CA and the certificates that the operator has issued, set this field to a
+                            new timestamp, such as `2026-11-25T14:05:59Z`.
                         lifetimeSeconds:
                           type: integer
                           format: int64
                           minimum: 120
                           maximum: 63072000
-                          description: How long the operator's certificates are valid. The default is one year. They are
-                            renewed after a third of this time, so the operator must never be down
-                            or paused for the other two thirds. The CA lasts ten times as long.
-                      description: TLS between members. With `{}`, the operator creates a CA for this ensemble, and issues
-                        and renews the certificates. In a running ensemble, TLS is enabled and
-                        disabled in three rounds of restarts, so members can always communicate.
+                          description: How long the certificates that the operator issues are valid. The default is one year.
+                            The operator renews them after a third of their lifetime, so they only
+                            expire if it is down or paused for the remaining two thirds. The CA is
+                            valid ten times as long as the certificates.
+                      description: Enables TLS between members. If you set it to `{}`, the operator creates a CA for this
+                        ensemble, and issues and renews the certificates. Enabling or disabling TLS
+                        in a running ensemble takes three rolling restarts, so that the members can
+                        communicate throughout.
                       x-kubernetes-validations:
                         - rule: "!has(self.secretName) || (!has(self.rotatedAt) && !has(self.lifetimeSeconds))"
                           message: rotatedAt and lifetimeSeconds apply only to certificates that the operator issues. Remove
@@ -1505,9 +1597,10 @@ spec:
                             oldSelf.secretName.endsWith('-managed-tls'))
                           message: "secretName: cannot be added or removed, because members with the old and the new
                             certificates would not trust each other; remove tls.members first"
-                  description: "Your own keys and certificates come from Secrets in the same namespace, in the format
-                    of cert-manager: `tls.key`, `tls.crt`, `ca.crt`. Members load renewed ones
-                    without a restart."
+                  description: Enables TLS for clients, between members, or both. If you provide your own
+                    certificates, put them in Secrets in the same namespace, with the keys
+                    `tls.key`, `tls.crt` and `ca.crt` that cert-manager uses. Members load renewed
+                    certificates without a restart.
                   x-kubernetes-validations:
                     - rule: '!has(self.clients) || !has(self.members) || self.clients.clientAuth == "none" ||
                         !has(self.members.secretName) || self.clients.secretName !=
@@ -1524,15 +1617,16 @@ spec:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
-                      description: Secret with the key `keytab`. Clients may ask for every principal in it, usually
-                        `zookeeper/<name>.<namespace>.svc.cluster.local`. A renewed keytab needs no
-                        restart.
+                      description: Name of a Secret that holds the keytab in the key `keytab`. Clients can use any service
+                        principal in the keytab, usually
+                        `zookeeper/<name>.<namespace>.svc.cluster.local`. You can renew the keytab
+                        without a restart.
                     krb5Conf:
                       type: string
                       minLength: 1
                       maxLength: 32768
-                      description: The text of krb5.conf, with the default realm and its KDCs. A change restarts members
-                        one by one.
+                      description: The contents of krb5.conf, including the default realm and its KDCs. Changing this
+                        field causes a rolling restart.
                     members:
                       type: object
                       required:
@@ -1542,34 +1636,37 @@ spec:
                           type: string
                           pattern: ^[-\w.]+/[-a-z0-9.]+(@[-\w.]+)?$
                           maxLength: 512
-                          description: The principal that all members share, such as `zkquorum/zk.apps`. Its keys must be in
-                            the keytab. Cannot be changed.
+                          description: The Kerberos principal that all members share, such as `zkquorum/zk.apps`. The keytab
+                            must contain its keys. You can't change this field later.
                           x-kubernetes-validations:
                             - rule: self == oldSelf
                               message: "principal: cannot be changed, because members with the old and the new one would refuse
                                 each other; remove kerberos.members first"
-                      description: Members authenticate each other with Kerberos. In a running ensemble it is enabled and
-                        disabled in three rounds of restarts, so members can always communicate.
-                  description: Clients may log in with Kerberos, and ACLs may have the scheme `sasl`. Members need an
-                    image of the Dockerfile's target `kerberos`. Kerberos is off by default.
+                      description: Makes the members authenticate each other with Kerberos. Enabling or disabling this in
+                        a running ensemble takes three rolling restarts, so that the members can
+                        communicate throughout.
+                  description: Lets clients log in with Kerberos, so that you can use their principals in `sasl` ACLs.
+                    The members need an image that was built from the `kerberos` target of the
+                    Dockerfile. Kerberos is off by default.
                 auth:
                   type: object
                   properties:
                     required:
                       type: boolean
-                      description: Refuse clients that have not logged in with SASL or as the operator's super user. A
-                        change restarts members one by one.
+                      description: Rejects clients that haven't logged in, either with SASL or as the operator's super
+                        user. Changing this field causes a rolling restart.
                       default: false
                     closeRoot:
                       type: boolean
-                      description: "Replace the ACLs of `/`, `/zookeeper` and `/zookeeper/quota`: SASL users may read
-                        them, and only `rootUsers` may change them. Setting it back opens them to
-                        all clients."
+                      description: Restricts the ACLs of `/`, `/zookeeper` and `/zookeeper/quota`, so that every SASL user
+                        can read these znodes, but only `rootUsers` can change them. If you set it
+                        back to false, the operator opens these znodes to all clients again.
                       default: false
                     keepExistingAcls:
                       type: boolean
-                      description: "`closeRoot` applies only if the operator has closed the root before. The chart sets it
-                        for the data of another ensemble."
+                      description: Ignores `closeRoot`, unless the operator has already restricted the root's ACL. The
+                        Helm chart sets this field to preserve the ACLs of data that comes from
+                        another ensemble.
                     rootUsers:
                       type: array
                       maxItems: 100
@@ -1578,8 +1675,8 @@ spec:
                         type: string
                         pattern: ^\S+$
                         maxLength: 256
-                        description: A SASL user.
-                      description: SASL users that keep all permissions on the znodes of `closeRoot`.
+                        description: The name of a SASL user.
+                      description: The SASL users that keep full permissions on the znodes that `closeRoot` restricts.
                     members:
                       type: object
                       properties:
@@ -1587,7 +1684,7 @@ spec:
                           type: string
                           pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
                           maxLength: 63
-                          description: The user of all members.
+                          description: The user name that members use to log in to each other.
                           default: member
                         password:
                           type: object
@@ -1598,26 +1695,29 @@ spec:
                               type: string
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                               maxLength: 253
-                              description: Secret in the same namespace.
+                              description: Name of the Secret, which must be in the same namespace.
                             key:
                               type: string
                               pattern: ^[-\w.]+$
                               maxLength: 253
-                              description: Its key.
+                              description: The key in the Secret that holds the password.
                               default: password
                             index:
                               type: integer
                               format: int64
                               minimum: 0
                               maximum: 1000
-                              description: The key holds a list, separated by commas, semicolons or blanks, and the password has
-                                this position, from 0. By default, the whole value is the password.
-                          description: A password in a Secret of your own. By default, the operator generates one.
-                      description: Members authenticate each other with a password. In a running ensemble it is enabled
-                        and disabled in three rounds of restarts. Another user or password needs no
-                        restart.
-                  description: Clients may log in as ZkUsers, and members enforce hard quotas. Adding or removing it
-                    restarts members one by one. Without it, the operator configures no passwords.
+                              description: If the key holds a list of passwords, this is the position of the one to use, starting
+                                at 0. The list may be separated by commas, semicolons or spaces. By
+                                default, the whole value is the password.
+                          description: Reads the password from a Secret that you provide. If this field is omitted, the
+                            operator generates a password.
+                      description: Makes the members authenticate each other with a password. Enabling or disabling this
+                        in a running ensemble takes three rolling restarts. Changing the user name
+                        or the password needs no restart.
+                  description: Enables password authentication, so that clients can log in as ZkUsers. It also makes
+                    the members enforce hard quotas. Adding or removing this field causes a rolling
+                    restart.
                 tenants:
                   type: array
                   maxItems: 200
@@ -1633,7 +1733,7 @@ spec:
                         type: string
                         pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
                         maxLength: 63
-                        description: Its name, or `*` for all namespaces without an entry of their own.
+                        description: Name of the namespace. `*` matches every namespace that has no entry of its own.
                       paths:
                         type: array
                         maxItems: 16
@@ -1642,15 +1742,16 @@ spec:
                           type: string
                           pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                           maxLength: 512
-                          description: The top of a subtree.
+                          description: The path of a subtree.
                           x-kubernetes-validations:
                             - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                               message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
-                        description: Its ZkNodes may have these paths and those below them, and take over the data there.
-                          Defaults to `/tenants/<namespace>`.
+                        description: The subtrees in which this namespace may create ZkNodes. A ZkNode takes over any data
+                          that already exists at its path. Defaults to `/tenants/<namespace>`.
                       confined:
                         type: boolean
-                        description: Its ZkUsers can read, change and watch only its `paths`, even if an ACL grants more.
+                        description: Restricts the ZkUsers of this namespace to `paths`. They can't read, change or watch
+                          other znodes, even if an ACL would allow it.
                       quota:
                         type: object
                         properties:
@@ -1659,22 +1760,22 @@ spec:
                             format: int64
                             minimum: 1
                             maximum: 2147483647
-                            description: Number of znodes, including the root of the subtree.
+                            description: Maximum number of znodes in the subtree, including its root.
                           bytes:
                             type: string
                             maxLength: 32
-                            description: Size of their data, such as `10Mi`.
+                            description: Maximum total size of the data in the subtree, such as `10Mi`.
                             x-kubernetes-validations:
                               - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                                 message: expected a size such as 8Gi or 500M; units have no B
-                        description: The limits of each of its paths. They replace the quotas of ZkNodes there. By default,
-                          its ZkNodes choose their own.
+                        description: A quota that applies to each subtree in `paths`. It overrides the quotas of the ZkNodes
+                          in those subtrees. By default, each ZkNode sets its own quota.
                         x-kubernetes-validations:
                           - rule: has(self.znodes) || has(self.bytes)
                             message: expected znodes or bytes
-                    description: A namespace and its part of the tree.
-                  description: Other namespaces whose ZkUsers and ZkNodes may use this cluster. The cluster's own
-                    namespace always may, with every path.
+                    description: A namespace that may use this cluster, and the subtrees that it may use.
+                  description: Other namespaces that may create ZkUsers and ZkNodes for this cluster. The cluster's
+                    own namespace can always create them, and may use any path.
                 probes:
                   type: object
                   properties:
@@ -1686,23 +1787,23 @@ spec:
                           format: int64
                           minimum: 1
                           maximum: 300
-                          description: Time between two probes.
+                          description: How often the probe runs, in seconds.
                           default: 2
                         timeoutSeconds:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 60
-                          description: Time limit for an answer.
+                          description: How long Kubernetes waits for a response, in seconds.
                           default: 5
                         failureThreshold:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 10000
-                          description: Number of failures in a row after which the probe has failed.
+                          description: Number of consecutive failures after which Kubernetes considers the probe failed.
                           default: 900
-                      description: Allows time to load a large snapshot.
+                      description: The startup probe, which gives a member time to load a large snapshot.
                       default: {}
                     liveness:
                       type: object
@@ -1712,23 +1813,24 @@ spec:
                           format: int64
                           minimum: 1
                           maximum: 300
-                          description: Time between two probes.
+                          description: How often the probe runs, in seconds.
                           default: 10
                         timeoutSeconds:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 60
-                          description: Time limit for an answer.
+                          description: How long Kubernetes waits for a response, in seconds.
                           default: 5
                         failureThreshold:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 10000
-                          description: Number of failures in a row after which the probe has failed.
+                          description: Number of consecutive failures after which Kubernetes considers the probe failed.
                           default: 6
-                      description: Succeeds while the process responds, also without a quorum.
+                      description: The liveness probe, which succeeds as long as the process responds, even without a
+                        quorum.
                       default: {}
                     readiness:
                       type: object
@@ -1738,29 +1840,30 @@ spec:
                           format: int64
                           minimum: 1
                           maximum: 300
-                          description: Time between two probes.
+                          description: How often the probe runs, in seconds.
                           default: 2
                         timeoutSeconds:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 60
-                          description: Time limit for an answer.
+                          description: How long Kubernetes waits for a response, in seconds.
                           default: 5
                         failureThreshold:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 10000
-                          description: Number of failures in a row after which the probe has failed.
+                          description: Number of consecutive failures after which Kubernetes considers the probe failed.
                           default: 2
-                      description: Succeeds while the member serves clients in a quorum.
+                      description: The readiness probe, which succeeds while the member is part of a quorum and serves
+                        clients.
                       default: {}
-                  description: HTTP probes of the members' AdminServer.
+                  description: Timing of the startup, liveness and readiness probes.
                   default: {}
                 metrics:
                   type: boolean
-                  description: Serve /metrics on port 7000.
+                  description: Serves Prometheus metrics at /metrics on port 7000.
                   default: true
                 dashboard:
                   type: object
@@ -1771,11 +1874,11 @@ spec:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
-                      description: Secret of the type `kubernetes.io/basic-auth` with the `username` and `password` for
-                        the page. Changes need no restart.
+                      description: Name of a Secret of type `kubernetes.io/basic-auth`, with the `username` and `password`
+                        for the dashboard. You can change the credentials without a restart.
                     writable:
                       type: boolean
-                      description: Allow changes of znodes. ACLs still apply.
+                      description: Lets dashboard users create, edit and delete znodes. ACLs still apply.
                       default: false
                     service:
                       type: object
@@ -1786,8 +1889,9 @@ spec:
                             - ClusterIP
                             - NodePort
                             - LoadBalancer
-                          description: Type of the Service. Clients outside Kubernetes must not follow /zookeeper/config,
-                            because its names resolve only inside.
+                          description: Type of the Service. Clients outside Kubernetes must not read their server list from
+                            /zookeeper/config, because the host names in that znode only resolve
+                            inside Kubernetes.
                           default: ClusterIP
                         annotations:
                           type: object
@@ -1795,13 +1899,13 @@ spec:
                           additionalProperties:
                             type: string
                             maxLength: 4096
-                          description: Annotations, for external-dns or a cloud.
+                          description: Annotations for the Service, for example for external-dns or a cloud load balancer.
                         nodePort:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 65535
-                          description: Port on the nodes. By default, Kubernetes chooses one.
+                          description: The node port of the Service. By default, Kubernetes chooses one.
                         loadBalancerSourceRanges:
                           type: array
                           maxItems: 64
@@ -1809,21 +1913,23 @@ spec:
                           items:
                             type: string
                             maxLength: 64
-                            description: A range such as 10.0.0.0/8.
-                          description: Address ranges that may use the load balancer.
+                            description: A CIDR range, such as 10.0.0.0/8.
+                          description: The client IP ranges that may connect to the load balancer.
                         externalTrafficPolicy:
                           type: string
                           enum:
                             - Cluster
                             - Local
-                          description: Whether nodes forward outside traffic to other nodes.
+                          description: Whether a node forwards external traffic to pods on other nodes (`Cluster`), or only to
+                            its own pods (`Local`).
                         ipFamilyPolicy:
                           type: string
                           enum:
                             - SingleStack
                             - PreferDualStack
                             - RequireDualStack
-                          description: Whether the Service has addresses of both IP families. By default, it uses one family.
+                          description: Whether the Service is single-stack or dual-stack (IPv4 and IPv6). It is single-stack
+                            by default.
                         ipFamilies:
                           type: array
                           maxItems: 2
@@ -1833,9 +1939,10 @@ spec:
                             enum:
                               - IPv4
                               - IPv6
-                            description: A family.
-                          description: Its families. To change the first one, also delete the Service.
-                      description: The Service of the page, on port 80.
+                            description: An IP family.
+                          description: The IP families of the Service. If you change the first entry, also delete the Service,
+                            so that the operator recreates it.
+                      description: Settings for the dashboard's Service, which listens on port 80.
                       default: {}
                       x-kubernetes-validations:
                         - rule: "!has(self.nodePort) || self.type != 'ClusterIP'"
@@ -1844,8 +1951,9 @@ spec:
                           message: "loadBalancerSourceRanges: only with type LoadBalancer"
                         - rule: "!has(self.externalTrafficPolicy) || self.type != 'ClusterIP'"
                           message: "externalTrafficPolicy: only with type NodePort or LoadBalancer"
-                  description: A page with the live ensemble and its znodes, protected by a password, at the Service
-                    `<name>-dashboard`. The dashboard is off by default.
+                  description: Enables the web dashboard, which shows the ensemble and its znodes. It is protected by
+                    a password, and available through the Service `<name>-dashboard`. The dashboard
+                    is off by default.
                 pod:
                   type: object
                   properties:
@@ -1855,14 +1963,14 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 63
-                      description: Additional labels.
+                      description: Additional labels for the pods.
                     annotations:
                       type: object
                       maxProperties: 64
                       additionalProperties:
                         type: string
                         maxLength: 4096
-                      description: Additional annotations.
+                      description: Additional annotations for the pods.
                     env:
                       type: array
                       maxItems: 64
@@ -1876,15 +1984,15 @@ spec:
                           name:
                             type: string
                             maxLength: 253
-                            description: Name.
+                            description: The name, which must be unique within this list.
                           value:
                             type: string
                             maxLength: 65536
-                            description: Value.
-                        description: An entry.
-                      description: Additional environment variables. Flags in `SERVER_JVMFLAGS` and `JVMFLAGS` are added
-                        to those of the operator. Take passwords from a Secret with
-                        `valueFrom.secretKeyRef`.
+                            description: The value of the environment variable.
+                        description: An entry in the standard Kubernetes format.
+                      description: Additional environment variables for the ZooKeeper container. Flags in
+                        `SERVER_JVMFLAGS` and `JVMFLAGS` are added to the flags that the operator
+                        sets. For passwords, refer to a Secret with `valueFrom.secretKeyRef`.
                     envFrom:
                       type: array
                       maxItems: 64
@@ -1892,25 +2000,27 @@ spec:
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: An entry.
-                      description: ConfigMaps and Secrets whose keys become environment variables. Members read them at
-                        their start. `env` has priority, and the operator sets `_JAVA_OPTIONS`.
+                        description: An entry in the standard Kubernetes format.
+                      description: ConfigMaps and Secrets whose keys become environment variables. Members only read them
+                        at startup. Variables in `env` take precedence, and so does `_JAVA_OPTIONS`,
+                        which the operator sets.
                     serviceAccountName:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
-                      description: An existing ServiceAccount for the members. By default, the operator creates one
-                        without permissions, with the name of the cluster.
+                      description: Name of an existing ServiceAccount for the pods. By default, the operator creates a
+                        ServiceAccount that has the name of the cluster and no permissions.
                     serviceAccountAnnotations:
                       type: object
                       maxProperties: 64
                       additionalProperties:
                         type: string
                         maxLength: 4096
-                      description: Annotations of the ServiceAccount that the operator creates.
+                      description: Annotations for the ServiceAccount that the operator creates.
                     automountServiceAccountToken:
                       type: boolean
-                      description: Mount the token of the ServiceAccount, for sidecars that need it. Defaults to false.
+                      description: Mounts the ServiceAccount token in the pods, for sidecars that need it. Defaults to
+                        false.
                     volumes:
                       type: array
                       maxItems: 64
@@ -1924,9 +2034,9 @@ spec:
                           name:
                             type: string
                             maxLength: 253
-                            description: Name.
-                        description: An entry.
-                      description: Additional volumes.
+                            description: The name, which must be unique within this list.
+                        description: An entry in the standard Kubernetes format.
+                      description: Additional volumes for the pods.
                     volumeMounts:
                       type: array
                       maxItems: 64
@@ -1941,13 +2051,13 @@ spec:
                           name:
                             type: string
                             maxLength: 253
-                            description: Name.
+                            description: The name, which must be unique within this list.
                           mountPath:
                             type: string
                             maxLength: 2048
-                            description: Path.
-                        description: An entry.
-                      description: Mount paths of the volumes in the member.
+                            description: The path at which the volume is mounted.
+                        description: An entry in the standard Kubernetes format.
+                      description: Where to mount the additional volumes in the ZooKeeper container.
                     sidecars:
                       type: array
                       maxItems: 64
@@ -1961,7 +2071,7 @@ spec:
                           name:
                             type: string
                             maxLength: 253
-                            description: Name.
+                            description: The name, which must be unique within this list.
                           resources:
                             type: object
                             properties:
@@ -1970,13 +2080,13 @@ spec:
                                 additionalProperties:
                                   x-kubernetes-preserve-unknown-fields: true
                                   pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                description: Guaranteed resources.
+                                description: The resources that Kubernetes reserves for the container.
                               limits:
                                 type: object
                                 additionalProperties:
                                   x-kubernetes-preserve-unknown-fields: true
                                   pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                description: Maximum resources.
+                                description: The maximum resources that the container may use.
                               claims:
                                 type: array
                                 maxItems: 64
@@ -1984,11 +2094,11 @@ spec:
                                 items:
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
-                                  description: An entry.
-                                description: Devices.
-                            description: Requests and limits.
-                        description: An entry.
-                      description: Additional containers.
+                                  description: A reference to a resource claim of the pod.
+                                description: Resource claims that the container uses, as in a Kubernetes container.
+                            description: Resource requests and limits of the container.
+                        description: An entry in the standard Kubernetes format.
+                      description: Sidecar containers to add to each pod.
                     initContainers:
                       type: array
                       maxItems: 64
@@ -2002,7 +2112,7 @@ spec:
                           name:
                             type: string
                             maxLength: 253
-                            description: Name.
+                            description: The name, which must be unique within this list.
                           resources:
                             type: object
                             properties:
@@ -2011,13 +2121,13 @@ spec:
                                 additionalProperties:
                                   x-kubernetes-preserve-unknown-fields: true
                                   pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                description: Guaranteed resources.
+                                description: The resources that Kubernetes reserves for the container.
                               limits:
                                 type: object
                                 additionalProperties:
                                   x-kubernetes-preserve-unknown-fields: true
                                   pattern: ^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
-                                description: Maximum resources.
+                                description: The maximum resources that the container may use.
                               claims:
                                 type: array
                                 maxItems: 64
@@ -2025,16 +2135,16 @@ spec:
                                 items:
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
-                                  description: An entry.
-                                description: Devices.
-                            description: Requests and limits.
-                        description: An entry.
-                      description: Containers that run before the member.
+                                  description: A reference to a resource claim of the pod.
+                                description: Resource claims that the container uses, as in a Kubernetes container.
+                            description: Resource requests and limits of the container.
+                        description: An entry in the standard Kubernetes format.
+                      description: Init containers to add to each pod.
                     securityContext:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
-                      description: Security context of the pod. Fields that you leave out keep their defaults; null
-                        removes a default.
+                      description: Security context of the pods. Fields that you omit keep their defaults. To remove a
+                        default, set that field to null.
                       default:
                         runAsNonRoot: true
                         runAsUser: 1000
@@ -2048,7 +2158,8 @@ spec:
                       format: int64
                       minimum: 5
                       maximum: 3600
-                      description: Time for a member to hand over leadership, close client connections and flush the log.
+                      description: How long a stopping member has to hand over leadership, close its client connections
+                        and flush its log.
                       default: 60
                   description: Additional settings for the pods of voters and observers.
                   default: {}
@@ -2063,59 +2174,61 @@ spec:
                       enum:
                         - Rolling
                         - OnDelete
-                      description: "`Rolling`: one member at a time, unready ones first, the leader last. `OnDelete`:
-                        members restart when you delete their pods."
+                      description: With `Rolling`, the operator restarts one member at a time, starting with members that
+                        aren't ready and ending with the leader. With `OnDelete`, a member only
+                        restarts when you delete its pod.
                       default: Rolling
                     allowDowngrade:
                       type: boolean
-                      description: Allow an image with an older version in its tag than all voters run. Cancelling an
-                        upgrade is always allowed.
+                      description: Allows an image whose tag has an older version than the one that all voters are
+                        running. You don't need this field to cancel an upgrade that is still in
+                        progress.
                       default: false
                     minReadySeconds:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 3600
-                      description: How long a member must have been ready before the next one restarts.
+                      description: How long a restarted member must be ready before the operator restarts the next one.
                       default: 5
                     canarySeconds:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 86400
-                      description: How long the first voter runs with a new template before the second one restarts. Until
-                        then you can revert the change.
+                      description: How long the operator waits after it has updated the first voter, before it updates the
+                        others. This gives you time to notice a problem and revert the change.
                       default: 0
                     progressDeadlineSeconds:
                       type: integer
                       format: int64
                       minimum: 10
                       maximum: 86400
-                      description: If a member is not ready after this time, the cluster is `Degraded`.
+                      description: How long a member may take to become ready before the cluster is reported as
+                        `Degraded`.
                       default: 600
-                  description: How members are restarted.
+                  description: Controls how the operator restarts members after a change.
                   default: {}
                 restartedAt:
                   type: string
                   format: date-time
-                  description: A time such as `2026-11-25T14:05:59Z`. A later time than before restarts all members,
-                    one by one. `kubectl wait --for=condition=Ready` waits until they have
-                    restarted.
+                  description: To start a rolling restart, set this field to a later timestamp than its previous
+                    value, such as `2026-11-25T14:05:59Z`. You can wait for the restart to finish
+                    with `kubectl wait --for=condition=Ready`.
                 rebalanceClients:
                   type: boolean
-                  description: "Spread the clients evenly after members have restarted or were added. A client that
-                    moves is disconnected for a moment: Curator's recipes give up their leadership,
-                    and ClickHouse starts a new session."
+                  description: Spreads the clients evenly across the members after a restart or a scale-up. Each
+                    client that is moved loses its connection for a moment. As a result, Curator's
+                    recipes give up their leadership, and ClickHouse starts a new session.
                   default: false
                 rebalanceExempt:
                   type: string
                   enum:
                     - None
                     - EphemeralOwners
-                  description: With `EphemeralOwners`, rebalancing never disconnects a session that owns ephemeral
-                    znodes, such as a lock holder. By default these sessions move last. They always
-                    have to leave a member that stops. Members before 0.3.0 cannot exempt sessions,
-                    and are not rebalanced then.
+                  description: Which sessions are never moved by rebalancing. `EphemeralOwners` exempts sessions that
+                    own ephemeral znodes, such as lock holders. By default, these sessions are moved
+                    last. Exempt clients still have to reconnect when their member stops.
                 recover:
                   type: object
                   required:
@@ -2126,24 +2239,27 @@ spec:
                       type: string
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       maxLength: 253
-                      description: Pod of a voter, such as `zk-1`.
+                      description: Name of the voter's pod, such as `zk-1`.
                     token:
                       type: string
                       maxLength: 64
-                      description: The present value of `status.recovery.token`. With any other value nothing happens.
-                  description: Decides that the data of one member is right, after a quorum of disks was lost or when
-                    disks hold different histories. Writes that this member lacks are lost. The
-                    field has effect once, and may stay in the manifest.
+                      description: The current value of `status.recovery.token`. The operator doesn't start a recovery
+                        with any other value.
+                  description: Chooses the member whose data the ensemble continues with. Use it after a majority of
+                    the disks were lost, or when the disks have conflicting histories. Any writes
+                    that the chosen member doesn't have are lost. The recovery happens only once, so
+                    you can leave this field in the manifest.
                 paused:
                   type: boolean
-                  description: The operator reports the status, but changes nothing.
+                  description: Pauses reconciliation. The operator keeps updating the status, but makes no other
+                    changes.
                   default: false
                 stopped:
                   type: boolean
-                  description: Stop all members and the archiver. Claims and Services stay, and the ensemble continues
-                    with its data when this is false again.
+                  description: Stops all members and the backup pod, but keeps the PVCs and Services. When you set it
+                    back to false, the ensemble starts again with its data.
                   default: false
-              description: The desired ensemble.
+              description: The desired state of the ensemble.
               default: {}
               x-kubernetes-validations:
                 - rule: "!has(self.voters) || self.voters % 2 == 1 || self.allowEvenVoters"
@@ -2179,7 +2295,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 9007199254740991
-                  description: The generation of the spec that this status describes.
+                  description: The `metadata.generation` that this status is based on.
                 conditions:
                   type: array
                   maxItems: 32
@@ -2206,40 +2322,42 @@ spec:
                           - "True"
                           - "False"
                           - Unknown
-                        description: Whether it is true.
+                        description: Whether the condition is True, False or Unknown.
                       reason:
                         type: string
                         maxLength: 128
-                        description: The reason in one word, for programs.
+                        description: A machine-readable reason for the condition's status.
                       message:
                         type: string
                         maxLength: 4096
-                        description: The reason in a sentence, for people.
+                        description: A human-readable explanation of the condition's status.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Last change of `status`.
+                        description: When the condition's status last changed.
                       observedGeneration:
                         type: integer
                         format: int64
                         minimum: 0
                         maximum: 9007199254740991
-                        description: The generation of the spec that was observed.
-                    description: A condition.
-                  description: Conditions; docs/reference/conditions.md explains them.
+                        description: The `metadata.generation` that this condition is based on.
+                    description: One aspect of the object's current state.
+                  description: The current conditions of this object. See docs/reference/conditions.md for their
+                    meanings.
                 summary:
                   type: string
                   maxLength: 4096
-                  description: The current state in one sentence.
+                  description: A one-sentence summary of the current state.
                 initialized:
                   type: boolean
-                  description: Whether the ensemble exists. Once it does, no member votes with an empty disk.
+                  description: Whether the ensemble has been created. From then on, a member with an empty disk must
+                    copy the data from the others before it can vote.
                 voters:
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 1000
-                  description: Number of voters in the committed configuration.
+                  description: Number of voters in the ensemble's current configuration.
                 readyVoters:
                   type: integer
                   format: int64
@@ -2255,26 +2373,28 @@ spec:
                 leader:
                   type: string
                   maxLength: 253
-                  description: Pod of the leader.
+                  description: Name of the leader's pod.
                 version:
                   type: string
                   maxLength: 128
-                  description: Version and build, if all members run the same one.
+                  description: The version that the members are running. It is omitted while they run different
+                    versions.
                 configVersion:
                   type: string
                   maxLength: 18
-                  description: Version of the committed configuration. Without a leader, the last known one.
+                  description: Version of the ensemble's dynamic configuration. While there is no leader, this is the
+                    last known version.
                 dataSize:
                   type: string
                   maxLength: 32
-                  description: Size of the smallest data volume. `storage.data.size` cannot be below it.
+                  description: Size of the smallest data volume. You can't set `storage.data.size` to less than this.
                   x-kubernetes-validations:
                     - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                       message: expected a size such as 8Gi or 500M; units have no B
                 logSize:
                   type: string
                   maxLength: 32
-                  description: The same for log volumes.
+                  description: Size of the smallest log volume. You can't set `storage.log.size` to less than this.
                   x-kubernetes-validations:
                     - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                       message: expected a size such as 8Gi or 500M; units have no B
@@ -2289,11 +2409,12 @@ spec:
                 secureClientEndpoint:
                   type: string
                   maxLength: 512
-                  description: Connect string for clients with TLS, with `tls.clients`.
+                  description: Connect string for TLS clients, if `tls.clients` is set.
                 externalEndpoint:
                   type: string
                   maxLength: 8192
-                  description: Connect string for clients outside Kubernetes, with the addresses of `memberServices`.
+                  description: Connect string for clients outside Kubernetes. It lists the addresses of the Services
+                    that `memberServices` creates.
                 members:
                   type: array
                   maxItems: 256
@@ -2315,7 +2436,7 @@ spec:
                         format: int64
                         minimum: 0
                         maximum: 255
-                        description: Id in the ensemble.
+                        description: The member's server ID (myid).
                       pod:
                         type: string
                         maxLength: 253
@@ -2328,53 +2449,55 @@ spec:
                           - observer
                           - looking
                           - unreachable
-                        description: Current role.
+                        description: The member's current role in the ensemble.
                       voter:
                         type: boolean
-                        description: Whether the committed configuration lists it as a voter.
+                        description: Whether the member is a voter in the ensemble's current configuration.
                       ready:
                         type: boolean
                         description: Whether the pod is ready.
                       synced:
                         type: boolean
-                        description: Whether it serves clients in the quorum.
+                        description: Whether the member is in sync with the leader and serves clients.
                       connections:
                         type: integer
                         format: int64
                         minimum: 0
                         maximum: 9007199254740991
-                        description: Client connections. Updated about once a minute.
+                        description: Number of client connections. This value is updated about once a minute.
                       utilizationPercent:
                         type: integer
                         format: int64
                         minimum: 0
                         maximum: 100
-                        description: How much of the CPU that the member can use is in use. Updated as often.
+                        description: The member's CPU usage, as a percentage of the CPU that is available to it. This value
+                          is updated about once a minute.
                       zxid:
                         type: string
                         maxLength: 18
-                        description: Last transaction.
+                        description: The zxid of the member's last transaction.
                       lag:
                         type: integer
                         format: int64
                         minimum: 0
                         maximum: 9007199254740991
-                        description: Number of transactions behind the leader, in the same epoch.
+                        description: Number of transactions by which the member is behind the leader. It is only reported
+                          while both are in the same epoch.
                       version:
                         type: string
                         maxLength: 128
-                        description: Version and build of the member, as `3.9.6-zkcluster-VERSION-BUILD`.
+                        description: The member's version, in the format `3.9.6-zkcluster-VERSION-BUILD`.
                       externalAddress:
                         type: string
                         maxLength: 512
-                        description: Address for clients outside Kubernetes, with `memberServices`.
-                    description: The state of a member, as it reports it.
-                  description: All members.
+                        description: The member's address for clients outside Kubernetes, if `memberServices` is set.
+                    description: The state that one member reports.
+                  description: The state of each voter and observer.
                 load:
                   type: string
                   maxLength: 1024
-                  description: "The load for people, followed by the target of the autoscaler if there is one:
-                    `85%/60%`."
+                  description: The current load, as `kubectl get` shows it. With autoscaling, the target follows after
+                    a slash, as in `85%/60%`.
                 autoscaling:
                   type: array
                   maxItems: 11
@@ -2393,11 +2516,12 @@ spec:
                       reason:
                         type: string
                         maxLength: 1024
-                        description: The state in one word; docs/kubernetes/observers.md explains them.
+                        description: The state of the autoscaler as a single word. See docs/kubernetes/observers.md for the
+                          possible values.
                       message:
                         type: string
                         maxLength: 1024
-                        description: The state in a sentence.
+                        description: A human-readable description of the autoscaler's state.
                       lastStep:
                         type: object
                         required:
@@ -2410,32 +2534,33 @@ spec:
                           time:
                             type: string
                             format: date-time
-                            description: Time of the decision.
+                            description: When the autoscaler changed the number of observers.
                           from:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Number of observers before the step.
+                            description: Number of observers before the change.
                           to:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Number of observers after the step.
+                            description: Number of observers after the change.
                           generation:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Generation of the ZkObservers before the step.
+                            description: The `metadata.generation` of the ZkObservers before the change.
                           message:
                             type: string
                             maxLength: 1024
-                            description: The reason for the step.
-                        description: The last change of the number of observers that the load caused.
-                    description: The state of the autoscaler of one pool.
-                  description: The pools that the operator scales. Their ZkObservers have the details.
+                            description: Why the autoscaler changed the number of observers.
+                        description: The last time that the autoscaler added or removed observers.
+                    description: The autoscaler's state for one observer pool.
+                  description: A summary for each autoscaled observer pool. The status of each ZkObservers has more
+                    details.
                 rebalance:
                   type: array
                   maxItems: 12
@@ -2458,21 +2583,22 @@ spec:
                       podsHash:
                         type: string
                         maxLength: 512
-                        description: Stands for its pods and their restarts. A change begins a rebalancing.
+                        description: A hash of the pods and their restarts. When it changes, the operator starts to
+                          rebalance the clients.
                       state:
                         type: string
                         maxLength: 512
-                        description: "`Waiting` or `Moving`, then `Balanced`, `NoEffect`, `ClientsMissing` or
-                          `TooManyRounds`."
+                        description: The state is `Waiting` or `Moving` while rebalancing is in progress. It ends as
+                          `Balanced`, `NoEffect`, `ClientsMissing` or `TooManyRounds`.
                       message:
                         type: string
                         maxLength: 512
-                        description: The state in a sentence.
+                        description: A human-readable description of the state.
                       time:
                         type: string
                         format: date-time
                         maxLength: 512
-                        description: Time of the last change.
+                        description: When this entry last changed.
                       progress:
                         type: object
                         required:
@@ -2488,25 +2614,25 @@ spec:
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Number of rounds.
+                            description: Number of rounds so far.
                           total:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Connections before the last round.
+                            description: Total number of client connections before the last round.
                           shed:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Connections that the last round was to close.
+                            description: Number of connections that the operator asked the members to close in the last round.
                           waits:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: How often the operator has waited for those clients.
+                            description: How many times the operator has waited for the disconnected clients to reconnect.
                           receivers:
                             type: array
                             maxItems: 256
@@ -2516,23 +2642,27 @@ spec:
                               format: int64
                               minimum: 0
                               maximum: 255
-                              description: Id of a member.
-                            description: The members that should gain clients.
+                              description: The server ID of a member.
+                            description: The members that have too few clients.
                           checkedSurplus:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Connections that they lacked when the effect was last checked.
+                            description: Number of connections that still had to move when the operator last checked the
+                              progress.
                           shedSinceCheck:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Connections that were to close since then.
-                        description: The rounds so far, while clients move.
-                    description: A rebalancing of the members behind one Service.
-                  description: The last rebalancing of the cluster and of each dedicated pool.
+                            description: Number of connections that the operator has asked the members to close since it last
+                              checked the progress.
+                        description: Progress of the current rebalancing, in which the operator disconnects clients in
+                          several rounds.
+                    description: The state of client rebalancing among the members behind one Service.
+                  description: The most recent client rebalancing for the cluster, and for each dedicated observer
+                    pool.
                 room:
                   type: object
                   required:
@@ -2544,23 +2674,25 @@ spec:
                     voter:
                       type: string
                       maxLength: 1024
-                      description: The name of the voter's pod.
+                      description: Name of the pod that is waiting for capacity.
                     situation:
                       type: string
                       maxLength: 1024
-                      description: A hash of the voter's situation. A change starts a new attempt.
+                      description: A hash of the voter's scheduling state. When it changes, the operator tries again to
+                        free capacity.
                     since:
                       type: string
                       format: date-time
-                      description: When this situation began.
+                      description: When the voter entered its current scheduling state.
                     time:
                       type: string
                       format: date-time
-                      description: When `limits` last changed.
+                      description: When the operator last changed `limits`.
                     lastStopped:
                       type: string
                       maxLength: 1024
-                      description: The last running observer or archiver that was stopped for the voter.
+                      description: The last observer or backup pod that the operator stopped to free capacity for the
+                        voter.
                     limits:
                       type: array
                       maxItems: 12
@@ -2580,10 +2712,12 @@ spec:
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: The number of pods.
-                        description: The limit for a pool of observers or for the archiver.
-                      description: How many pods may exist for now. Absent after an attempt that did not help.
-                  description: Present while a voter competes with observers or the archiver for a node or a quota.
+                            description: Maximum number of pods while the limit applies.
+                        description: The temporary limit for one observer pool, or for the backup pod.
+                      description: Temporary limits on the number of observers and backup pods. The operator removes the
+                        limits if they didn't help.
+                  description: Present while a voter can't be scheduled because observers or the backup pod use the
+                    node capacity or ResourceQuota that it needs.
                 setAside:
                   type: array
                   maxItems: 256
@@ -2607,10 +2741,12 @@ spec:
                         items:
                           type: string
                           maxLength: 4096
-                          description: A path in the pod.
-                        description: The folders that hold the data.
-                    description: The set-aside data of one member.
-                  description: Members that keep data which the ensemble does not serve.
+                          description: Path of a directory inside the pod.
+                        description: The directories that contain the saved data.
+                    description: The old data that one member has saved.
+                  description: Members that saved a copy of their old data before they replaced it with the leader's,
+                    for example after a recovery. A member stays in this list until you delete its
+                    copy.
                 recovery:
                   type: object
                   required:
@@ -2620,7 +2756,8 @@ spec:
                     token:
                       type: string
                       maxLength: 64
-                      description: Identifies the state of these disks. Copy it into `spec.recover`.
+                      description: A token that identifies the current state of the disks. Copy it into
+                        `spec.recover.token`.
                     disks:
                       type: array
                       maxItems: 256
@@ -2641,99 +2778,100 @@ spec:
                             description: Name of the pod.
                           serving:
                             type: boolean
-                            description: Whether it serves clients.
+                            description: Whether this member is serving clients.
                           znodes:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Number of znodes.
+                            description: Number of znodes on this disk.
                           zxid:
                             type: string
                             maxLength: 18
-                            description: Last transaction.
+                            description: The zxid of the last transaction on this disk.
                           lastWrite:
                             type: string
                             maxLength: 64
-                            description: Time of the last change of a znode.
+                            description: When a znode on this disk was last changed.
                           command:
                             type: string
                             maxLength: 1024
-                            description: The command that chooses this disk.
-                        description: What a disk holds.
-                      description: The disks of the voters that answer.
-                  description: The choice for `spec.recover`, without a leader, in a split, or while a member stays
-                    out.
+                            description: The command to run if you want to continue with this disk's data.
+                        description: A summary of the data on one voter's disk.
+                      description: The disk of each voter that the operator can reach.
+                  description: The disks that you can choose from in `spec.recover`. This field appears when there is
+                    no leader, when the ensemble has split, or when a member refuses to join.
                 backup:
                   type: object
                   properties:
                     timeline:
                       type: string
                       maxLength: 32
-                      description: The timeline that it writes.
+                      description: ID of the timeline that new backups are written to.
                     restorableFrom:
                       type: string
                       format: date-time
-                      description: Beginning of the window without a gap.
+                      description: The earliest time from which the backups continue without a gap.
                     restorableUntil:
                       type: string
                       format: date-time
-                      description: End of that window. It may be a minute old.
+                      description: The latest time that you can restore to. This value can be up to a minute out of date.
                     lastZxid:
                       type: string
                       maxLength: 18
-                      description: The newest archived transaction.
+                      description: The zxid of the last transaction that was backed up.
                     lastTransactionTime:
                       type: string
                       format: date-time
-                      description: Time of that transaction.
+                      description: Time of the last transaction that was backed up.
                     lastCopyTime:
                       type: string
                       format: date-time
-                      description: Time of the newest full copy.
+                      description: When the latest full backup was taken.
                     nextCopyTime:
                       type: string
                       format: date-time
-                      description: When the next one is due.
+                      description: When the next full backup is due.
                     lastVerificationTime:
                       type: string
                       format: date-time
-                      description: When the newest chain was last restored and compared.
+                      description: When the latest backup was last verified by a test restore.
                     gapFrom:
                       type: string
                       format: date-time
-                      description: Beginning of a gap before this timeline, which cannot be restored.
+                      description: Start of the most recent gap in the backups. You can't restore to a time within a gap.
                     gapUntil:
                       type: string
                       format: date-time
-                      description: End of that gap.
-                  description: The last report of the archiver. The condition BackupHealthy says whether it works.
+                      description: End of the most recent gap in the backups.
+                  description: The progress of continuous backups. Check the BackupHealthy condition to see whether
+                    backups are working.
                 restore:
                   type: object
                   properties:
                     timeline:
                       type: string
                       maxLength: 32
-                      description: Its timeline in the archive.
+                      description: ID of the backup timeline that contains this data.
                     zxid:
                       type: string
                       maxLength: 18
-                      description: Its last transaction.
+                      description: The zxid of the last transaction that the data includes.
                     time:
                       type: string
                       format: date-time
-                      description: Its time.
+                      description: The point in time that the data reflects.
                     znodes:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 9007199254740991
-                      description: Number of its znodes.
+                      description: Number of znodes in the data.
                     digest:
                       type: string
                       maxLength: 18
-                      description: The digest that the original had.
-                  description: The state from which the ensemble started.
+                      description: The digest (checksum) that this data had in the original ensemble.
+                  description: Describes the data that this ensemble was restored from.
                 migration:
                   type: object
                   required:
@@ -2747,7 +2885,8 @@ spec:
                         - Switch
                         - Finish
                         - Switching
-                      description: "The stage that is reached. `Switching`: both kinds of members vote."
+                      description: The stage that the migration has reached. `Switching` means that both old and new
+                        members are currently voters.
                     next:
                       type: object
                       required:
@@ -2756,12 +2895,13 @@ spec:
                         description:
                           type: string
                           maxLength: 4096
-                          description: What to do, and why.
+                          description: An explanation of the step.
                         command:
                           type: string
                           maxLength: 8192
-                          description: A shell command that does it. It is omitted if you have to wait or make a decision.
-                      description: What you have to do next. It is omitted while the operator is working.
+                          description: A shell command that performs the step. It is omitted if you have to wait or make a
+                            decision.
+                      description: The next step that you need to take. It is omitted while the operator is still working.
                     afterFinish:
                       type: object
                       required:
@@ -2770,12 +2910,13 @@ spec:
                         description:
                           type: string
                           maxLength: 4096
-                          description: What to do, and why.
+                          description: An explanation of the step.
                         command:
                           type: string
                           maxLength: 8192
-                          description: A shell command that does it. It is omitted if you have to wait or make a decision.
-                      description: How to delete the old ensemble after Finish.
+                          description: A shell command that performs the step. It is omitted if you have to wait or make a
+                            decision.
+                      description: Instructions for deleting the old ensemble after the Finish stage.
                     obstacles:
                       type: array
                       maxItems: 256
@@ -2791,7 +2932,7 @@ spec:
                           name:
                             type: string
                             maxLength: 64
-                            description: One word, also for `accept`.
+                            description: Name of the obstacle, which you can use in `migrateFrom.accept`.
                           blocks:
                             type: string
                             enum:
@@ -2799,17 +2940,17 @@ spec:
                               - Shadow
                               - Switch
                               - Finish
-                            description: The stage that waits.
+                            description: The stage that this obstacle blocks.
                           message:
                             type: string
                             maxLength: 2048
-                            description: What was found.
+                            description: A description of the problem.
                           remedy:
                             type: string
                             maxLength: 2048
-                            description: What to do.
-                        description: An obstacle.
-                      description: Obstacles to later stages that are not accepted.
+                            description: How to resolve the problem.
+                        description: A problem that blocks a stage of the migration.
+                      description: Problems that block a later stage, except for those that you have accepted.
                     oldMembers:
                       type: array
                       maxItems: 256
@@ -2826,49 +2967,50 @@ spec:
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Id in the ensemble.
+                            description: The member's server ID (myid).
                           address:
                             type: string
                             maxLength: 512
-                            description: Its client address.
+                            description: The address at which clients connect to this member.
                           role:
                             type: string
                             maxLength: 32
-                            description: As in `members`.
+                            description: The member's current role, such as `leader`, `follower` or `observer`.
                           since:
                             type: string
                             format: date-time
-                            description: Since when it has this role.
+                            description: When the member took on its current role.
                           connections:
                             type: integer
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: Number of its clients.
-                        description: The state of an old member.
-                      description: The old members in the configuration.
+                            description: Number of clients that are connected to this member.
+                        description: The state of one member of the old ensemble.
+                      description: The old members that are still part of the ensemble.
                     lag:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 9007199254740991
-                      description: Transactions that the slowest new member lacks.
+                      description: Number of transactions by which the slowest new member is behind.
                     digests:
                       type: string
                       enum:
                         - Equal
                         - Differed
                         - Unknown
-                      description: "Whether the new members' trees have had the leader's digest all the time. `Unknown`:
-                        the leader has sent no digest yet."
+                      description: Whether the data of the new members has always matched the leader's digest (checksum).
+                        `Unknown` means that the leader hasn't sent a digest yet.
                     digestsSince:
                       type: string
                       format: date-time
-                      description: Since when `digests` has this value.
+                      description: When the value of `digests` last changed.
                     memoryNeeded:
                       type: string
                       maxLength: 32
-                      description: A memory limit with which the present tree fills 80 % of its share.
+                      description: The recommended memory limit for the new members. With this limit, the current data
+                        would fill 80% of the memory that a member allows for znodes.
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                           message: expected a size such as 8Gi or 500M; units have no B
@@ -2889,32 +3031,35 @@ spec:
                               type: string
                               pattern: ^([-a-zA-Z0-9_.]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5}(,([-a-zA-Z0-9_.]+|\[[0-9a-fA-F:.]+\]):[0-9]{1,5})*$
                               maxLength: 2048
-                              description: Connect string of the old ensemble, with ports and without a chroot. One server is
-                                enough. A change has no effect once the stage Shadow has begun.
+                              description: Connect string of the old ensemble, with ports and without a chroot. It is enough to
+                                list one server. Changes to this field are ignored once the Shadow
+                                stage has begun.
                             superUserSecret:
                               type: string
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                               maxLength: 253
-                              description: Secret with `username` and `password` of a digest user that may reconfigure the old
-                                ensemble.
+                              description: Name of a Secret with the `username` and `password` of a digest user that is allowed to
+                                reconfigure the old ensemble.
                             saslSecret:
                               type: string
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                               maxLength: 253
-                              description: Secret with `username` and `password` with which the operator logs in to old members by
-                                SASL (DIGEST-MD5).
+                              description: Name of a Secret with the `username` and `password` that the operator uses to log in to
+                                the old ensemble with SASL (DIGEST-MD5).
                             tlsSecret:
                               type: string
                               pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                               maxLength: 253
-                              description: Secret with `ca.crt`, and optionally `tls.crt` and `tls.key`, if `servers` names ports
-                                for TLS. For TLS between members, set `tls.members.secretName`.
+                              description: Name of a Secret for connecting to the old ensemble with TLS. It must contain `ca.crt`,
+                                and may contain a client certificate in `tls.crt` and `tls.key`. For
+                                TLS between the old and the new members, set
+                                `tls.members.secretName`.
                             adminPort:
                               type: integer
                               format: int64
                               minimum: 1
                               maximum: 65535
-                              description: Port of the old members' AdminServer, which shows their settings.
+                              description: The AdminServer port of the old members, from which the operator reads their settings.
                               default: 8080
                             peers:
                               type: array
@@ -2923,24 +3068,26 @@ spec:
                               items:
                                 type: object
                                 x-kubernetes-preserve-unknown-fields: true
-                                description: An entry.
-                              description: Old members that the NetworkPolicy must let in. Not needed if their server lines have
-                                IP addresses or the full names of pods.
-                          description: How it reaches the old ensemble.
+                                description: An entry in the standard Kubernetes format.
+                              description: NetworkPolicy peers that match the old members, so that they can connect to the new
+                                ones. You don't need this field if the old `server.N` lines contain
+                                IP addresses or fully qualified pod names.
+                          description: The settings that the operator uses to connect to the old ensemble.
                         uid:
                           type: string
                           maxLength: 64
-                          description: UID of the ZkCluster, so that a copy ignores the record.
+                          description: UID of the ZkCluster that started the migration. A copy of the ZkCluster has a
+                            different UID, and therefore ignores this record.
                         firstId:
                           type: integer
                           format: int64
                           minimum: 1
                           maximum: 255
-                          description: Id of the first new voter.
+                          description: Server ID of the first new voter.
                         members:
                           type: string
                           maxLength: 65536
-                          description: Server lines of the last configuration that the voters committed.
+                          description: The `server.N` lines of the ensemble's last committed configuration.
                         oldVoters:
                           type: array
                           maxItems: 256
@@ -2950,10 +3097,11 @@ spec:
                             format: int64
                             minimum: 0
                             maximum: 9007199254740991
-                            description: An id.
-                          description: Old members that vote after a rollback.
-                      description: Internal state of the migration, which survives spec changes.
-                  description: The state of `spec.migrateFrom`.
+                            description: The server ID of an old member.
+                          description: The old members that become voters again if you roll back.
+                      description: Internal state that the operator keeps, so that the migration can continue if the spec
+                        changes.
+                  description: The progress of the migration that `spec.migrateFrom` has started.
               description: The state that the operator last observed.
               default:
                 observedGeneration: 0

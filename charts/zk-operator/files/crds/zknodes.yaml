@@ -23,15 +23,15 @@ spec:
         - name: Cluster
           type: string
           jsonPath: .spec.cluster
-          description: The ZkCluster.
+          description: Name of the ZkCluster.
         - name: Ready
           type: string
           jsonPath: .status.conditions[?(@.type=='Ready')].status
-          description: Applications can use it.
+          description: Whether applications can use this object.
         - name: Path
           type: string
           jsonPath: .spec.path
-          description: The top of the subtree.
+          description: Path of the subtree.
         - name: Znodes
           type: integer
           jsonPath: .status.znodes
@@ -43,18 +43,19 @@ spec:
         - name: Status
           type: string
           jsonPath: .status.conditions[?(@.type=='Ready')].message
-          description: The current state.
+          description: A summary of the current state.
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-          description: Time of creation.
+          description: Time since the object was created.
       subresources:
         status: {}
       schema:
         openAPIV3Schema:
           type: object
-          description: A subtree for an application, and a ConfigMap of the same name with its connect string.
-            Its condition Ready is True when znode, ACL, quota and ConfigMap match the spec.
+          description: Creates a znode for an application to use as its chroot, and a ConfigMap with the
+            connect string. The ConfigMap has the same name as this object. The Ready condition is
+            True when the znode, its ACL, its quota and the ConfigMap all match the spec.
           required:
             - spec
           properties:
@@ -83,13 +84,14 @@ spec:
                   type: string
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                   maxLength: 63
-                  description: Namespace of the ZkCluster, whose `tenants` must admit this one. Defaults to this
-                    object's namespace.
+                  description: Namespace of the ZkCluster. Defaults to the namespace of this object. A ZkCluster in
+                    another namespace must list this object's namespace in `spec.tenants`.
                 path:
                   type: string
                   pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                   maxLength: 512
-                  description: Root of the subtree. No other ZkNode may have this path, or one above or below it.
+                  description: Path of the znode at the root of the subtree. It must not overlap with the subtree of
+                    another ZkNode.
                   x-kubernetes-validations:
                     - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                       message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
@@ -104,7 +106,7 @@ spec:
                         type: string
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         maxLength: 253
-                        description: Name of a ZkUser of this cluster, in this namespace.
+                        description: Name of a ZkUser that is in this namespace and belongs to the same cluster.
                       scheme:
                         type: string
                         enum:
@@ -113,23 +115,25 @@ spec:
                           - digest
                           - x509
                           - ip
-                        description: Scheme of `id`.
+                        description: The ZooKeeper ACL scheme that `id` belongs to.
                       id:
                         type: string
                         minLength: 1
                         maxLength: 512
-                        description: An id as in ZooKeeper, such as `anyone` for the scheme `world`.
+                        description: A ZooKeeper ACL ID, such as `anyone` for the scheme `world`.
                       permissions:
                         type: string
                         pattern: ^[cdrwa]+$
                         maxLength: 5
-                        description: Letters for create, delete, read, write and admin.
+                        description: "The permissions to grant, as letters: c (create), d (delete), r (read), w (write) and
+                          a (admin)."
                         default: cdrwa
-                    description: Permissions of a ZkUser, or of any id.
+                    description: An ACL entry, which grants permissions either to a ZkUser or to a scheme and ID.
                     x-kubernetes-validations:
                       - rule: "has(self.user) ? !has(self.scheme) && !has(self.id) : has(self.scheme) && has(self.id)"
                         message: expected either user, or scheme and id
-                  description: The ACL of `path`. Znodes below it have the ACLs that clients give them.
+                  description: The ACL of the znode at `path`. It isn't inherited, so clients set the ACLs of the
+                    znodes that they create below it.
                 quota:
                   type: object
                   properties:
@@ -138,15 +142,16 @@ spec:
                       format: int64
                       minimum: 1
                       maximum: 2147483647
-                      description: Number of znodes, including the root of the subtree.
+                      description: Maximum number of znodes in the subtree, including its root.
                     bytes:
                       type: string
                       maxLength: 32
-                      description: Size of their data, such as `10Mi`.
+                      description: Maximum total size of the data in the subtree, such as `10Mi`.
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                           message: expected a size such as 8Gi or 500M; units have no B
-                  description: Members refuse writes above these limits. By default, there is no quota.
+                  description: The quota of the subtree. Writes that would exceed it are rejected. By default, there
+                    is no quota.
                   x-kubernetes-validations:
                     - rule: has(self.znodes) || has(self.bytes)
                       message: expected znodes or bytes
@@ -155,9 +160,9 @@ spec:
                   enum:
                     - Retain
                     - Delete
-                  description: What happens to the subtree and its quota when this object is deleted.
+                  description: Whether the subtree and its quota are kept or deleted when you delete this object.
                   default: Retain
-              description: The desired subtree.
+              description: The path, ACL and quota of the application's subtree.
               x-kubernetes-validations:
                 - rule: "has(self.clusterNamespace) ? has(oldSelf.clusterNamespace) && self.clusterNamespace ==
                     oldSelf.clusterNamespace : !has(oldSelf.clusterNamespace)"
@@ -172,7 +177,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 9007199254740991
-                  description: The generation of the spec that this status describes.
+                  description: The `metadata.generation` that this status is based on.
                 conditions:
                   type: array
                   maxItems: 32
@@ -199,47 +204,49 @@ spec:
                           - "True"
                           - "False"
                           - Unknown
-                        description: Whether it is true.
+                        description: Whether the condition is True, False or Unknown.
                       reason:
                         type: string
                         maxLength: 128
-                        description: The reason in one word, for programs.
+                        description: A machine-readable reason for the condition's status.
                       message:
                         type: string
                         maxLength: 4096
-                        description: The reason in a sentence, for people.
+                        description: A human-readable explanation of the condition's status.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Last change of `status`.
+                        description: When the condition's status last changed.
                       observedGeneration:
                         type: integer
                         format: int64
                         minimum: 0
                         maximum: 9007199254740991
-                        description: The generation of the spec that was observed.
-                    description: A condition.
-                  description: Conditions; docs/reference/conditions.md explains them.
+                        description: The `metadata.generation` that this condition is based on.
+                    description: One aspect of the object's current state.
+                  description: The current conditions of this object. See docs/reference/conditions.md for their
+                    meanings.
                 path:
                   type: string
                   maxLength: 512
-                  description: The path, while this object holds it.
+                  description: The path that this ZkNode currently manages.
                 connectString:
                   type: string
                   maxLength: 1024
-                  description: Connect string with the path as chroot.
+                  description: The connect string for the application, with the path as its chroot.
                 znodes:
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 9007199254740991
-                  description: Znodes in the subtree, with `quota`.
+                  description: Number of znodes in the subtree. It is only reported if the subtree has a quota.
                 bytes:
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 9007199254740991
-                  description: Bytes of their data, with `quota`.
-              description: The subtree.
+                  description: Total size of the data in the subtree, in bytes. It is only reported if the subtree has
+                    a quota.
+              description: The current state of the subtree.
               default:
                 observedGeneration: 0

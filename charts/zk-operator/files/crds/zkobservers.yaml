@@ -23,7 +23,7 @@ spec:
         - name: Cluster
           type: string
           jsonPath: .spec.cluster
-          description: The ZkCluster.
+          description: Name of the ZkCluster.
         - name: Ready
           type: integer
           jsonPath: .status.readyReplicas
@@ -35,11 +35,11 @@ spec:
         - name: Membership
           type: string
           jsonPath: .spec.membership
-          description: Whether the configuration names the observers.
+          description: Whether the observers are listed in the dynamic configuration.
         - name: Load
           type: string
           jsonPath: .status.load
-          description: The load, and the target of the autoscaler.
+          description: The current load and the autoscaler's target.
         - name: Scaling
           type: string
           jsonPath: .status.autoscaling.reason
@@ -47,7 +47,7 @@ spec:
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
-          description: Time of creation.
+          description: Time since the object was created.
         - name: Last step
           type: string
           jsonPath: .status.autoscaling.lastStep.message
@@ -61,8 +61,8 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A pool of observers of a ZkCluster in the same namespace. `kubectl scale` and
-            autoscalers can change its size.
+          description: A pool of observers for a ZkCluster in the same namespace. Observers serve clients, but
+            don't vote. You can resize the pool with `kubectl scale` or an autoscaler.
           required:
             - spec
           properties:
@@ -81,7 +81,7 @@ spec:
                   type: string
                   minLength: 1
                   maxLength: 63
-                  description: Name of the ZkCluster. Cannot be changed.
+                  description: Name of the ZkCluster. You can't change this field later.
                   x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: "cluster: cannot be changed"
@@ -97,14 +97,15 @@ spec:
                   enum:
                     - Dynamic
                     - Pinned
-                  description: "`Pinned`: observers are added and removed without a reconfiguration, and clients find
-                    them through their Service. `Dynamic`: /zookeeper/config names them, for clients
-                    that follow it."
+                  description: Whether the observers are listed in the ensemble's dynamic configuration. With
+                    `Pinned`, they aren't listed, so scaling needs no reconfiguration, and clients
+                    find them through a Service. With `Dynamic`, they are listed in
+                    /zookeeper/config, for clients that read their server list from that znode.
                   default: Pinned
                 dedicated:
                   type: boolean
-                  description: Only the Service of the pool leads to these observers. Otherwise the Service of the
-                    cluster does, too.
+                  description: Reserves these observers for clients of the pool's own Service. By default, the
+                    cluster's client Service also sends clients to them.
                   default: false
                 resources:
                   type: object
@@ -124,7 +125,7 @@ spec:
                           x-kubernetes-validations:
                             - rule: type(self) == int || isQuantity(self)
                               message: expected an amount of memory such as 512Mi, 1Gi or 1G; units have no B
-                      description: Guaranteed resources.
+                      description: The resources that Kubernetes reserves for the container.
                     limits:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -140,7 +141,7 @@ spec:
                           x-kubernetes-validations:
                             - rule: type(self) == int || isQuantity(self)
                               message: expected an amount of memory such as 512Mi, 1Gi or 1G; units have no B
-                      description: Maximum resources.
+                      description: The maximum resources that the container may use.
                     claims:
                       type: array
                       maxItems: 64
@@ -148,9 +149,9 @@ spec:
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: An entry.
-                      description: Devices.
-                  description: Requests and limits of a member.
+                        description: A reference to a resource claim of the pod.
+                      description: Resource claims that the container uses, as in a Kubernetes container.
+                  description: Resource requests and limits for each member.
                   default:
                     requests:
                       cpu: 100m
@@ -166,11 +167,12 @@ spec:
                         - Preferred
                         - Required
                         - Off
-                      description: Run the voters, or the observers of a pool, on different nodes.
+                      description: Whether the voters must run on different nodes. For an observer pool, it applies to the
+                        observers of that pool.
                       default: Preferred
                     separateZones:
                       type: boolean
-                      description: Spread members over zones, if nodes have zone labels.
+                      description: Spreads the pods across zones, if the nodes have zone labels.
                       default: true
                     nodeSelector:
                       type: object
@@ -178,7 +180,7 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 63
-                      description: Labels that nodes must have.
+                      description: Schedules the pods only on nodes that have these labels.
                     tolerations:
                       type: array
                       maxItems: 32
@@ -186,12 +188,12 @@ spec:
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: A toleration.
-                      description: Tolerated taints.
+                        description: A Kubernetes toleration.
+                      description: Tolerations for the pods.
                     affinity:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
-                      description: Your own affinity, instead of the one from `separateNodes`.
+                      description: Affinity rules for the pods. They replace the rule that `separateNodes` would create.
                     topologySpreadConstraints:
                       type: array
                       maxItems: 16
@@ -199,13 +201,14 @@ spec:
                       items:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: A constraint.
-                      description: Your own constraints, instead of those from `separateZones`.
+                        description: A Kubernetes topology spread constraint.
+                      description: Topology spread constraints for the pods. They replace the constraint that
+                        `separateZones` would create.
                     priorityClassName:
                       type: string
                       maxLength: 253
                       description: PriorityClass of the pods.
-                  description: Rules for the nodes of the pods.
+                  description: Controls which nodes the pods are scheduled on.
                   default: {}
                 service:
                   type: object
@@ -216,8 +219,9 @@ spec:
                         - ClusterIP
                         - NodePort
                         - LoadBalancer
-                      description: Type of the Service. Clients outside Kubernetes must not follow /zookeeper/config,
-                        because its names resolve only inside.
+                      description: Type of the Service. Clients outside Kubernetes must not read their server list from
+                        /zookeeper/config, because the host names in that znode only resolve inside
+                        Kubernetes.
                       default: ClusterIP
                     annotations:
                       type: object
@@ -225,13 +229,13 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 4096
-                      description: Annotations, for external-dns or a cloud.
+                      description: Annotations for the Service, for example for external-dns or a cloud load balancer.
                     nodePort:
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 65535
-                      description: Port on the nodes. By default, Kubernetes chooses one.
+                      description: The node port of the Service. By default, Kubernetes chooses one.
                     loadBalancerSourceRanges:
                       type: array
                       maxItems: 64
@@ -239,21 +243,23 @@ spec:
                       items:
                         type: string
                         maxLength: 64
-                        description: A range such as 10.0.0.0/8.
-                      description: Address ranges that may use the load balancer.
+                        description: A CIDR range, such as 10.0.0.0/8.
+                      description: The client IP ranges that may connect to the load balancer.
                     externalTrafficPolicy:
                       type: string
                       enum:
                         - Cluster
                         - Local
-                      description: Whether nodes forward outside traffic to other nodes.
+                      description: Whether a node forwards external traffic to pods on other nodes (`Cluster`), or only to
+                        its own pods (`Local`).
                     ipFamilyPolicy:
                       type: string
                       enum:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
-                      description: Whether the Service has addresses of both IP families. By default, it uses one family.
+                      description: Whether the Service is single-stack or dual-stack (IPv4 and IPv6). It is single-stack
+                        by default.
                     ipFamilies:
                       type: array
                       maxItems: 2
@@ -263,9 +269,10 @@ spec:
                         enum:
                           - IPv4
                           - IPv6
-                        description: A family.
-                      description: Its families. To change the first one, also delete the Service.
-                  description: The Service that clients connect to.
+                        description: An IP family.
+                      description: The IP families of the Service. If you change the first entry, also delete the Service,
+                        so that the operator recreates it.
+                  description: Settings for the Service that clients connect to.
                   default: {}
                   x-kubernetes-validations:
                     - rule: "!has(self.nodePort) || self.type != 'ClusterIP'"
@@ -288,26 +295,30 @@ spec:
                       type: string
                       pattern: ^[-a-z0-9.$()A-Z]+$
                       maxLength: 253
-                      description: Host name of a member for clients, such as `$(POD).zk.example.com`. $(POD) is the name
-                        of the pod, $(ID) the id. `status` shows it instead of an address.
+                      description: The host name that external clients use for each member, such as
+                        `$(POD).zk.example.com`. $(POD) is replaced by the pod's name, and $(ID) by
+                        the member's server ID. The status then shows these names instead of IP
+                        addresses.
                     annotations:
                       type: object
                       maxProperties: 64
                       additionalProperties:
                         type: string
                         maxLength: 4096
-                      description: Annotations, for external-dns or a cloud, with $(POD) and $(ID) as in `host`.
+                      description: Annotations for each Service, for example for external-dns or a cloud load balancer.
+                        You can use $(POD) for the pod's name, and $(ID) for the member's server ID.
                     firstNodePort:
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 65535
-                      description: Port on the nodes for the first member. The next members have the next ports. By
-                        default, Kubernetes chooses them.
+                      description: The node port of the first member. The other members get consecutive ports. By default,
+                        Kubernetes chooses the ports.
                     loadBalancerClass:
                       type: string
                       maxLength: 253
-                      description: Class of the load balancers. If unset, the default class is used. Cannot be changed.
+                      description: The load balancer class of the Services. If it is unset, Kubernetes uses its default.
+                        You can't change this field later.
                     loadBalancerSourceRanges:
                       type: array
                       maxItems: 64
@@ -315,15 +326,15 @@ spec:
                       items:
                         type: string
                         maxLength: 64
-                        description: A range such as 10.0.0.0/8.
-                      description: Address ranges that may use the load balancers.
+                        description: A CIDR range, such as 10.0.0.0/8.
+                      description: The client IP ranges that may connect to the load balancers.
                     externalTrafficPolicy:
                       type: string
                       enum:
                         - Cluster
                         - Local
-                      description: "`Local`: only the member's own node accepts connections, and the member sees the
-                        clients' addresses."
+                      description: With `Local`, only the node that runs a member accepts its connections, and the member
+                        sees the real client addresses. With `Cluster`, every node accepts them.
                       default: Cluster
                     ipFamilyPolicy:
                       type: string
@@ -331,7 +342,8 @@ spec:
                         - SingleStack
                         - PreferDualStack
                         - RequireDualStack
-                      description: Whether the Service has addresses of both IP families. By default, it uses one family.
+                      description: Whether the Service is single-stack or dual-stack (IPv4 and IPv6). It is single-stack
+                        by default.
                     ipFamilies:
                       type: array
                       maxItems: 2
@@ -341,11 +353,14 @@ spec:
                         enum:
                           - IPv4
                           - IPv6
-                        description: A family.
-                      description: Its families. To change the first one, also delete the Service.
-                  description: A Service for each member, for clients outside Kubernetes that choose a member
-                    themselves. `status` has the addresses. These clients must not follow
-                    /zookeeper/config, because its names resolve only inside.
+                        description: An IP family.
+                      description: The IP families of the Service. If you change the first entry, also delete the Service,
+                        so that the operator recreates it.
+                  description: Creates a separate Service for each member, so that clients outside Kubernetes can
+                    connect to individual members. The addresses appear in
+                    `status.externalEndpoint`. These clients must not read their server list from
+                    /zookeeper/config, because the host names in that znode only resolve inside
+                    Kubernetes.
                   x-kubernetes-validations:
                     - rule: "!has(self.loadBalancerSourceRanges) || self.type == 'LoadBalancer'"
                       message: "loadBalancerSourceRanges: only with type LoadBalancer"
@@ -359,8 +374,8 @@ spec:
                 maxUnavailable:
                   type: string
                   pattern: ^([1-9][0-9]*|[1-9][0-9]?%|100%)$
-                  description: Number or percentage of observers that may be down at the same time in drains and
-                    restarts.
+                  description: Number or percentage of observers that may be down at the same time during node drains
+                    and rolling restarts.
                   default: 34%
                 autoscaling:
                   type: object
@@ -372,8 +387,8 @@ spec:
                       format: int64
                       minimum: 0
                       maximum: 20
-                      description: Minimum number of observers. 0 needs `targetUtilizationPercent` or
-                        `connectionsPerMember`.
+                      description: Minimum number of observers. To scale down to 0, you must also set
+                        `targetUtilizationPercent` or `connectionsPerMember`.
                       default: 1
                     maxReplicas:
                       type: integer
@@ -386,56 +401,60 @@ spec:
                       format: int64
                       minimum: 10
                       maximum: 80
-                      description: Add observers when the members that serve the same clients use more than this share of
-                        the CPU that they can use. That includes the voters, unless the pool is
-                        dedicated. Set `rebalanceClients` too, so that connected clients move to the
-                        new observers.
+                      description: Target CPU utilization, as a percentage of the CPU that is available to a member. The
+                        operator adds observers when the utilization is above this target. It
+                        measures the voters as well as the observers, unless the pool is dedicated.
+                        Also set `rebalanceClients`, so that connected clients move to the new
+                        observers.
                     connectionsPerMember:
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 100000
-                      description: Add observers when the same members have more client connections than this on average.
+                      description: Target for the average number of client connections per member. The average includes
+                        the voters, unless the pool is dedicated.
                     connectionsPerObserver:
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 100000
-                      description: Client connections for which one observer is enough. Only the pool's own connections
-                        count. The default is 500, unless one of the two targets above is set.
+                      description: Target number of client connections per observer. Only connections to this pool are
+                        counted. Defaults to 500, unless you set `targetUtilizationPercent` or
+                        `connectionsPerMember`.
                     readLatencyMs:
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 60000
-                      description: Above this 99th percentile of read latency on a busy observer, the operator adds one
-                        observer.
+                      description: Target for the 99th percentile of read latency, in milliseconds. If a busy observer is
+                        slower than this, the operator adds one observer.
                     scaleUpAfterSeconds:
                       type: integer
                       format: int64
                       minimum: 15
                       maximum: 3600
-                      description: How long utilization or latency must stay too high before observers are added. The
-                        default is 30.
+                      description: How long utilization or latency must stay above its target before the operator adds
+                        observers. Defaults to 30 seconds.
                     scaleDownAfterSeconds:
                       type: integer
                       format: int64
                       minimum: 30
                       maximum: 86400
-                      description: An observer is removed after it has not been needed for this time. Use at least the
-                        session timeout, because its clients must reconnect.
+                      description: How long the load must stay low before the operator removes an observer. Set it to at
+                        least the session timeout, because the clients of a removed observer have to
+                        reconnect.
                       default: 300
-                  description: The operator sets `replicas` according to the load. With several targets, the one that
-                    needs the most observers applies. Do not combine it with a
-                    HorizontalPodAutoscaler.
+                  description: Lets the operator adjust the number of observers to the load. If you set several
+                    targets, the operator follows the one that needs the most observers. Don't use a
+                    HorizontalPodAutoscaler for the same pool.
                   x-kubernetes-validations:
                     - rule: self.minReplicas <= self.maxReplicas
                       message: "minReplicas: at most maxReplicas"
                     - rule: self.minReplicas > 0 || has(self.targetUtilizationPercent) || has(self.connectionsPerMember)
                       message: "minReplicas: 0 needs targetUtilizationPercent or connectionsPerMember, because the other
                         targets measure only running observers"
-              description: The desired pool. The ZkCluster has the image, the configuration and the settings of
-                pods.
+              description: The desired state of the observer pool. The image, the ZooKeeper configuration and the
+                pod settings come from the ZkCluster.
               x-kubernetes-validations:
                 - rule: "!self.dedicated || !has(self.autoscaling) || self.autoscaling.minReplicas > 0"
                   message: "autoscaling.minReplicas: a dedicated pool needs at least 1, because no other member serves
@@ -448,7 +467,7 @@ spec:
                   format: int64
                   minimum: 0
                   maximum: 9007199254740991
-                  description: The generation of the spec that this status describes.
+                  description: The `metadata.generation` that this status is based on.
                 conditions:
                   type: array
                   maxItems: 32
@@ -475,33 +494,34 @@ spec:
                           - "True"
                           - "False"
                           - Unknown
-                        description: Whether it is true.
+                        description: Whether the condition is True, False or Unknown.
                       reason:
                         type: string
                         maxLength: 128
-                        description: The reason in one word, for programs.
+                        description: A machine-readable reason for the condition's status.
                       message:
                         type: string
                         maxLength: 4096
-                        description: The reason in a sentence, for people.
+                        description: A human-readable explanation of the condition's status.
                       lastTransitionTime:
                         type: string
                         format: date-time
-                        description: Last change of `status`.
+                        description: When the condition's status last changed.
                       observedGeneration:
                         type: integer
                         format: int64
                         minimum: 0
                         maximum: 9007199254740991
-                        description: The generation of the spec that was observed.
-                    description: A condition.
-                  description: Conditions; docs/reference/conditions.md explains them.
+                        description: The `metadata.generation` that this condition is based on.
+                    description: One aspect of the object's current state.
+                  description: The current conditions of this object. See docs/reference/conditions.md for their
+                    meanings.
                 replicas:
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 1000
-                  description: Number of observers with a pod.
+                  description: Number of observer pods that exist.
                 readyReplicas:
                   type: integer
                   format: int64
@@ -515,18 +535,19 @@ spec:
                 externalEndpoint:
                   type: string
                   maxLength: 8192
-                  description: Connect string for clients outside Kubernetes, with the addresses of `memberServices`.
+                  description: Connect string for clients outside Kubernetes. It lists the addresses of the Services
+                    that `memberServices` creates.
                 firstId:
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 255
-                  description: Id of the first observer; the others follow.
+                  description: Server ID of the first observer. The other observers have consecutive IDs.
                 load:
                   type: string
                   maxLength: 1024
-                  description: "The load for people, followed by the target of the autoscaler if there is one:
-                    `85%/60%`."
+                  description: The current load, as `kubectl get` shows it. With autoscaling, the target follows after
+                    a slash, as in `85%/60%`.
                 autoscaling:
                   type: object
                   required:
@@ -536,11 +557,12 @@ spec:
                     reason:
                       type: string
                       maxLength: 1024
-                      description: The state in one word; docs/kubernetes/observers.md explains them.
+                      description: The state of the autoscaler as a single word. See docs/kubernetes/observers.md for the
+                        possible values.
                     message:
                       type: string
                       maxLength: 1024
-                      description: The state in a sentence.
+                      description: A human-readable description of the autoscaler's state.
                     lastStep:
                       type: object
                       required:
@@ -553,62 +575,63 @@ spec:
                         time:
                           type: string
                           format: date-time
-                          description: Time of the decision.
+                          description: When the autoscaler changed the number of observers.
                         from:
                           type: integer
                           format: int64
                           minimum: 0
                           maximum: 9007199254740991
-                          description: Number of observers before the step.
+                          description: Number of observers before the change.
                         to:
                           type: integer
                           format: int64
                           minimum: 0
                           maximum: 9007199254740991
-                          description: Number of observers after the step.
+                          description: Number of observers after the change.
                         generation:
                           type: integer
                           format: int64
                           minimum: 0
                           maximum: 9007199254740991
-                          description: Generation of the ZkObservers before the step.
+                          description: The `metadata.generation` of the ZkObservers before the change.
                         message:
                           type: string
                           maxLength: 1024
-                          description: The reason for the step.
-                      description: The last change of the number of observers that the load caused.
+                          description: Why the autoscaler changed the number of observers.
+                      description: The last time that the autoscaler added or removed observers.
                     wantedReplicas:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 20
-                      description: Number of observers that the current load needs.
+                      description: Number of observers needed for the current load.
                     highSince:
                       type: string
                       format: date-time
-                      description: Since when utilization or latency has been too high.
+                      description: When utilization or latency rose above its target.
                     lowSince:
                       type: string
                       format: date-time
-                      description: Since when fewer observers have been enough.
+                      description: When the load became low enough to remove an observer.
                     connections:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 9007199254740991
-                      description: Client connections of the pool.
+                      description: Number of client connections to this pool.
                     utilizationPercent:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 100
-                      description: Mean utilization of the voters, or of a pool with the same clients if that is higher.
+                      description: Average CPU utilization of the voters, or of an observer pool that serves the same
+                        clients, whichever is higher.
                     readLatencyMs:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 9007199254740991
-                      description: Highest 99th percentile of read latency among the observers.
+                      description: The 99th percentile of read latency on the slowest observer, in milliseconds.
                     baseline:
                       type: object
                       required:
@@ -621,20 +644,21 @@ spec:
                           format: int64
                           minimum: 0
                           maximum: 9007199254740991
-                          description: Number of members that served the clients.
+                          description: Number of members that served clients before the scale-up.
                         utilizationPercent:
                           type: integer
                           format: int64
                           minimum: 0
                           maximum: 9007199254740991
-                          description: Their utilization.
+                          description: CPU utilization of the members before the scale-up.
                         readsPerSecond:
                           type: integer
                           format: int64
                           minimum: 0
                           maximum: 9007199254740991
-                          description: The reads that they served together.
-                      description: The load before the last scale-up, until the overload has ended.
+                          description: Total reads per second before the scale-up.
+                      description: The load just before the last scale-up. The operator uses it to check whether the new
+                        observers have helped.
                   description: The state of the operator's autoscaler.
                 drain:
                   type: object
@@ -649,22 +673,23 @@ spec:
                       format: int64
                       minimum: 0
                       maximum: 9007199254740991
-                      description: Number of observers that stay.
+                      description: Number of observers that will remain after the scale-down.
                     roundsLeft:
                       type: integer
                       format: int64
                       minimum: 0
                       maximum: 9007199254740991
-                      description: Remaining rounds in which clients are disconnected.
+                      description: The operator disconnects clients in batches, and this is the number of batches left.
                     since:
                       type: string
                       format: date-time
-                      description: When the drain began.
+                      description: When the operator began to move clients.
                     time:
                       type: string
                       format: date-time
-                      description: Time of the last round.
-                  description: Present while clients move away from observers that are about to stop.
+                      description: When the operator last disconnected a batch of clients.
+                  description: Progress of moving clients off observers that are about to be removed. It is only
+                    present during a scale-down.
               description: The state that the operator last observed.
               default:
                 observedGeneration: 0
