@@ -10,7 +10,7 @@ import { checkGitTag, inputsTag, isReleased } from './immutable.ts'
 import { CHARTS, installYaml, packageChart, runbookOf, writeMonitoring } from './manifests.ts'
 import { Failure, isInstalled, ROOT, run, runMain, say } from './programs.ts'
 import { type Artifact, sbomOf } from './sbom.ts'
-import { buildServerPackages, checkPackageTools, serverArtifact } from './server-packages.ts'
+import { archesToPackage, buildServerPackages, serverArtifact } from './server-packages.ts'
 import { filesOfOtherVersions, packageVersion } from './version.ts'
 
 const OUT = join(ROOT, 'build', 'release')
@@ -20,7 +20,7 @@ const USAGE = `npm run release -- [options]: writes version ${VERSION} to build/
 ${IMAGE_USAGE}
   --arch LIST           processors of the images and packages (default: amd64,arm64)
   --docs-url URL        where docs/ is published, for the runbook links of the alerts
-  --no-packages         without the tarball and the .deb, which need Debian or Ubuntu
+  --no-packages         without the tarball and the .deb, which are built only on Debian or Ubuntu
   --kerberos            also the image with Kerberos; needs the network, and QEMU for other CPUs
   --stand-ins           also the images for other people's charts; needs the same`
 
@@ -45,8 +45,7 @@ runMain(USAGE, () => {
   if (values['stand-ins']) targets.push(...STAND_INS)
   const arches = values.arch.split(',')
   if (!isInstalled('helm')) throw new Failure('the charts need helm 3 or 4 on the PATH')
-  const packaged = values['no-packages'] ? [] : arches
-  if (packaged.length > 0) checkPackageTools(packaged)
+  const packaged = values['no-packages'] ? [] : archesToPackage(arches, say)
   const outdated = filesOfOtherVersions().join(', ')
   if (outdated !== '') {
     throw new Failure(`${outdated}: expected version ${VERSION}; \`npm run version\` writes it`)

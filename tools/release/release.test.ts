@@ -1,5 +1,5 @@
 /** The parts of a release that need no builder. test/e2e/release.test.ts runs all of it. */
-import { deepEqual, equal, throws } from 'node:assert/strict'
+import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -10,6 +10,7 @@ import { checkGitTag, isReleased } from './immutable.ts'
 import { installYaml, runbookOf } from './manifests.ts'
 import { ROOT, run } from './programs.ts'
 import { sbomOf } from './sbom.ts'
+import { archesToPackage, checkPackageTools } from './server-packages.ts'
 import { filesOfOtherVersions, versionsIn } from './version.ts'
 
 test('charts, manifests and the Dockerfile have the version of package.json', () => {
@@ -94,4 +95,22 @@ test('a version in the registry is kept if it has the same inputs, and refused o
 test('the runbook lies below the published docs', () => {
   equal(runbookOf('https://example.com/v1/'), 'https://example.com/v1/troubleshooting/alerts.md')
   throws(() => runbookOf('example.com/docs'), /expected an http/)
+})
+
+test('a release skips the packages for servers on a machine without the tools of Debian', t => {
+  const folder = mkdtempSync(join(tmpdir(), 'release-tools-'))
+  const path = process.env['PATH']
+  t.after(() => {
+    process.env['PATH'] = path
+    rmSync(folder, { recursive: true })
+  })
+  process.env['PATH'] = folder
+  const told: string[] = []
+  const choose = () => archesToPackage(['arm64'], line => told.push(line))
+  deepEqual(choose(), [])
+  match(told.splice(0).join(), /^Skipping the \.deb.*dpkg-deb/)
+  throws(() => checkPackageTools(['arm64']), /needs dpkg-deb/)
+
+  for (const tool of ['dpkg-deb', 'apt-get']) writeFileSync(join(folder, tool), '')
+  deepEqual([choose(), told], [['arm64'], []])
 })

@@ -40,9 +40,29 @@ const USAGE = `npm run packages -- [options]: writes the tarball and the .deb to
 export function checkPackageTools(arches: readonly string[]): void {
   const unknown = arches.find(arch => !CPUS.has(arch))
   if (unknown !== undefined) throw new Failure(`--arch ${unknown}: expected amd64 or arm64`)
-  if (!['dpkg-deb', 'apt-get'].every(isInstalled)) {
-    throw new Failure('Building the packages needs dpkg-deb and apt-get, as on Debian or Ubuntu.')
+  if (!hasPackageTools()) throw new Failure(NEEDS_TOOLS)
+}
+
+const NEEDS_TOOLS = 'Building the packages needs dpkg-deb and apt-get, as on Debian or Ubuntu.'
+
+function hasPackageTools(): boolean {
+  return ['dpkg-deb', 'apt-get'].every(isInstalled)
+}
+
+/**
+ * The processors for which a release gets packages. Kubernetes users need only the images and
+ * charts, so a release on macOS or Fedora continues without packages.
+ */
+export function archesToPackage(
+  arches: readonly string[],
+  tell: (line: string) => void,
+): readonly string[] {
+  if (!hasPackageTools()) {
+    tell(`Skipping the .deb and the tarball for servers. ${NEEDS_TOOLS}`)
+    return []
   }
+  checkPackageTools(arches)
+  return arches
 }
 
 /** The folder with all that the packages for a processor contain, once they are built. */
