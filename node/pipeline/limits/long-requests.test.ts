@@ -95,6 +95,21 @@ test('slow reads deferred behind a write are answered in the same way, whatever 
   member.checkQuiet()
 })
 
+test('reads behind a write are answered although slow reads of others use up every round', () => {
+  const member = slowMember()
+  const [client, ...others] = Array.from({ length: 4 }, () => member.connect())
+  client!.create('/a')
+  client!.read(OpCode.exists, '/a')
+  client!.read(OpCode.exists, '/a')
+  client!.otherQueuedBytes = 2 << 20
+  for (const other of others) for (let i = 0; i < 10; i++) list(other)
+  member.settle()
+  client!.otherQueuedBytes = 0
+  client!.drain()
+  member.timers.ring()
+  assert.equal(client!.replies.length, 3)
+})
+
 test('slow multis are answered in the same way, and later requests of their client wait', () => {
   const member = slowMember()
   const clients = [member.connect(), member.connect()]

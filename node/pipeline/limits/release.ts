@@ -28,6 +28,12 @@ const OTHERS_EVERY_MS = 50
 export function release(pipeline: Pipeline, subject: Connection | undefined): void {
   const { limits } = pipeline
   const { nowMs } = pipeline.time
+  // Throttled requests can use up every round, so deferred reads come first when a round begins.
+  if (limits.heldBackSeenAtMs === Number.NEGATIVE_INFINITY && !limits.isRoundOver) {
+    for (const connection of [...limits.heldBack]) {
+      if (connection.waiting.peek()?.waits === 'turn') releaseIfAllowed(pipeline, connection)
+    }
+  }
   const hasTaken = limits.throttled.size > 0 && releaseThrottled(pipeline)
   const isRecent = nowMs - limits.heldBackSeenAtMs < OTHERS_EVERY_MS
   if (subject?.isOpen === true && isRecent && !hasTaken) {
