@@ -3,11 +3,11 @@ global:
   imageRegistry: ""
   # Secrets with credentials for the registry, in addition to `image.pullSecrets`.
   imagePullSecrets: []
-  # StorageClass, unless persistence.storageClass is set.
+  # StorageClass to use if `persistence.storageClass` isn't set.
   defaultStorageClass: ""
   compatibility:
     openshift:
-      # Let OpenShift choose the users of pods, as it requires: auto (only on OpenShift), force or disabled.
+      # Let OpenShift assign the pods' user IDs: auto (only when running on OpenShift), force or disabled.
       adaptSecurityContext: auto
 
 # Replaces `zookeeper` in the default name of the ZkCluster, `<release>-zookeeper`.
@@ -18,18 +18,18 @@ fullnameOverride: ""
 commonLabels: {}
 # Annotations for the ZkCluster.
 commonAnnotations: {}
-# Additional objects, as templates.
+# Additional Kubernetes objects to deploy with the release. They are rendered as templates.
 extraDeploy: []
 
-# Number of voters. With null, `kubectl scale` sets it: docs/kubernetes/gitops.md.
+# Number of voting members. Set it to null if you scale with `kubectl scale` (see docs/kubernetes/gitops.md).
 replicaCount: 3
-# Allow an even number, which survives no more failures than one voter less.
+# Allow an even number of voters. This is rarely useful, because 4 voters tolerate no more failures than 3.
 allowEvenReplicaCount: false
-# Stop all pods, and keep the data.
+# Stop all pods, but keep the data.
 stopped: false
-# Spread clients evenly after restarts and new observers. Read docs/operate/rebalance.md first.
+# Spread the clients evenly after a restart or a scale-up. Read docs/operate/rebalance.md before you enable this.
 rebalanceClients: false
-# With EphemeralOwners, rebalancing never disconnects sessions that own ephemeral znodes.
+# Set this to EphemeralOwners if rebalancing must never move sessions that own ephemeral znodes.
 rebalanceExempt: None
 
 image:
@@ -48,9 +48,9 @@ image:
 
 # Length of a tick in milliseconds. Timeouts between members are counted in ticks.
 tickTime: 2000
-# Ticks that a follower may take to connect to the leader and get in sync.
+# Number of ticks that a follower has to connect to the leader and synchronise.
 initLimit: 10
-# Ticks after which the leader and a follower give up waiting for each other.
+# Number of ticks without a response after which the leader and a follower drop their connection.
 syncLimit: 5
 # Maximum number of connections from one IP address to one member. 0 means no limit.
 maxClientCnxns: 60
@@ -60,69 +60,74 @@ maxSessionTimeout: 40000
 snapCount: 100000
 # Size in KiB by which a transaction log file grows.
 preAllocSize: 65536
-# Four-letter words to allow besides srvr, ruok, isro, mntr, conf, stat, wchs and dirs, separated by commas.
+# Additional four-letter words to allow, separated by commas. srvr, ruok, isro, mntr, conf, stat, wchs and dirs are
+# always allowed.
 fourlwCommandsWhitelist: ""
 autopurge:
   # Number of snapshots to keep, together with their transaction logs.
   snapRetainCount: 3
   # Hours between purges of old files. Members also purge after each snapshot. 0 turns purging off.
   purgeInterval: 1
-# All other keys of zoo.cfg: `config: {maxCnxns: 5000}`.
+# Any other zoo.cfg settings, for example `config: {maxCnxns: 5000}`.
 config: {}
 # Log level: trace, debug, info, warn or error.
 logLevel: info
-# System properties, such as `-Djute.maxbuffer=4194304`. Flags for Java itself have no effect.
+# System properties, such as `-Djute.maxbuffer=4194304`. JVM options such as `-Xmx` have no effect.
 jvmFlags: ""
 
 persistence:
   # Store the data on PVCs. If false, the data is lost with the pods.
   enabled: true
-  # StorageClass of the PVCs, or `-` for volumes without a class. A change moves the voters to new PVCs.
+  # StorageClass of the PVCs, or `-` for volumes without a class. If you change it, the voters move to new PVCs.
   storageClass: ""
   # Size of each voter's data volume. Default: the current size, or 8Gi in a new ensemble.
   size: ""
   # Annotations for all PVCs.
   annotations: {}
-  # VolumeSnapshot from which a new ensemble starts.
+  # Name of a VolumeSnapshot to start a new ensemble from.
   restoreFrom: ""
-  # The PVC of the first voter. It must be called `data-<full name>-0`.
+  # An existing PVC for the first voter. Its name must be `data-<full name>-0`.
   existingClaim: ""
   dataLogDir:
     # An existing PVC with the first voter's transaction logs.
     existingClaim: ""
     # If set, transaction logs get a separate volume of this size. It can't be added or removed later.
     size: ""
-    # StorageClass of the log volumes. Default: that of the data volumes.
+    # StorageClass of the log volumes. Default: the same as for the data volumes.
     storageClass: ""
-    # VolumeSnapshot of the log volume, to go with `persistence.restoreFrom`.
+    # Name of the log volume's VolumeSnapshot. Set it together with `persistence.restoreFrom`.
     restoreFrom: ""
   # Whether to Retain or Delete the PVCs when the release is uninstalled.
   whenDeleted: Retain
   # Whether to Retain or Delete the PVCs of a removed voter.
   whenScaled: Retain
 
-# Bitnami, Pinot or Pravega: take over the PVCs of an Apache ZooKeeper with the same full name (docs/migrate/volumes.md).
-# Keep the value afterwards. With Bitnami, `minServerId` and `dataLogDir` count, and members run as its user.
+# Take over the PVCs of an Apache ZooKeeper ensemble with the same full name (see docs/migrate/volumes.md). Set it to
+# Bitnami, Pinot or Pravega, and don't remove it afterwards. With Bitnami, the chart also honours `minServerId` and
+# `dataLogDir`, and the members run with the user ID of Bitnami's image.
 adoptFrom: ""
 
 backup:
   # Make continuous backups, from which you can restore any point in time.
   enabled: false
-  # The archive, as in spec.backup.destination: `url`, `endpoint`, `secretName` and so on, or `claimName`.
+  # Where to store the backups, with the fields of `spec.backup.destination`, such as `url` and `secretName`, or
+  # `claimName`.
   destination: {}
-  # When full copies are taken: five fields of cron, in UTC.
+  # Schedule for full backups, as a cron expression with five fields, in UTC.
   schedule: "0 0 * * *"
   # How far back you can restore, such as 12h or 30d.
   retention: 7d
   # Seconds between uploads of new transactions.
   intervalSeconds: 5
-  # Resource requests and limits of the archiver. Default: those of a voter, with a CPU request of at most 100m.
+  # Resource requests and limits of the backup pod. Default: the same as for a voter, with a CPU request of at most
+  # 100m.
   resources: {}
 
 restore:
   # Start a new ensemble from a backup. This has no effect on an existing ensemble.
   enabled: false
-  # The archive to restore from. Default: `backup.destination`. If that has no backup yet, the ensemble starts empty.
+  # Location of the backups. Default: `backup.destination`, in which case the ensemble starts empty if there is no
+  # backup yet.
   source: {}
   # The time or zxid to restore. Default: the latest state.
   at: ""
@@ -130,25 +135,26 @@ restore:
   before: ""
   # The timeline to restore from. You need it only if the restore asks you to choose one.
   timeline: ""
-  # Restore the snapshot file with this name in the source, instead of a continuous backup.
+  # Restore a single snapshot file instead of a continuous backup. The name is relative to `source`.
   snapshot: ""
 
 migrateFrom:
-  # Connect string of a running ensemble that this new one takes over: docs/migrate/live.md.
+  # Connect string of a running ensemble to migrate into this release (see docs/migrate/live.md).
   servers: ""
   # Stage of the migration: Check, Shadow, Switch or Finish. To roll back from Switch, set Shadow.
   stage: Check
   # Secret with `username` and `password` of a digest user that may reconfigure the old ensemble.
   superUserSecret: ""
-  # Secret with `username` and `password` for a login by SASL.
+  # Secret with the `username` and `password` for logging in to the old ensemble with SASL.
   saslSecret: ""
-  # Secret with `ca.crt`, and optionally `tls.crt` and `tls.key`, if `servers` names ports for TLS.
+  # Secret for connecting to the old ensemble with TLS. It needs `ca.crt`, and may have `tls.crt` and `tls.key`.
   tlsSecret: ""
   # Port of the old members' AdminServer.
   adminPort: 8080
-  # NetworkPolicy peers for old members whose names are not those of pods.
+  # NetworkPolicy peers that match the old members. You only need them if the old members' addresses are neither IP
+  # addresses nor full pod names.
   peers: []
-  # Names of obstacles that you have dealt with, or accept.
+  # Obstacles from the ZkCluster's status that should no longer block the migration.
   accept: []
 
 observers:
@@ -191,7 +197,7 @@ observers:
     # IP families of the observers' Service, such as `[IPv6, IPv4]`.
     ipFamilies: []
   memberServices:
-    # Create a Service for each observer, for clients outside Kubernetes that choose a member themselves.
+    # Create a Service for each observer, so that clients outside Kubernetes can connect to individual observers.
     enabled: false
     # Type of these Services: LoadBalancer or NodePort.
     type: LoadBalancer
@@ -212,19 +218,21 @@ observers:
     # IP families of these Services, such as `[IPv6, IPv4]`.
     ipFamilies: []
   autoscaling:
-    # Let the operator choose the number of observers: docs/kubernetes/observers.md.
+    # Let the operator adjust the number of observers to the load (see docs/kubernetes/observers.md).
     enabled: false
-    # Smallest number of observers. 0 needs targetUtilizationPercent or connectionsPerMember.
+    # Minimum number of observers. To use 0, also set `targetUtilizationPercent` or `connectionsPerMember`.
     minReplicas: 1
-    # Largest number of observers.
+    # Maximum number of observers.
     maxReplicas: 5
-    # Add observers when the members, including the voters, are busier than this. We recommend 60, with rebalanceClients.
+    # Target CPU utilization of the voters and observers, in percent. We recommend 60, together with
+    # `rebalanceClients`.
     targetUtilizationPercent: ""
-    # Add observers when the members, including the voters, have more connections than this on average.
+    # Target for the average number of client connections per member, including the voters.
     connectionsPerMember: ""
     # Target number of client connections for each observer. Default: 500, unless one of the two targets above is set.
     connectionsPerObserver: ""
-    # Above this 99th percentile of read latency, one observer is added. Default: never.
+    # Add an observer when the 99th percentile of read latency exceeds this many milliseconds. Default: no latency
+    # target.
     readLatencyMs: ""
     # How long utilization or latency must stay too high before observers are added. Default: 30.
     scaleUpAfterSeconds: ""
@@ -247,20 +255,21 @@ service:
   ipFamilyPolicy: ""
   # IP families of the client Service, such as `[IPv6, IPv4]`.
   ipFamilies: []
-  # With `tls.client`: clients must use TLS, and only the super user may use port 2181.
+  # Require TLS for clients, so that only the super user can use port 2181. It needs `tls.client.enabled`.
   disableBaseClientPort: false
 
 headlessService:
-  # IP family policy of the Service for the pods' DNS names: SingleStack, PreferDualStack or RequireDualStack.
+  # IP family policy of the headless Service: SingleStack, PreferDualStack or RequireDualStack.
   ipFamilyPolicy: ""
-  # IP families of the Service for the pods' DNS names, such as `[IPv6, IPv4]`.
+  # IP families of the headless Service, such as `[IPv6, IPv4]`.
   ipFamilies: []
 
-# Further Services for clients, such as that of a former ensemble: `[{name: old-zookeeper}]`.
+# Additional client Services, for example to keep the name of an ensemble that you replaced: `[{name:
+# old-zookeeper}]`.
 extraServices: []
 
 memberServices:
-  # Create a Service for each voter, for clients outside Kubernetes that choose a member themselves.
+  # Create a Service for each voter, so that clients outside Kubernetes can connect to individual voters.
   enabled: false
   # Type of these Services: LoadBalancer or NodePort.
   type: LoadBalancer
@@ -283,52 +292,55 @@ memberServices:
 
 auth:
   client:
-    # Clients may log in with a password, as `serverUsers` or as other ZkUsers. Members enforce hard quotas.
+    # Enable password authentication (SASL) for `serverUsers` and other ZkUsers. This also turns on hard quotas.
     enabled: false
-    # Users, separated by commas, semicolons or blanks. Each becomes a ZkUser.
+    # User names, separated by commas, semicolons or spaces. The chart creates a ZkUser for each.
     serverUsers: ""
-    # Their passwords, in the same order. Empty: the operator generates a Secret for each user.
+    # Passwords for `serverUsers`, in the same order. Default: the operator generates a Secret for each user.
     serverPasswords: ""
-    # One of `serverUsers`. Members do not use it.
+    # The user that your applications log in as, which must be in `serverUsers`. The members themselves don't use it.
     clientUser: ""
-    # Its password, for applications that read `client-password` from the Secret `<name>-client-auth`.
+    # Password of `clientUser`, for applications that read the key `client-password` of the Secret
+    # `<name>-client-auth`.
     clientPassword: ""
-    # Secret with `serverPasswords` at the key `server-password`.
+    # An existing Secret that holds `serverPasswords` in the key `server-password`.
     existingSecret: ""
-    # Refuse clients that have not logged in.
+    # Reject clients that haven't logged in.
     required: false
-    # Only `serverUsers` may change `/`, `/zookeeper` and `/zookeeper/quota`, and only users may read them.
-    # `auto`: true, but with `adoptFrom` the ACLs stay as they are.
+    # Restrict `/`, `/zookeeper` and `/zookeeper/quota`, so that only logged-in users can read them, and only
+    # `serverUsers` can change them. `auto` means true, except that it keeps the existing ACLs if you set `adoptFrom`.
     closeRoot: auto
   quorum:
-    # Members authenticate each other. In a running ensemble, three rounds of restarts enable or disable it.
+    # Make the members authenticate each other. Changing this in a running ensemble takes three rolling restarts.
     enabled: false
-    # The user of all members. Empty: `member`.
+    # The user name that members use to log in to each other. Default: `member`.
     learnerUser: ""
-    # Its password. Empty: the operator generates one.
+    # Password of `learnerUser`. Default: the operator generates one.
     learnerPassword: ""
-    # Secret with that password at the key `quorum-learner-password`.
+    # An existing Secret that holds the password of `learnerUser` in the key `quorum-learner-password`.
     existingSecret: ""
 
-# Other namespaces whose ZkUsers and ZkNodes may use the cluster: `[{namespace: billing, paths: [/billing]}]`.
+# Other namespaces that may create ZkUsers and ZkNodes for this cluster, such as `[{namespace: billing, paths:
+# [/billing]}]`.
 tenants: []
 
 kerberos:
-  # Clients may log in with Kerberos. `image` must be one of the Dockerfile's target `kerberos`.
+  # Let clients log in with Kerberos. The image must be built from the `kerberos` target of the Dockerfile.
   enabled: false
-  # Secret with the key `keytab`. A renewed keytab needs no restart.
+  # Secret that holds the keytab in the key `keytab`. You can renew the keytab without a restart.
   existingSecret: ""
-  # The text of krb5.conf: `--set-file kerberos.krb5Conf=krb5.conf`.
+  # Contents of krb5.conf. You can pass the file with `--set-file kerberos.krb5Conf=krb5.conf`.
   krb5Conf: ""
-  # A principal in the keytab with which members authenticate each other. Empty: they do not.
+  # The principal with which members authenticate each other. It must be in the keytab. Default: members don't use
+  # Kerberos with each other.
   quorumPrincipal: ""
 
 dashboard:
-  # A page with the live ensemble and its znodes, protected by a password, at the Service `<name>-dashboard`.
+  # Enable the web dashboard. It is protected by a password, and available through the Service `<name>-dashboard`.
   enabled: false
-  # Secret of the type kubernetes.io/basic-auth with the `username` and `password` for the page.
+  # Secret of type kubernetes.io/basic-auth, with the `username` and `password` for the dashboard.
   existingSecret: ""
-  # Allow changes of znodes, as far as their ACLs permit them.
+  # Let dashboard users create, edit and delete znodes. ACLs still apply.
   writable: false
   service:
     # Type of the dashboard's Service: ClusterIP, NodePort or LoadBalancer.
@@ -349,38 +361,41 @@ dashboard:
 networkPolicy:
   # Create a NetworkPolicy that protects the quorum ports and the AdminServer.
   enabled: true
-  # If false, only pods with the label zkcluster.dev/client: <name> can reach the client port, and the
-  # peers in the next three values.
+  # Allow every pod to connect to the client port. If false, only pods with the label `zkcluster.dev/client: <name>`
+  # can connect, and those that match `clientsFrom` or the `ingressNS` labels.
   allowExternal: true
-  # Peers as in a NetworkPolicy: `[{namespaceSelector: {matchLabels: {team: orders}}}]`.
+  # Additional NetworkPolicy peers that may connect as clients, such as `[{namespaceSelector: {matchLabels: {team:
+  # orders}}}]`.
   clientsFrom: []
-  # Admit clients from the namespaces with these labels.
+  # Allow clients from the namespaces that have these labels.
   ingressNSMatchLabels: {}
-  # Admit only the pods with these labels from those namespaces.
+  # In the namespaces of `ingressNSMatchLabels`, allow only the pods that have these labels.
   ingressNSPodMatchLabels: {}
-  # Additional peers for the AdminServer.
+  # Additional NetworkPolicy peers that may connect to the AdminServer.
   adminFrom: []
-  # `IstioAmbient` admits the tunnel and the probes of that mesh: docs/kubernetes/connect.md.
+  # Set this to `IstioAmbient` to allow the tunnel and the health probes of Istio's ambient mode (see
+  # docs/kubernetes/connect.md).
   mesh: ""
 
 tls:
   client:
-    # TLS for clients on port 2281, in addition to port 2181.
+    # Enable TLS for clients on port 2281, in addition to plaintext on port 2181.
     enabled: false
     # Whether clients must present a certificate: need, want or none.
     auth: none
     # Secret with `tls.key`, `tls.crt` and `ca.crt`, in the format of cert-manager.
     existingSecret: ""
   quorum:
-    # TLS between members. In a running ensemble, three rounds of restarts enable or disable it.
+    # Enable TLS between members. Changing this in a running ensemble takes three rolling restarts.
     enabled: false
     # Secret with `tls.key`, `tls.crt` and `ca.crt`, from a CA that issues certificates only to members.
     # Without it, the operator creates a CA, and issues and renews the certificates.
     existingSecret: ""
-    # A time such as `2026-11-25T14:05:59Z`. A new value makes the operator replace its CA and certificates.
+    # To rotate the CA and the certificates that the operator has issued, set a new timestamp, such as
+    # `2026-11-25T14:05:59Z`.
     rotatedAt: ""
 
-# Resource requests and limits of each voter: docs/operate/sizing.md.
+# Resource requests and limits of each voter (see docs/operate/sizing.md).
 resources:
   requests:
     cpu: 100m
@@ -407,7 +422,7 @@ podAnnotations: {}
 # Security context of the pods. Fields that you leave out comply with the Pod Security level `restricted`.
 podSecurityContext: {}
 serviceAccount:
-  # With `name`: create that ServiceAccount. If false, it must exist.
+  # Create the ServiceAccount that `name` refers to. If false, it must already exist.
   create: true
   # ServiceAccount of the members. Default: the operator creates one without permissions.
   name: ""
@@ -437,20 +452,22 @@ pdb:
   create: true
 
 recover:
-  # The voter whose data is right, after a quorum of disks was lost or when disks hold different
-  # histories: docs/troubleshooting/quorum-lost.md.
+  # The voter whose data the ensemble continues with, after a majority of the disks were lost or when the disks have
+  # conflicting histories (see docs/troubleshooting/quorum-lost.md).
   member: ""
-  # status.recovery.token of the ZkCluster. It has effect once, so both values may stay.
+  # The value of `status.recovery.token` in the ZkCluster. The recovery happens only once, so you can leave both
+  # values set.
   token: ""
 
 updateStrategy:
-  # RollingUpdate: unready members first, the leader last. OnDelete: members restart when you delete their pods.
+  # With RollingUpdate, the operator restarts one member at a time, and the leader last. With OnDelete, a member only
+  # restarts when you delete its pod.
   type: RollingUpdate
-  # Allow an image with an older version than all voters run.
+  # Allow an image with an older version than the one that all voters are running.
   allowDowngrade: false
   # Seconds that a restarted member must be ready before the next member restarts.
   minReadySeconds: 5
-  # How long the first voter runs with a new template before the second one restarts.
+  # Seconds to wait after the first voter has been updated, before the other voters are updated.
   canarySeconds: 0
   # The ZkCluster becomes Degraded if a member isn't ready after this many seconds.
   progressDeadlineSeconds: 600
@@ -550,6 +567,6 @@ metrics:
       certificateDays: 14
 
 test:
-  # Image of `helm test`, which needs Node.js. Default: that of `image`, or zkcluster-node, which your
-  # nodes may lack.
+  # Image for `helm test`, which must contain Node.js. Default: the members' image from `image`, or zkcluster-node if
+  # that isn't set.
   image: ""

@@ -1,4 +1,4 @@
-# Name of the objects. Default: the name of the release.
+# Name of the operator's Deployment and other objects. Default: the name of the release.
 fullnameOverride: ""
 
 image:
@@ -21,28 +21,29 @@ nodeImage:
   # Digest of the members' image. It takes precedence over the tag.
   digest: ""
 
-# Number of operators. One is active, the others take over if it fails. Several operators prefer different
-# nodes and zones.
+# Number of operator replicas. One replica is active, and another takes over if it fails. Replicas are spread across
+# nodes and zones where possible.
 replicaCount: 1
 
 pdb:
-  # With several operators, a PodDisruptionBudget lets drains stop one at a time.
+  # If there are several replicas, create a PodDisruptionBudget that lets node drains evict only one at a time.
   create: true
 
-# Namespaces that the operator manages. Empty: all, which needs a ClusterRole.
+# Namespaces that the operator manages. Default: all namespaces, which needs a ClusterRole.
 watchNamespaces: []
 
-# DNS domain of this Kubernetes.
+# DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
 
-# Checks of clusters per second, each with about fifteen requests to the API server. Clusters that need
-# work are checked first, settled ones every 20 s or later.
+# Maximum number of reconciliations per second. Each one makes about fifteen requests to the API server. Clusters that
+# need work come first, and healthy ones are checked at most every 20 seconds.
 reconcilesPerSecond: 10
 # The former name of `reconcilesPerSecond`. It applies if you leave `reconcilesPerSecond` at its default.
 looksPerSecond: 10
 
-# Refuse pod settings that give access to more than the cluster: host paths and ports, volumes of others,
-# root, and Secrets and ServiceAccounts without the label `zkcluster.dev/cluster: <name of the ZkCluster>`.
+# Reject ZkCluster settings that would give a pod access to anything outside its cluster. These are host paths, host
+# ports, other workloads' volumes, running as root, and Secrets or ServiceAccounts without the label
+# `zkcluster.dev/cluster: <name of the ZkCluster>`.
 guardPods: false
 
 # Log level: trace, debug, info, warn or error.
@@ -51,16 +52,17 @@ logLevel: info
 crds:
   # Install the CustomResourceDefinitions with the release, and upgrade them with it.
   install: true
-  # Keep them when the release is removed. Otherwise every ZkCluster is deleted, too.
+  # Keep the CustomResourceDefinitions when you uninstall the release. If false, uninstalling deletes every ZkCluster.
   keep: true
 
 rbac:
   # Create the operator's roles and role bindings.
   create: true
-  # Permission to read nodes, volumes and StorageClasses, with which the operator detects drains, host paths and mistyped
-  # classes.
+  # Let the operator read nodes, PersistentVolumes and StorageClasses. It uses them to detect node drains, host paths
+  # and mistyped StorageClass names.
   readNodes: true
-  # Add the kinds to the standard roles `view`, `edit` and `admin`. Only with `crds.install`.
+  # Add permissions for the custom resources to the standard roles `view`, `edit` and `admin`. It needs
+  # `crds.install`.
   aggregate: true
 
 serviceAccount:
@@ -116,8 +118,8 @@ topologySpreadConstraints: []
 # PriorityClass for the operator.
 priorityClassName: ""
 
-# For manifests that are rendered without a cluster: the operator runs as the user of its image, and finds out at its
-# start whether OpenShift assigns the users of members.
+# Set this if you render the manifests without access to the cluster, as with `helm template`. The operator then runs
+# as the user of its image, and detects OpenShift when it starts.
 detectOpenShift: false
 
 # Security context of the operator's pod.
@@ -136,9 +138,9 @@ containerSecurityContext:
     drop: [ALL]
 
 networkPolicy:
-  # Allow access only to the health and metrics ports.
+  # Create a NetworkPolicy that only allows connections to the operator's health and metrics ports.
   enabled: true
-  # `IstioAmbient` also opens port 15008, on which that mesh delivers connections.
+  # Set this to `IstioAmbient` to also allow port 15008, which Istio's ambient mode uses for all connections.
   mesh: ""
 
 metrics:
@@ -163,10 +165,10 @@ metrics:
     runbookUrl: docs/troubleshooting/alerts.md
     # Labels by which your Prometheus selects the PrometheusRule.
     labels: {}
-    # Minutes until a cluster that is not Ready causes an alert.
+    # An alert fires when a cluster hasn't been Ready for this many minutes.
     notReadyMinutes: 30
   dashboard:
-    # A ConfigMap with the dashboard, for Grafana's sidecar.
+    # Create a ConfigMap with the Grafana dashboard, which Grafana's sidecar can load.
     enabled: false
     # Labels by which Grafana's sidecar finds the dashboard's ConfigMap.
     labels:
