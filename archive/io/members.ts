@@ -18,7 +18,7 @@ import { readText } from '../../node/io/disk/text-file.ts'
 import type { LinkKerberos } from '../../node/io/kerberos/member-tickets.ts'
 import { NO_AUTH, SaslAuth, withAuth } from '../../node/io/links/link-auth.ts'
 import { PLAINTEXT } from '../../node/io/links/link-security.ts'
-import { environmentOf } from '../../node/io/process/member-config.ts'
+import { environmentOf, readConfigFile } from '../../node/io/process/member-config.ts'
 import { ArchiveError } from '../errors.ts'
 import type { EnsembleAccess } from './leader-link.ts'
 
@@ -87,14 +87,15 @@ export async function membersOf(
   const timeoutMs = election.handshakeTimeoutMs
   const isFipsMode = config.auth.fipsMode
   const kerberos = sasl.kerberosLogin && (await kerberosOf(config, log))
-  const passwords = (): QuorumSaslConfig | undefined => {
+  let present = sasl
+  const passwords = (): QuorumSaslConfig => {
     try {
-      const present = configAt(zooCfg, env).quorum?.sasl
-      return present?.login && present
+      const read = config.jaasFile.readMembers(readConfigFile)
+      if (read.login !== undefined) present = read
     } catch {
-      // A file may be in the middle of an update.
-      return undefined
+      // The file may be in the middle of an update.
     }
+    return present
   }
   const options = { sasl, passwords, kerberos, isFipsMode, timeoutMs, log }
   const auth = sasl.enabled ? new SaslAuth(options) : NO_AUTH

@@ -1,7 +1,14 @@
 /** Builds the parts of Config about authentication, permissions and TLS. */
 import { failInvariant } from '../../lib/base/invariant.ts'
 import { type NameRules, parseRules, RuleError } from '../../lib/kerberos/names.ts'
-import type { AuthConfig, QuorumSaslConfig, SaslUsers, StoreConfig, TlsConfig } from './config.ts'
+import type {
+  AuthConfig,
+  ClientLogins,
+  QuorumSaslConfig,
+  SaslUsers,
+  StoreConfig,
+  TlsConfig,
+} from './config.ts'
 import type { Values } from './key.ts'
 import { DIGEST_NAMES, type StoreKeys } from './keys/security.ts'
 import type { ParsedSettings } from './keys.ts'
@@ -39,10 +46,7 @@ export function buildAuth(
     x509: { ...auth.x509, isServed: hasProvider(auth, 'X509') || hasTlsPort },
     sasl: {
       ...sasl,
-      users: isKerberos ? undefined : buildClientUsers(read, sections, findings),
-      subtrees: sections.subtreesOf(sasl.section),
-      previousPasswords: sections.previousPasswordsOf(sasl.section),
-      revision: sections.revisionOf(sasl.section),
+      ...buildClientLogins(read, sections, findings),
       service: isKerberos ? sections.serviceOf(sasl.section) : undefined,
       path: sections.path,
       isInAcls: hasProvider(auth, 'SASL'),
@@ -156,6 +160,20 @@ function buildStore(
     )
   }
   return { ...store, path, type: type ?? 'PEM' }
+}
+
+export function buildClientLogins(
+  read: ParsedSettings,
+  sections: SaslSections,
+  findings: Findings,
+): ClientLogins {
+  const { section } = read.auth.sasl
+  return {
+    users: sections.isKerberos(section) ? undefined : buildClientUsers(read, sections, findings),
+    subtrees: sections.subtreesOf(section),
+    previousPasswords: sections.previousPasswordsOf(section),
+    revision: sections.revisionOf(section),
+  }
 }
 
 /** The JAAS file may be for members only. Then clients have no SASL, as with Apache. */

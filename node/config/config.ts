@@ -8,6 +8,7 @@ import type { NameRules } from '../../lib/kerberos/names.ts'
 import type { KerberosLogin, KerberosService } from '../../lib/kerberos/ports.ts'
 import type { HostPort, MemberRole, Membership } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
+import type { ReadFile } from './ensemble.ts'
 import type { Values } from './key.ts'
 import type { AdminKeys, DashboardKeys, MetricsKeys } from './keys/admin.ts'
 import type { ClientKeys, FeatureKeys, SessionKeys } from './keys/basic.ts'
@@ -33,6 +34,7 @@ export interface Config {
   readonly limits: LimitsConfig
   readonly throttle: Values<ThrottleKeys>
   readonly auth: AuthConfig
+  readonly jaasFile: JaasFile
   readonly admin: AdminConfig
   readonly metrics: MetricsConfig
   readonly audit: Values<AuditKeys>
@@ -64,15 +66,7 @@ export type AuthConfig = Values<AuthKeys> & {
   readonly digest: { readonly algorithm: DigestAlgorithm }
   /** The scheme is on if there is a port for TLS or if the provider is configured. */
   readonly x509: { readonly isServed: boolean }
-  readonly sasl: {
-    /** Clients that may authenticate with a password; undefined: none. */
-    readonly users: SaslUsers | undefined
-    /** Passwords that are accepted too, while clients change over to the present ones. */
-    readonly previousPasswords: SaslUsers
-    /** The paths to which users are confined. Other users may use the whole tree. */
-    readonly subtrees: ReadonlyMap<string, readonly string[]>
-    /** The number that the file gives itself, so that its writer sees when it is in force. */
-    readonly revision: number | undefined
+  readonly sasl: ClientLogins & {
     /** Undefined: clients do not authenticate with Kerberos. */
     readonly service: KerberosService | undefined
     /** ACLs may name SASL users, because the provider is configured. */
@@ -82,6 +76,27 @@ export type AuthConfig = Values<AuthKeys> & {
   readonly kerberos: { readonly rules: NameRules }
   /** Whether the scheme `ensemble` is on. Without `ensembleNames` it accepts any name. */
   readonly hasEnsembleScheme: boolean
+}
+
+/** The passwords and subtrees of clients, which may change while the member runs. */
+export interface ClientLogins {
+  /** Clients that may authenticate with a password; undefined: none. */
+  readonly users: SaslUsers | undefined
+  /** Passwords that are accepted too, while clients change over to the present ones. */
+  readonly previousPasswords: SaslUsers
+  /** The paths to which users are confined. Other users may use the whole tree. */
+  readonly subtrees: ReadonlyMap<string, readonly string[]>
+  /** The number that the file gives itself, so that its writer sees when it is in force. */
+  readonly revision: number | undefined
+}
+
+/**
+ * Reads the JAAS file again. Clients and members are read separately, so that a mistake for one
+ * doesn't affect the other. Both functions throw ConfigError if their sections are invalid.
+ */
+export interface JaasFile {
+  readClients(readFile: ReadFile): ClientLogins
+  readMembers(readFile: ReadFile): QuorumSaslConfig
 }
 
 export type DashboardConfig = Values<DashboardKeys>

@@ -12,6 +12,7 @@ import { buildAuth, buildTls } from './build-security.ts'
 import type { Config } from './config.ts'
 import { type Ensemble, type ReadFile, readEnsemble } from './ensemble.ts'
 import { gather } from './gather.ts'
+import { JaasFileReader } from './jaas-file.ts'
 import { TABLES } from './keys.ts'
 import { ConfigError, Findings } from './problems.ts'
 import { parseProperties, redactProperties } from './properties.ts'
@@ -75,6 +76,7 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
     limits: buildLimits(read),
     throttle: read.throttle,
     auth: buildAuth(read, sections, secure !== undefined, given, findings),
+    jaasFile: new JaasFileReader(read, propertyOf),
     admin: buildAdmin(read),
     metrics: buildMetrics(read, given, findings),
     audit: read.audit,

@@ -113,7 +113,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   const kerberos = await kerberosOf(config, log)
   const me = config.quorum?.serverId
   let clients: MovingPort | undefined
-  const logins = watchSaslUsers(settings, systemTimers, log)
+  const logins = watchSaslUsers(config, systemTimers, log)
   let network: MemberNetwork | undefined
   const onLoaded = collectRarely(memoryShares(config, maxMemoryBytes()).limitBytes, systemTimers)
   const server = await Server.open(config, {

@@ -162,3 +162,18 @@ test('a reconfig is refused if its only copy fails, and the next one is tried ag
     await files.activate(RECONFIGURED)
   })
 })
+
+test('a pinned observer keeps its own line, so that it can start again', async () => {
+  await withMember(async ({ conf }, start) => {
+    const cfg = join(conf, 'zoo.cfg')
+    const voter = 'server.2=b:2888:3888:participant;2181'
+    const settings = readFileSync(cfg, 'utf8').replace('participant', 'observer')
+    writeFileSync(cfg, `${settings}${voter}\npeerType=observer\nobserver.pinned=true\n`)
+    const files = configFilesOf(start(), SILENT)
+    const voters = parseMembership(`${voter}\nversion=100000005`, false)
+    await files.writeNext(voters)
+    await files.activate(voters)
+    deepEqual(readdirSync(conf), ['zoo.cfg'])
+    equal(start().quorum?.role, 'observer')
+  })
+})

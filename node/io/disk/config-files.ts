@@ -7,6 +7,7 @@ import { copyFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Log } from '../../../lib/base/ports.ts'
 import {
+  type Member,
   type Membership,
   printLines,
   printMembership,
@@ -110,13 +111,22 @@ export class DynamicConfigFiles implements ConfigFiles {
   }
 
   async #activate(membership: Membership): Promise<void> {
+    const { serverId, role, observer } = this.#quorum
+    const own = membership.members.find(member => member.id === serverId)
+    // A pinned observer's own line exists only in its present files. Without that line it could
+    // not start again, and the commands that read its zoo.cfg would fail.
+    const keepsFiles = own === undefined && role === 'observer' && observer.isPinned
+    if (!keepsFiles) await this.#replaceMembers(membership, own)
+    await dropNext(nextConfigPath(this.#configPath), membership)
+  }
+
+  async #replaceMembers(membership: Membership, own: Member | undefined): Promise<void> {
     const path = dynamicConfigPath(this.#configPath, membership.version)
     const lines = printLines(membership).sort()
     await writeDurably(path, lines.join('\n'))
     const backup = backupConfigPath(this.#configPath)
     const isFirst = this.#quorum.membershipIsStatic && !existsSync(backup)
     if (isFirst) await copyFile(this.#configPath, backup)
-    const own = membership.members.find(member => member.id === this.#quorum.serverId)
     const text = readText(this.#configPath)
     const rewritten = rewriteZooCfg(
       text,
@@ -127,7 +137,6 @@ export class DynamicConfigFiles implements ConfigFiles {
     // zoo.cfg may contain passwords, so keep its permissions.
     const { mode } = await stat(this.#configPath)
     await writeDurably(this.#configPath, rewritten, mode & 0o777)
-    await dropNext(nextConfigPath(this.#configPath), membership)
   }
 }
 

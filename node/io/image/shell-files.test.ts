@@ -42,9 +42,8 @@ test('both files beside a given zoo.cfg run in order, and other images warn abou
     loadMemberConfig([path], new Map()).config.warnings.join(),
     /env.sh is not run.*java.env is not run/,
   )
-  const { config, readAgain } = loadMemberConfig([path], new Map([['ZK_SHELL_FILES_RUN', '1']]))
-  writeFileSync(path, `dataDir=${folder}\nclientPort=2`)
-  deepEqual([config.warnings, readAgain().client.plain?.port], [[], 2])
+  const { config } = loadMemberConfig([path], new Map([['ZK_SHELL_FILES_RUN', '1']]))
+  deepEqual(config.warnings, [])
   throws(() => readMemberConfig([folder], new Map()), /is a directory/)
   throws(() => readMemberConfig([`${path}.gone`], new Map()), /no such file/)
   throws(() => readMemberConfig([path], new Map([['JVMFLAGS', '"']])), /not closed/)

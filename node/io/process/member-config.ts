@@ -28,8 +28,6 @@ import { userHome, userName } from './system-info.ts'
 
 export interface MemberSettings {
   readonly config: Config
-  /** Reads the configuration files again. Throws ConfigError. */
-  readonly readAgain: () => Config
   /**
    * Started with `npm start`: if a port is taken, the next one is used, and the terminal shows it.
    */
@@ -56,8 +54,7 @@ export function loadMemberConfig(
 ): MemberSettings {
   try {
     const withFlags = withShellFilesFor(args, environment)
-    const readAgain = (): Config => readConfig(args, withFlags)
-    let config = args.length === 0 ? writeImageFiles(withFlags) : readAgain()
+    let config = args.length === 0 ? writeImageFiles(withFlags) : readConfig(args, withFlags)
     if (standsInFor(environment) === undefined) {
       // The tarball's zkServer.sh has run these files already.
       const unread = environment.has('ZK_SHELL_FILES_RUN')
@@ -67,7 +64,6 @@ export function loadMemberConfig(
     } else if (args.length > 0) config = checked(config, environment)
     return {
       config: fitToNode(config),
-      readAgain,
       isLaptop: args[0] === '--laptop',
       logLevel: bitnamiLogLevel(environment),
     }
@@ -208,6 +204,9 @@ export function writeImageFiles(environment: ReadonlyMap<string, string>): Confi
 
 /** A character may take four bytes. */
 const FILE_BYTES_MAX: number = 4 * CONFIG_TEXT_MAX
+
+/** Returns undefined if the file does not exist. Throws if it is unreadable or too large. */
+export const readConfigFile: ReadFile = path => reader(new Findings())(path)
 
 /** Reads files, and adds warnings about their encoding to `findings`. */
 function reader(findings: Findings): ReadFile {

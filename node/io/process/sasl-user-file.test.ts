@@ -1,5 +1,5 @@
 import { deepEqual, equal, match } from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -20,13 +20,7 @@ test('users are added to and removed from the JAAS file while the member runs', 
   writeFileSync(users, jaas({ bob: 'one', eve: 'two' }))
   writeFileSync(cfg, `dataDir=${folder}\nclientPort=2181\nfips-mode=false\n`)
   const flags = `-Djava.security.auth.login.config=${users}`
-  const loaded = loadMemberConfig([cfg], new Map([['SERVER_JVMFLAGS', flags]]))
-  let problem: Error | undefined
-  const readAgain = (): typeof loaded.config => {
-    if (problem !== undefined) throw problem
-    return loaded.readAgain()
-  }
-  const settings = { ...loaded, readAgain }
+  const { config } = loadMemberConfig([cfg], new Map([['SERVER_JVMFLAGS', flags]]))
 
   let tick = (): void => undefined
   const every: Timers['every'] = (_ms, callback) => {
@@ -38,7 +32,7 @@ test('users are added to and removed from the JAAS file while the member runs', 
     told.push(`${event} ${JSON.stringify(facts)}`)
   }
   const log = { trace() {}, debug() {}, info: tell, warn: tell, error: tell }
-  const { passwordOf } = watchSaslUsers(settings, { every }, log)
+  const { passwordOf } = watchSaslUsers(config, { every }, log)
 
   tick()
   equal(told.length, 0)
@@ -58,21 +52,20 @@ test('users are added to and removed from the JAAS file while the member runs', 
     match(told.pop() ?? '', /cannot be used/)
     equal(told.length, 0, 'it is logged once')
   }
-  problem = new Error('EACCES: permission denied')
+  writeFileSync(cfg, 'clientPort=none\n')
   writeFileSync(users, jaas({ bob: 'five' }))
   tick()
-  equal(passwordOf?.('bob'), 'three')
-  match(told.pop() ?? '', /cannot be used.*EACCES/)
-  tick()
-  equal(told.length, 0, 'it is logged once')
-  problem = undefined
-  tick()
-  equal(passwordOf?.('bob'), 'five', 'another file was unreadable for a moment')
+  equal(passwordOf?.('ann'), undefined, 'a problem in zoo.cfg delays no revocation')
   match(told.pop() ?? '', /SASL users changed/)
   rmSync(users)
   tick()
   equal(passwordOf?.('bob'), 'five')
   equal(told.length, 0)
+  mkdirSync(users)
+  tick()
+  tick()
+  match(told.pop() ?? '', /cannot be used.*is a directory/)
+  equal(told.length, 0, 'an unreadable file is logged once')
 })
 
 test('previous passwords, the revision and the login of members follow the file', t => {
@@ -90,7 +83,7 @@ test('previous passwords, the revision and the login of members follow the file'
   const ensemble = 'initLimit=5\nsyncLimit=5\nstandaloneEnabled=false\nserver.1=a:2888:3888;2181'
   writeFileSync(cfg, `dataDir=${folder}\n${ensemble}\nfips-mode=false\nquorum.auth.enableSasl=true`)
   const flags = `-Djava.security.auth.login.config=${path}`
-  const settings = loadMemberConfig([cfg], new Map([['SERVER_JVMFLAGS', flags]]))
+  const { config } = loadMemberConfig([cfg], new Map([['SERVER_JVMFLAGS', flags]]))
   // While the member starts, so the watch never sees the first content.
   write(
     'user_bob="two" previous_bob="one" previous_eve="x" subtrees_bob="/b" revision="2"',
@@ -103,7 +96,7 @@ test('previous passwords, the revision and the login of members follow the file'
   }
   const log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
   const { passwordOf, revision, ofMembers, subtreesOf, onChange } = watchSaslUsers(
-    settings,
+    config,
     { every },
     log,
   )
@@ -116,9 +109,17 @@ test('previous passwords, the revision and the login of members follow the file'
   deepEqual([login?.password.reveal(), users?.get('zk')?.reveal()], ['second', 'second'])
   deepEqual([subtreesOf('bob'), announced], [['/b'], ['bob']])
 
-  // zoo.cfg is already prepared for a start without SASL between members.
-  writeFileSync(cfg, `dataDir=${folder}\n${ensemble}`)
+  // A reconfig has removed this member from the server lines.
+  writeFileSync(cfg, readFileSync(cfg, 'utf8').replace('server.1', 'server.2'))
   write('user_bob="two" revision="3"', 'third')
   tick()
-  deepEqual([revision(), ofMembers()?.login], [3, login])
+  deepEqual([revision(), ofMembers()?.login?.password.reveal()], [3, 'third'])
+
+  writeFileSync(path, 'Server { m required user_ann="a" revision="4"; };')
+  tick()
+  equal(passwordOf?.('bob'), undefined, 'clients do not depend on the sections for members')
+  equal(ofMembers()?.login?.password.reveal(), 'third')
+  write('revision="5"', 'fourth')
+  tick()
+  deepEqual([revision(), ofMembers()?.login?.password.reveal()], [4, 'fourth'])
 })

@@ -1,12 +1,10 @@
 import { messageOf } from '../../../lib/base/error-message.ts'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
-import { textHash } from '../../../lib/base/text-hash.ts'
 import type { PasswordOf } from '../../auth/sasl.ts'
 import type { SubtreesOf } from '../../auth/subtrees.ts'
-import type { Config, QuorumSaslConfig, SaslUsers } from '../../config/config.ts'
+import type { ClientLogins, Config, QuorumSaslConfig, SaslUsers } from '../../config/config.ts'
 import { ConfigError } from '../../config/problems.ts'
-import { readText } from '../disk/text-file.ts'
-import type { MemberSettings } from './member-config.ts'
+import { readConfigFile } from './member-config.ts'
 
 const PERIOD_MS = 2000
 
@@ -22,85 +20,97 @@ export interface PresentLogins {
 }
 
 /**
- * The file is read again when it changes, so a new password needs no restart. An invalid file
- * changes nothing. It is tried again, because another configuration file may be the cause, and may
- * be unreadable right now.
+ * The file is read again when it changes, so a new password needs no restart. If the sections for
+ * clients or for members are invalid, their previous passwords stay in force.
  */
 export function watchSaslUsers(
-  { config, readAgain }: MemberSettings,
+  { auth, quorum, jaasFile }: Config,
   timers: Pick<Timers, 'every'>,
   log: Log,
 ): PresentLogins {
-  const { path, users } = config.auth.sasl
-  let inForce = { clients: config.auth.sasl, members: config.quorum?.sasl }
+  const { path, users } = auth.sasl
+  let clients: ClientLogins = auth.sasl
+  let members = quorum?.sasl
   let changed: (users: SaslUsers) => void = () => {}
-  const take = (read: Config): void => {
-    const clients = read.auth.sasl
-    if (users !== undefined && clients.users === undefined) {
-      throw new ConfigError(['there is no section for clients any more'])
-    }
-    // zoo.cfg may already have the keys for the next start, and then yields no login.
-    const members = read.quorum?.sasl.login === undefined ? inForce.members : read.quorum.sasl
-    inForce = { clients, members }
-    if (users !== undefined && clients.users !== undefined) changed(clients.users)
+  const reloadClients: Reload = text => {
+    clients = jaasFile.readClients(() => text)
+    if (clients.users !== undefined) changed(clients.users)
   }
-  if (path !== undefined && (users ?? inForce.members?.login) !== undefined) {
-    const logReload = (): void =>
-      log.info('SASL users changed', { path, users: inForce.clients.users?.size ?? 0 })
-    watchFile(path, timers, log, () => take(readAgain()), logReload)
+  const reloadMembers: Reload = text => {
+    const read = jaasFile.readMembers(() => text)
+    // A change to Kerberos needs a restart.
+    if (read.login !== undefined) members = read
+  }
+  const reloads = [
+    ...(users === undefined ? [] : [reloadClients]),
+    ...(members?.login === undefined ? [] : [reloadMembers]),
+  ]
+  if (path !== undefined && reloads.length > 0) {
+    const logChange = (): void =>
+      log.info('SASL users changed', { path, users: clients.users?.size ?? 0 })
+    watchFile(path, timers, log, reloads, logChange)
   }
   const passwordOf: PasswordOf = user => {
-    const present = inForce.clients.users?.get(user)?.reveal()
-    const previous = inForce.clients.previousPasswords.get(user)?.reveal()
+    const present = clients.users?.get(user)?.reveal()
+    const previous = clients.previousPasswords.get(user)?.reveal()
     return present === undefined || previous === undefined ? present : [present, previous]
   }
   return {
     passwordOf: users && passwordOf,
-    subtreesOf: user => inForce.clients.subtrees.get(user),
-    ofMembers: () => inForce.members,
-    revision: () => inForce.clients.revision,
+    subtreesOf: user => clients.subtrees.get(user),
+    ofMembers: () => members,
+    revision: () => clients.revision,
     onChange: listener => {
       changed = listener
     },
   }
 }
 
+/** Puts the passwords in the text of the file into force. Throws ConfigError. */
+type Reload = (text: string) => void
+
 function watchFile(
   path: string,
   timers: Pick<Timers, 'every'>,
   log: Log,
-  read: () => void,
+  reloads: readonly Reload[],
   onChanged: () => void,
 ): void {
-  let known = hashOf(path)
+  let lastReadError: string | undefined
+  const logError = (error: string): void =>
+    log.error('changed SASL users cannot be used', { path, error })
+  /** Undefined also while an editor or the kubelet replaces the file. */
+  const read = (): string | undefined => {
+    try {
+      const text = readConfigFile(path)
+      lastReadError = undefined
+      return text
+    } catch (error) {
+      if (messageOf(error) !== lastReadError) logError(messageOf(error))
+      lastReadError = messageOf(error)
+      return undefined
+    }
+  }
+  let known = read()
   /** The file may have changed since the configuration was read. */
   let isFirst = true
-  /** Hash and problem of the last attempt; undefined: it succeeded. */
-  let lastFailure: string | undefined
   timers.every(PERIOD_MS, () => {
-    const hash = hashOf(path)
-    if (hash === undefined) return
-    try {
-      if (isFirst || hash !== known) read()
-      if (hash !== known) onChanged()
-      known = hash
-      isFirst = false
-      lastFailure = undefined
-    } catch (error) {
-      const text = messageOf(error)
-      const failure = `${hash} ${text}`
-      if (failure === lastFailure) return
-      lastFailure = failure
-      log.error('changed SASL users cannot be used', { path, error: text })
-    }
+    const text = read()
+    if (text === undefined || (text === known && !isFirst)) return
+    const errors = new Set(reloads.flatMap(reload => errorOf(reload, text) ?? []))
+    for (const error of errors) logError(error)
+    if (errors.size === 0 && text !== known) onChanged()
+    known = text
+    isFirst = false
   })
 }
 
-/** Undefined if the file cannot be read: a mount may be in the middle of an update. */
-function hashOf(path: string): string | undefined {
+function errorOf(reload: Reload, text: string): string | undefined {
   try {
-    return textHash(readText(path))
-  } catch {
+    reload(text)
     return undefined
+  } catch (error) {
+    if (error instanceof ConfigError) return error.problems.join('\n')
+    throw error
   }
 }

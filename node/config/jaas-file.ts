@@ -1,0 +1,44 @@
+/**
+ * Reads the passwords of a running member again. The JAAS file is interpreted with the settings
+ * that the member started with, and no other file is read. Other files may have changed since the
+ * start, and a problem in one of them must never keep a revoked password valid.
+ */
+import { buildClientLogins, buildQuorumSasl } from './build-security.ts'
+import type { ClientLogins, JaasFile, QuorumSaslConfig } from './config.ts'
+import type { ReadFile } from './ensemble.ts'
+import type { PropertyOf } from './jaas.ts'
+import type { ParsedSettings } from './keys.ts'
+import { Findings } from './problems.ts'
+import { SaslSections } from './sasl-users.ts'
+
+export class JaasFileReader implements JaasFile {
+  readonly #settings: ParsedSettings
+  readonly #propertyOf: PropertyOf
+
+  constructor(settings: ParsedSettings, propertyOf: PropertyOf) {
+    this.#settings = settings
+    this.#propertyOf = propertyOf
+  }
+
+  readClients(readFile: ReadFile): ClientLogins {
+    return this.#read(readFile, (sections, findings) => {
+      const logins = buildClientLogins(this.#settings, sections, findings)
+      if (sections.isRead && logins.users === undefined) {
+        findings.problem('the section with the passwords of clients is missing')
+      }
+      return logins
+    })
+  }
+
+  readMembers(readFile: ReadFile): QuorumSaslConfig {
+    return this.#read(readFile, sections => buildQuorumSasl(this.#settings, sections))
+  }
+
+  #read<T>(readFile: ReadFile, build: (sections: SaslSections, findings: Findings) => T): T {
+    const findings = new Findings()
+    const { path } = this.#settings.auth.sasl
+    const result = build(new SaslSections(path, readFile, this.#propertyOf, findings), findings)
+    findings.throwIfAny()
+    return result
+  }
+}
