@@ -1,11 +1,16 @@
-/** Node.js generates keys and reads certificates. It can't write certificates, so node-forge does. */
-import { createPrivateKey, generateKeyPair, randomBytes, X509Certificate } from 'node:crypto'
+/**
+ * Node.js generates keys, and signs and reads certificates. It can't encode certificates, so node-forge does that, and
+ * never gets a private key.
+ */
+import { createPrivateKey, generateKeyPair, randomBytes, sign, X509Certificate } from 'node:crypto'
 import { promisify } from 'node:util'
+import type { asn1 as asn1Types } from 'node-forge'
 import type { Certificate, CertificateRequest, KeyPair, Pki } from '../ports/pki.ts'
 
 /** A CA's key is in use for years, and a member's key for months. */
 const KEY_BITS = { authority: 3072, member: 2048 } as const
 const DNS_NAME = 2
+const SHA256_WITH_RSA = '1.2.840.113549.1.1.11'
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 export const systemPki: Pki = {
@@ -58,7 +63,7 @@ async function create(
   extensions: readonly object[],
   authority?: KeyPair,
 ): Promise<KeyPair> {
-  const { pki, md } = (await import('node-forge')).default
+  const { asn1, pki } = (await import('node-forge')).default
   const { privateKey: key, publicKey } = await promisify(generateKeyPair)('rsa', {
     modulusLength: authority === undefined ? KEY_BITS.authority : KEY_BITS.member,
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
@@ -79,6 +84,12 @@ async function create(
     { name: 'subjectKeyIdentifier' },
     { name: 'authorityKeyIdentifier', keyIdentifier },
   ])
-  draft.sign(pki.privateKeyFromPem(authority?.key ?? key), md.sha256.create())
+  draft.signatureOid = draft.siginfo.algorithmOid = SHA256_WITH_RSA
+  // The first part of a certificate is the one that is signed (RFC 5280, 4.1).
+  const [content] = pki.certificateToAsn1({ ...draft, signature: '' }).value as asn1Types.Asn1[]
+  const signed = Buffer.from(asn1.toDer(content!).getBytes(), 'binary')
+  draft.signature = (await promisify(sign)('sha256', signed, authority?.key ?? key)).toString(
+    'binary',
+  )
   return { key, certificate: pki.certificateToPem(draft).replaceAll('\r', '') }
 }
