@@ -85,6 +85,7 @@ for each in metrics-server:metrics {e2e-csi,csi-{provisioner,resizer,snapshotter
 done
 mapfile -t tools < <(printf '%s\n' "${tools[@]}" | sort -u)
 test/e2e/cluster/tools.sh "${tools[@]}"
+[ ${#TESTS[@]} -eq 0 ] || node test/e2e/install-peers.ts "${TESTS[@]}"
 
 test/e2e/cluster/emulate.sh
 test/e2e/cluster/image-pause.sh
