@@ -67,6 +67,8 @@ const controller: Controller = {
     const [namespace = '', cluster = ''] = name.split('/')
     metrics.steps.inc({ step: step.step })
     metrics.lastReconcile.set({ namespace, cluster }, systemClock.wallMs() / 1000)
+    // This condition disappears together with spec.auth.
+    metrics.condition.remove({ namespace, cluster, type: 'LoginsApplied' })
     for (const { type, status } of conditions) {
       metrics.condition.set({ namespace, cluster, type }, status === 'True' ? 1 : 0)
     }

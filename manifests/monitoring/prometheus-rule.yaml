@@ -454,6 +454,15 @@ spec:
             summary: "{{ $labels.cluster }}: a voter has lost its disk, or will when it stops"
             description: The operator repairs one lost disk by itself. Keep the other voters running.
             runbook_url: "docs/troubleshooting/alerts.md#zkdataatrisk"
+        - alert: ZkLoginsOutdated
+          expr: zkcluster_condition{type="LoginsApplied"} == 0
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $labels.cluster }} may still accept deleted users or replaced passwords"
+            description: The condition LoginsApplied names the members.
+            runbook_url: "docs/troubleshooting/alerts.md#zkloginsoutdated"
         - alert: ZkBackupFails
           expr: zkcluster_backup_healthy == 0
           for: 10m

@@ -544,6 +544,17 @@ tests:
           - labels: "{}"
             value: 1
   - interval: 1m
+    name: ZkLoginsOutdated fires
+    input_series:
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="LoginsApplied"}
+        values: "0x20"
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="ZkLoginsOutdated",alertstate="firing"}) > bool 0
+        eval_time: 10m
+        exp_samples:
+          - labels: "{}"
+            value: 1
+  - interval: 1m
     name: ZkBackupFails fires
     input_series:
       - series: zkcluster_backup_healthy{namespace="apps",cluster="zk"}

@@ -1,4 +1,5 @@
 /** Reads how pods use `spec.auth`, and how far operator/applications has applied it. */
+import { unless } from '../../lib/kubernetes/errors.ts'
 import { AUTH_STAGES, type AuthStage } from '../api/auth-fields.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
@@ -7,7 +8,7 @@ import { Annotation, Label } from '../desired/labels.ts'
 import { FIELD_MANAGER, names } from '../desired/names.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import type { ObservedLogins } from '../ports/observed.ts'
-import { storedLogins } from './stored-logins.ts'
+import { type Login, storedLogins } from './stored-logins.ts'
 
 /** `pod` is a pod or the template of a set. */
 export function readAuth(pod: unknown): AuthStage | undefined {
@@ -25,10 +26,34 @@ export async function observeLogins(
   if (secret === undefined) return undefined
   const isForeign = secret.metadata.labels?.[Label.managedBy] !== FIELD_MANAGER
   if (!isForeign && controllerUid(secret) !== uid) return undefined
+  const stored = storedLogins(secret)
+  const users = stored?.users ?? []
   return {
     isForeign,
     applied: annotationOf(secret, Annotation.authApplied),
     problem: annotationOf(secret, Annotation.authProblem) || undefined,
-    userNames: storedLogins(secret)?.users.map(user => user.name) ?? [],
+    userNames: users.map(user => user.name),
+    revision: isForeign ? undefined : stored?.revision,
+    deletedUsers: spec.paused ? await deletedUsers(kube, namespace, users) : [],
   }
+}
+
+/** The user of a tenant is named `<namespace>/<name>`. Namespaces that can't be read are skipped. */
+async function deletedUsers(
+  kube: KubeApi,
+  clusterNamespace: string,
+  users: readonly Login[],
+): Promise<readonly string[]> {
+  const namespaceOf = ({ name }: Login): string => /^(.+)\//.exec(name)?.[1] ?? clusterNamespace
+  const deleted: string[] = []
+  for (const [namespace, logins] of Map.groupBy(users, namespaceOf)) {
+    const objects = await unless(
+      'Forbidden',
+      unless('NotFound', kube.list(KINDS.user, namespace, '')),
+    )
+    if (objects === undefined) continue
+    const uids = objects.flatMap(({ metadata }) => (metadata.deletionTimestamp ? [] : metadata.uid))
+    deleted.push(...logins.filter(({ uid }) => !uids.includes(uid)).map(({ name }) => name))
+  }
+  return deleted
 }

@@ -3,6 +3,7 @@ import { AUTH_STAGES, type AuthStage } from '../api/auth-fields.ts'
 import { contentHash } from '../api/manifest.ts'
 import { names } from '../desired/names.ts'
 import type { Observed, PodSetup } from '../ports/observed.ts'
+import { reportOutdatedLogins } from './logins.ts'
 import { type Rank, rankAfter, setupsInUse, waitForOldObservers } from './member-tls.ts'
 import { hasMembers, type Rule, refused, wait } from './world.ts'
 
@@ -61,6 +62,7 @@ export const reportAuth: Rule = world => {
   const text = STAGE_TEXTS[facts.auth ?? 'clients']
   const step =
     secretLacking(world) ??
+    reportOutdatedLogins(world) ??
     waitForOldObservers(observed, text, auth?.members !== undefined, facts, each =>
       memberStage(each.auth),
     )

@@ -20,6 +20,7 @@ import {
   unknownLeaderReason,
   unreachableReason,
 } from './gate.ts'
+import { LOGINS_APPLIED, loginsFinding } from './logins.ts'
 import { unsupportedFields } from './old-members.ts'
 import type { Plan } from './plan.ts'
 import { neededDecision, splitDecision } from './recover.ts'
@@ -357,6 +358,8 @@ export function findings(
   for (const [type, finding] of whileStopped(observed, plan.step)) found.set(type, finding)
   const backup = backupHealth(observed)
   if (backup !== undefined) found.set('BackupHealthy', backup)
+  const logins = loginsFinding(observed)
+  if (logins !== undefined) found.set(LOGINS_APPLIED, logins)
   if (failure !== undefined) {
     found.set('Ready', no(failure.reason, failure.message))
     if (failure.isTransient === true && !isUnreadyForLong(observed)) return found

@@ -214,6 +214,10 @@ export interface ObservedLogins {
   readonly applied: string | undefined
   readonly problem: string | undefined
   readonly userNames: readonly string[]
+  /** The revision that members report when they have loaded the Secret. */
+  readonly revision?: number | undefined
+  /** Users that are still in the Secret although their ZkUser is gone. Read only while paused. */
+  readonly deletedUsers?: readonly string[]
 }
 
 /** One of the two Secrets of the member TLS that the operator manages. */

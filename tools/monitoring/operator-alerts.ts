@@ -71,6 +71,15 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     fires: { [`zkcluster_condition${OP},type="DataAtRisk"}`]: '1x20' },
   },
   {
+    name: 'ZkLoginsOutdated',
+    severity: 'critical',
+    expr: 'zkcluster_condition{type="LoginsApplied"} == 0',
+    for: '5m',
+    summary: '{{ $labels.cluster }} may still accept deleted users or replaced passwords',
+    description: 'The condition LoginsApplied names the members.',
+    fires: { [`zkcluster_condition${OP},type="LoginsApplied"}`]: '0x20' },
+  },
+  {
     name: 'ZkBackupFails',
     severity: 'critical',
     expr: 'zkcluster_backup_healthy == 0',

@@ -56,6 +56,15 @@ rules:
       summary: "{{ $labels.cluster }}: a voter has lost its disk, or will when it stops"
       description: The operator repairs one lost disk by itself. Keep the other voters running.
       runbook_url: "%runbookUrl%#zkdataatrisk"
+  - alert: ZkLoginsOutdated
+    expr: zkcluster_condition{type="LoginsApplied"} == 0
+    for: 5m
+    labels:
+      severity: critical
+    annotations:
+      summary: "{{ $labels.cluster }} may still accept deleted users or replaced passwords"
+      description: The condition LoginsApplied names the members.
+      runbook_url: "%runbookUrl%#zkloginsoutdated"
   - alert: ZkBackupFails
     expr: zkcluster_backup_healthy == 0
     for: 10m
