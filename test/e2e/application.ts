@@ -1,7 +1,7 @@
 /** A client that retries like an application, and reports connection losses and errors. */
 import type { ZkClient } from '../../client/client.ts'
 import { ZkError, type ZkErrorCode } from '../../client/errors.ts'
-import { connect } from '../../client/io/connect.ts'
+import { type ConnectOptions, connect } from '../../client/io/connect.ts'
 import { pause } from '../interop/harness/wait.ts'
 
 /** Receives the events of a client. */
@@ -30,11 +30,12 @@ export async function work(
   address: string,
   events: ClientEvents,
   step: (client: ZkClient) => Promise<void>,
+  options: ConnectOptions = {},
 ): Promise<never> {
   let client: ZkClient | undefined
   for (;;) {
     try {
-      client ??= await open(address, events)
+      client ??= await open(address, events, options)
       await step(client)
     } catch (error) {
       if (error instanceof ZkError && PASSING.includes(error.code)) events.lost(error)
@@ -44,8 +45,12 @@ export async function work(
   }
 }
 
-async function open(address: string, events: ClientEvents): Promise<ZkClient> {
-  const client = await connect(address, { renew: true })
+async function open(
+  address: string,
+  events: ClientEvents,
+  options: ConnectOptions,
+): Promise<ZkClient> {
+  const client = await connect(address, { ...options, renew: true })
   client.on('state', state => {
     if (state === 'expired') events.expired()
     if (state === 'connecting') events.disconnected()

@@ -9,10 +9,12 @@
  * between writes. LOAD_READERS (0) clients, which read the znodes of the writers from
  * LOAD_READ_FROM (HOST), LOAD_READ_BATCH (1) at once, and pause LOAD_READ_PAUSE_MS (20) between
  * batches. With LOAD_EPHEMERALS=1 each writer also owns an ephemeral znode, which must stay.
+ * LOAD_CHROOT is the subtree to use, and LOAD_OPTIONS has the writers' options of `connect` as JSON.
  */
 
 import type { ZkClient } from '../../client/client.ts'
 import { ZkError } from '../../client/errors.ts'
+import type { ConnectOptions } from '../../client/io/connect.ts'
 import { pause } from '../interop/harness/wait.ts'
 import { work } from './application.ts'
 import { Reader, type Written } from './reader.ts'
@@ -46,7 +48,9 @@ function setting(name: string, otherwise: number): number {
 const PAUSE_MS: number = setting('LOAD_WRITE_PAUSE_MS', 5)
 const HAS_EPHEMERALS: boolean = setting('LOAD_EPHEMERALS', 0) > 0
 const [host = '127.0.0.1', port = '2181'] = process.argv.slice(2)
-const address = `${host}:${port}`
+const CHROOT: string = process.env['LOAD_CHROOT'] ?? ''
+const OPTIONS = JSON.parse(process.env['LOAD_OPTIONS'] ?? '{}') as ConnectOptions
+const address = `${host}:${port}${CHROOT}`
 const report: Report = {
   writes: 0,
   longestGapMs: 0,
@@ -102,7 +106,7 @@ class Writer implements Written {
       connections++
       events.disconnected()
     }
-    return work(address, { ...events, disconnected }, async client => {
+    const step = async (client: ZkClient): Promise<void> => {
       if (this.#checked !== connections || this.#open !== undefined) {
         const now = connections
         await this.#settle(client)
@@ -110,7 +114,8 @@ class Writer implements Written {
       }
       await this.#write(client)
       await pause(PAUSE_MS)
-    })
+    }
+    return work(address, { ...events, disconnected }, step, OPTIONS)
   }
 
   /**
@@ -173,7 +178,7 @@ const writers = Array.from(
 )
 for (const writer of writers) void writer.run()
 const options = {
-  address: `${process.env['LOAD_READ_FROM'] ?? host}:${port}`,
+  address: `${process.env['LOAD_READ_FROM'] ?? host}:${port}${CHROOT}`,
   batch: setting('LOAD_READ_BATCH', 1),
   pauseMs: setting('LOAD_READ_PAUSE_MS', 20),
 }
