@@ -40,8 +40,8 @@ export class AdminKeys {
   /** Enable the `restore` command. */
   restoreEnabled: Key<boolean> = property('admin.restore.enabled', booleanValue(true))
   /**
-   * Minimum time between `restore` commands. For `snapshot` commands, the minimum is a thousandth
-   * of this.
+   * Minimum time between two `restore` commands. Two `snapshot` commands must be a thousandth of
+   * this time apart.
    */
   rateLimiterIntervalMs: Key<number> = property(
     'admin.rateLimiterIntervalInMS',
@@ -55,14 +55,16 @@ export class DashboardKeys {
   isEnabled: Key<boolean> = property('dashboard.enabled', booleanValue(false))
   /** Let the dashboard and the REST API change znodes, subject to ACLs. */
   isWritable: Key<boolean> = property('dashboard.writable', booleanValue(false))
-  /** Directory whose `username` and `password` files hold the login that the dashboard requires. */
+  /**
+   * Directory with the files `username` and `password`, which protect the dashboard with a login.
+   */
   credentials: Key<string | undefined> = property('dashboard.credentials', optional('path'))
   /**
    * Serve the dashboard on this port instead of the AdminServer's. Requires
    * `dashboard.credentials`.
    */
   port: Key<number | undefined> = property('dashboard.port', optionalInteger('', PORTS))
-  /** Additional host names that browsers may use. */
+  /** Additional host names under which browsers may open the dashboard. */
   hostNames: Key<readonly string[]> = property('dashboard.hosts', list())
   /**
    * URLs of the other members' AdminServers, such as `2=http://host:port`. Needed if their ports
@@ -70,8 +72,8 @@ export class DashboardKeys {
    */
   memberUrls: Key<readonly string[]> = property('dashboard.members', list())
   /**
-   * AdminServer URLs for browsers, such as `2=http://localhost:8082`. Needed if the members use
-   * different addresses among themselves, as with Docker's published ports.
+   * URLs at which browsers can reach the other members, such as `2=http://localhost:8082`. You need
+   * them if browsers can't use the members' own addresses, as with Docker's published ports.
    */
   linkUrls: Key<readonly string[]> = property('dashboard.links', list())
   /**
@@ -100,8 +102,8 @@ export class MetricsKeys {
   )
   address: MetricsAddressKeys = new MetricsAddressKeys()
   /**
-   * HTTPS port, as in Apache's master branch, or -1 for none. With HTTPS, plain HTTP is served only
-   * if you set `httpPort`, which may be the same port.
+   * HTTPS port of the Prometheus endpoint, as in Apache's master branch, or -1 for none. If you set
+   * it, plain HTTP is only served if you also set `httpPort`, which may be the same port.
    */
   httpsPort: Key<number> = zooCfg(
     'metricsProvider.httpsPort',

@@ -17,7 +17,7 @@ import {
 export class BasicKeys {
   /** Directory for snapshots, epoch files and `myid`. This key is required. */
   dataDir: Key<string | undefined> = zooCfg('dataDir', optional('path'))
-  /** Directory of transaction logs. Defaults to dataDir. */
+  /** Directory for transaction logs. Defaults to `dataDir`. */
   dataLogDir: Key<string | undefined> = zooCfg('dataLogDir', optional('path'))
   /** Length of a tick, the time unit for heartbeats, initLimit, syncLimit and session timeouts. */
   tickTimeMs: Key<number> = zooCfg('tickTime', integerValue(3000, 'ms', { min: 1 }))
@@ -28,11 +28,11 @@ const NETTY_FACTORY = 'org.apache.zookeeper.server.NettyServerCnxnFactory'
 
 /** Where clients connect. */
 export class ClientPortKeys {
-  /** Plaintext client port. It is off if unset or 0. */
+  /** Port for plaintext client connections. If it is unset or 0, there is no plaintext port. */
   port: Key<number | undefined> = zooCfg('clientPort', optionalInteger('', PORTS))
   /** Address that clientPort listens on. Defaults to all addresses. */
   host: Key<string | undefined> = zooCfg('clientPortAddress', optional('host'))
-  /** TLS client port. It is off if unset or 0. */
+  /** Port for TLS client connections. If it is unset or 0, there is no TLS port. */
   securePort: Key<number | undefined> = zooCfg('secureClientPort', optionalInteger('', PORTS))
   /** Address that secureClientPort listens on. */
   secureHost: Key<string | undefined> = zooCfg('secureClientPortAddress', optional('host'))
@@ -44,9 +44,9 @@ export class ClientPortKeys {
 }
 
 export class ClientKeys {
-  /** How many connections may wait to be accepted. -1 means 1024. */
+  /** How many new connections may wait to be accepted. The default of -1 stands for 1024. */
   listenBacklog: Key<number> = zooCfg('clientPortListenBacklog', signedInteger(-1))
-  /** The plaintext client port also accepts TLS, which it detects by the first byte. */
+  /** Accept both TLS and plaintext connections on `clientPort`. */
   portUnification: Key<boolean> = property('client.portUnification', booleanValue(false))
   /** Allow only the super user to connect without TLS. Specific to zkcluster. */
   tlsRequired: Key<boolean> = property('client.tlsRequired', booleanValue(false))
@@ -54,7 +54,7 @@ export class ClientKeys {
   tcpKeepAlive: Key<boolean> = property('clientTcpKeepAlive', booleanValue(false))
   /** Whether the leader accepts client connections. */
   leaderServes: Key<boolean> = property('leaderServes', yesNo('yes'))
-  /** A connection without a session is closed after this time. */
+  /** Close a connection that hasn't established a session after this time. */
   sessionlessTimeoutMs: Key<number> = property(
     'nio.sessionlessCnxnTimeout',
     integerValue(10000, 'ms', { min: 1 }),
@@ -62,34 +62,35 @@ export class ClientKeys {
   /** The four-letter words to allow, or `*` for all. `srvr` is always allowed. */
   fourLetterWords: Key<readonly string[]> = property('4lw.commands.whitelist', list('srvr'))
   /**
-   * While this member's data conflicts with that of others, `ruok` is answered with the reason
-   * instead of `imok`. Specific to zkcluster.
+   * Make `ruok` fail while this member's data conflicts with that of the other members. The reply
+   * is then an explanation instead of `imok`. Specific to zkcluster.
    */
   failsRuokInConflict: Key<boolean> = property('ruok.failsInConflict', booleanValue(false))
 }
 
 export class SessionKeys {
-  /** Minimum session timeout. -1 means 2 ticks. */
+  /** Minimum session timeout. The default of -1 stands for 2 ticks. */
   minTimeoutMs: Key<number> = zooCfg('minSessionTimeout', signedInteger(-1, 'ms'))
-  /** Maximum session timeout. -1 means 20 ticks. */
+  /** Maximum session timeout. The default of -1 stands for 20 ticks. */
   maxTimeoutMs: Key<number> = zooCfg('maxSessionTimeout', signedInteger(-1, 'ms'))
   /** Create local sessions, which exist on only one member. */
   localEnabled: Key<boolean> = zooCfg('localSessionsEnabled', booleanValue(false))
-  /** A local session becomes global when it creates an ephemeral node. */
+  /** Upgrade a local session to a global one when it creates an ephemeral znode. */
   localUpgradingEnabled: Key<boolean> = zooCfg('localSessionsUpgradingEnabled', booleanValue(false))
   /**
-   * A client learns that it is disconnected before its ephemeral znodes are deleted. `false` gives
-   * Apache's timing: locks are released sooner after a member crashes, but a lock can have two
-   * holders during a network partition. Use the same value on all members. Specific to zkcluster.
+   * Make sure that a client notices its disconnection before its ephemeral znodes are deleted. With
+   * `false`, locks are released sooner after a member crashes, as in Apache, but a lock can have
+   * two holders during a network partition. Use the same value on all members. Specific to
+   * zkcluster.
    */
   hasLockGuarantee: Key<boolean> = property('session.lockGuarantee', booleanValue(true))
   /**
-   * If a client owns ephemeral znodes and its ping is overdue, its notifications wait for its next
-   * request. With `false`, a client whose requests are lost may be told too late that it is
-   * disconnected.
+   * Delay watch notifications for a client that owns ephemeral znodes and has missed a ping, until
+   * the member hears from it again. With `false`, notifications can make a broken connection look
+   * healthy, so the client may notice too late that it is disconnected.
    */
   holdsNotifications: Key<boolean> = property('session.holdNotifications', booleanValue(true))
-  /** The transaction that closes a session lists the ephemeral nodes it deletes. */
+  /** List the deleted ephemeral znodes in the transaction that closes their session. */
   closeSessionTxn: Key<boolean> = property('closeSessionTxn.enabled', booleanValue(true))
 }
 
@@ -115,7 +116,7 @@ export class FeatureKeys {
   emulate353TtlNodes: Key<boolean> = property('emulate353TTLNodes', booleanValue(false))
   /** Serve reads while there is no quorum. */
   readOnlyMode: Key<boolean> = jvm('readonlymode.enabled', booleanValue(false))
-  /** Listen on IPv4 only instead of all addresses, and look up only IPv4 addresses of members. */
+  /** Use only IPv4, both for listening and for resolving the host names of other members. */
   isIpv4Only: Key<boolean> = jvm('java.net.preferIPv4Stack', booleanValue(false))
   pauseMonitor: PauseMonitorKeys = new PauseMonitorKeys()
 }

@@ -51,15 +51,18 @@ class SessionLimitKeys {
 
 export class LimitKeys {
   /**
-   * How much memory the member may use. It is capped at the cgroup limit or the machine's memory,
-   * whichever is smaller. 0 uses that cap.
+   * How much memory the member may use. With 0, it uses the cgroup limit or the machine's memory,
+   * whichever is smaller. A higher value than that has no effect.
    */
   memoryBytes: Key<number> = property('memoryLimitInMb', integerValue(0, 'MB'))
-  /** Maximum request size, in decimal, hexadecimal (`0x`) or octal. */
+  /**
+   * Maximum size of a request, which also limits the size of a znode's data. You can write it in
+   * decimal, hexadecimal (`0x`) or octal.
+   */
   maxBufferBytes: Key<number> = jvm('jute.maxbuffer', integerValue(1048575, 'bytes', { min: 1 }))
   /**
-   * How far records between servers and on disk may exceed jute.maxbuffer. Defaults to
-   * jute.maxbuffer.
+   * By how many bytes a record on disk or between servers may exceed `jute.maxbuffer`. Defaults to
+   * the value of `jute.maxbuffer`.
    */
   maxBufferExtraBytes: Key<number | undefined> = property(
     'jute.maxbuffer.extrasize',
@@ -71,7 +74,10 @@ export class LimitKeys {
   maxClientConnections: Key<number> = zooCfg('maxClientCnxns', signedInteger(60))
   /** Maximum number of connections per port, or 0 for no limit. */
   maxConnections: Key<number> = property('maxCnxns', integerValue(0))
-  /** Maximum number of requests in progress, divided by the number of other voters. */
+  /**
+   * Maximum number of requests in progress in the whole ensemble. Each member allows this number
+   * divided by the number of other voters.
+   */
   globalOutstandingLimit: Key<number> = property(
     'globalOutstandingLimit',
     integerValue(1000, '', { min: 1 }),
@@ -84,9 +90,9 @@ export class LimitKeys {
   /** Refuse writes that exceed a quota, instead of only logging them. */
   enforceQuota: Key<boolean> = property('enforceQuota', booleanValue(false))
   /**
-   * Limit on the unread replies and notifications of all clients together. Near the limit, large
-   * reads wait. Above it, clients that do not read are disconnected. 0 means an eighth of the
-   * memory.
+   * Maximum total size of the replies and notifications that clients haven't read yet. Near this
+   * limit, large reads have to wait. Above it, the member disconnects clients that aren't reading.
+   * The default of 0 stands for an eighth of the memory limit.
    */
   unreadMaxBytes: Key<number> = property('client.unreadMaxBytes', integerValue(0, 'bytes'))
   /**
@@ -100,7 +106,7 @@ export class LimitKeys {
 class RequestThrottleKeys {
   /** Maximum number of requests in progress, or 0 for no limit. Additional requests wait. */
   max: Key<number> = property('request_throttle_max_requests', integerValue(0))
-  /** Drop waiting requests that have become stale. */
+  /** Drop queued requests that have become stale, instead of executing them. */
   dropStale: Key<boolean> = property('request_throttle_drop_stale', booleanValue(true))
   /** Treat requests older than their session timeout as stale. */
   staleLatencyCheck: Key<boolean> = property('request_stale_latency_check', booleanValue(false))
@@ -109,7 +115,10 @@ class RequestThrottleKeys {
 }
 
 class LargeRequestKeys {
-  /** Requests above this size count towards largeRequestMaxBytes. -1 disables the check. */
+  /**
+   * Requests above this size count as large, and are limited by `largeRequestMaxBytes`. With -1, no
+   * request counts as large.
+   */
   thresholdBytes: Key<number> = property('largeRequestThreshold', signedInteger(-1, 'bytes'))
   /**
    * Maximum total size of large requests in progress. A connection that would exceed it is closed.
@@ -123,25 +132,28 @@ class LargeRequestKeys {
 class ConnectionThrottleKeys {
   /** Size of the token bucket for new connections. 0 disables connection throttling. */
   tokens: Key<number> = property('connection_throttle_tokens', integerValue(0))
-  /** How often the bucket is refilled. */
+  /** How often the token bucket for new connections is refilled. */
   fillTimeMs: Key<number> = property(
     'connection_throttle_fill_time',
     integerValue(1, 'ms', { min: 1 }),
   )
-  /** How many tokens each refill adds. */
+  /** How many tokens each refill adds to the bucket. */
   fillCount: Key<number> = property(
     'connection_throttle_fill_count',
     integerValue(1, '', { min: 1 }),
   )
   /** How often to adjust the probability of dropping a new connection. -1 disables random drops. */
   freezeTimeMs: Key<number> = property('connection_throttle_freeze_time', signedInteger(-1, 'ms'))
-  /** Step by which the drop probability rises. */
+  /** How much the probability of dropping a new connection rises at each adjustment. */
   dropIncrease: Key<number> = property('connection_throttle_drop_increase', fraction(0.02))
-  /** Step by which the drop probability falls. */
+  /** How much the probability of dropping a new connection falls at each adjustment. */
   dropDecrease: Key<number> = property('connection_throttle_drop_decrease', fraction(0.002))
-  /** Fraction of free tokens above which the drop probability falls. */
+  /**
+   * The probability of dropping a new connection only falls while more than this fraction of the
+   * bucket's tokens is available.
+   */
   decreaseRatio: Key<number> = property('connection_throttle_decrease_ratio', fraction(0))
-  /** Make a connection's token cost depend on its session type. */
+  /** Charge a different number of tokens for global, local and reconnecting sessions. */
   weightEnabled: Key<boolean> = property('connection_throttle_weight_enabled', booleanValue(false))
   /** Token cost of a new global session. */
   globalSessionWeight: Key<number> = property(

@@ -85,19 +85,22 @@ class ClientSaslKeys {
     'SASLAuthenticationProvider.superPassword',
     secret(),
   )
-  /** Additional user name that ACL checks accept for every SASL user. */
+  /**
+   * A wildcard user name for ACLs. An entry for this name applies to every user that has logged in
+   * with SASL.
+   */
   letAnySaslUserDoX: Key<string | undefined> = property('letAnySaslUserDoX', optional('text'))
   /** JAAS section for authenticating clients. */
   section: Key<string> = property('sasl.serverconfig', text('Server'))
   /** JAAS file with SASL users or a Kerberos keytab. Without it, SASL is off. */
   path: Key<string | undefined> = jvm('java.security.auth.login.config', optional('path'))
-  /** Clients may continue after failed SASL authentication. */
+  /** Let clients continue without an identity if their SASL authentication fails. */
   allowFailedClients: Key<boolean> = property('allowSaslFailedClients', booleanValue(false))
-  /** Sessions must authenticate with SASL. */
+  /** Reject clients that don't authenticate with SASL. */
   isRequired: Key<boolean> = property('sessionRequireClientSASLAuth', booleanValue(false))
   /**
-   * Give only these SASL users all permissions on `/`, `/zookeeper` and `/zookeeper/quota`,
-   * provided that no znode has ever been created. Specific to zkcluster.
+   * Restrict `/`, `/zookeeper` and `/zookeeper/quota` to these SASL users. This only applies to a
+   * new ensemble, in which no znode has been created yet. Specific to zkcluster.
    */
   rootUsers: Key<readonly string[]> = property('sasl.rootUsers', list())
   /** Close the connections of a user that is removed from the JAAS file. Specific to zkcluster. */
@@ -105,7 +108,10 @@ class ClientSaslKeys {
 }
 
 class KerberosKeys {
-  /** File with the realms and their KDCs. Defaults to `KRB5_CONFIG`, or else /etc/krb5.conf. */
+  /**
+   * Path of the Kerberos configuration file. Defaults to the variable `KRB5_CONFIG`, or to
+   * /etc/krb5.conf.
+   */
   configPath: Key<string | undefined> = jvm('java.security.krb5.conf', optional('path'))
   /** Rules that map Kerberos principals to user names. */
   ruleText: Key<string> = property('security.auth_to_local', text('DEFAULT'))
@@ -116,7 +122,7 @@ class KerberosKeys {
 }
 
 class EnforceKeys {
-  /** Sessions must authenticate. */
+  /** Reject clients that don't authenticate with one of the schemes in `enforce.auth.schemes`. */
   enabled: Key<boolean> = property('enforce.auth.enabled', booleanValue(false))
   /** Schemes that satisfy `enforce.auth.enabled`. `super` matches any super user. */
   schemes: Key<readonly string[]> = property('enforce.auth.schemes', list())
@@ -130,20 +136,26 @@ export class AuthKeys {
   sasl: ClientSaslKeys = new ClientSaslKeys()
   kerberos: KerberosKeys = new KerberosKeys()
   enforce: EnforceKeys = new EnforceKeys()
-  /** Names of this ensemble, which clients check with the `ensemble` scheme. */
+  /**
+   * Names of this ensemble. A client can use the `ensemble` scheme to check that it has connected
+   * to the right ensemble.
+   */
   ensembleNames: Key<readonly string[]> = property('ensembleAuthName', list())
-  /** The AdminServer uses X-Forwarded-For for the `ip` scheme. */
+  /**
+   * Make the AdminServer take the client's address from `X-Forwarded-For` when it checks `ip` ACLs.
+   */
   ipUsesForwardedFor: Key<boolean> = property(
     'IPAuthenticationProvider.usexforwardedfor',
     booleanValue(false),
   )
   /** Skip all ACL checks. */
   skipAcl: Key<boolean> = property('skipACL', yesNo('no'))
-  /** The member that receives a write checks ACLs before it forwards it. */
+  /** Check ACLs on the member that receives a write, before it forwards the write to the leader. */
   eagerAclCheck: Key<boolean> = property('enableEagerACLCheck', booleanValue(false))
   /**
-   * If you set this to `true`, SASL logins with a password (DIGEST-MD5) are refused. If you leave it
-   * out, they work. `false` also makes members verify each other's host names with TLS.
+   * If you explicitly set this key to `true`, members reject SASL logins with a password
+   * (DIGEST-MD5). If you leave it unset, these logins work. Setting it to `false` also turns on TLS
+   * host name verification between members.
    */
   fipsMode: Key<boolean> = property('fips-mode', booleanValue(true))
 }
@@ -163,15 +175,18 @@ const STORE_TYPES = ['', 'JKS', 'PEM', 'PKCS12', 'BCFKS'] as const
 /** A key or trust store. */
 export class StoreKeys {
   /**
-   * File with the key and certificate of this member (keyStore), or with the authorities that
-   * certify the other side (trustStore).
+   * Path of the store. A key store holds this member's private key and certificate, and a trust
+   * store holds the CA certificates that it trusts.
    */
   path: Key<string | undefined> = property('location', optional('path'))
-  /** Password of the store. */
+  /** Password of this key store or trust store. */
   password: Key<Secret | undefined> = property('password', secret())
-  /** File with the store's password. It overrides `password`. */
+  /** File that contains the password of the store. It takes precedence over `password`. */
   passwordPath: Key<string | undefined> = property('passwordPath', optional('path'))
-  /** Store type. Defaults to the file extension (.jks .pem .p12 .pfx). BCFKS cannot be read. */
+  /**
+   * Format of the store. By default, the file extension (.jks, .pem, .p12 or .pfx) determines the
+   * format. BCFKS isn't supported.
+   */
   type: Key<(typeof STORE_TYPES)[number]> = property('type', choice('', STORE_TYPES))
 }
 
@@ -184,21 +199,22 @@ export class TlsKeys {
     'clientAuth',
     choice('need', ['need', 'want', 'none']),
   )
-  /** TLS version. Defaults to the versions that the runtime offers. */
+  /** The TLS version to use. By default, TLS 1.2 and 1.3 are both allowed. */
   protocol: Key<string | undefined> = property('protocol', optional('text'))
-  /** TLS versions that are accepted. */
+  /** The TLS versions to accept. */
   enabledProtocols: Key<readonly string[]> = property('enabledProtocols', list())
-  /** Cipher suites, by their names in Java or OpenSSL. */
+  /** The cipher suites to allow. You can use either their Java or their OpenSSL names. */
   cipherSuites: Key<readonly string[]> = property('ciphersuites', list())
   /** Accept SHA-1 signatures and RSA keys as short as 1024 bits. Specific to zkcluster. */
   allowWeakCertificates: Key<boolean> = property('allowWeakCertificates', booleanValue(false))
   /**
-   * The certificate must contain the server's host name. Between members with `fips-mode=true`
-   * (default), this applies only if the key is set.
+   * Check that the server's certificate contains its host name. Between members, this check is off
+   * unless you set this key explicitly or set `fips-mode=false`.
    */
   hostnameVerification: Key<boolean> = property('hostnameVerification', booleanValue(true))
   /**
-   * The connecting side's certificate must contain its host name. Requires hostnameVerification.
+   * Check that the certificate of the connecting side contains its host name. This needs
+   * `hostnameVerification`.
    */
   clientHostnameVerification: Key<boolean> = property(
     'clientHostnameVerification',
@@ -206,7 +222,7 @@ export class TlsKeys {
   )
   /** Allow reverse DNS lookups when verifying host names. */
   allowReverseDnsLookup: Key<boolean> = property('allowReverseDnsLookup', booleanValue(false))
-  /** Timeout for the first byte on a port that accepts TLS and plaintext. */
+  /** How long to wait for the first byte on a port that accepts both TLS and plaintext. */
   handshakeDetectionTimeoutMs: Key<number> = property(
     'handshakeDetectionTimeoutMillis',
     integerValue(5000, 'ms', { min: 1 }),
@@ -230,9 +246,9 @@ const TLS_KEYS = new TlsKeys()
 export class MetricsTlsKeys {
   keyStore: StoreKeys = TLS_KEYS.keyStore
   trustStore: StoreKeys = TLS_KEYS.trustStore
-  /** Scrapers must present a certificate. */
+  /** Require a client certificate from Prometheus. */
   needsCertificate: Key<boolean> = property('need.client.auth', booleanValue(true))
-  /** Scrapers are asked for a certificate. */
+  /** Ask Prometheus for a client certificate, without requiring one. */
   wantsCertificate: Key<boolean> = property('want.client.auth', booleanValue(true))
   enabledProtocols: Key<readonly string[]> = TLS_KEYS.enabledProtocols
   cipherSuites: Key<readonly string[]> = TLS_KEYS.cipherSuites

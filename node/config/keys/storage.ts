@@ -17,37 +17,47 @@ class PurgeKeys {
     integerValue(3, '', { raiseTo: 3 }),
   )
   /**
-   * How often to purge old snapshots and logs. A purge also follows each snapshot. 0 or less
-   * disables purging. As in Apache's master branch, you can add a unit: ms, s, m, h or d.
+   * How often to purge old snapshots and logs, or 0 to disable purging. If purging is enabled, it
+   * also runs after each snapshot. You can add a unit (ms, s, m, h or d), as in Apache's master
+   * branch.
    */
   intervalMs: Key<number> = zooCfg('autopurge.purgeInterval', signedInteger(0, 'hours'))
 }
 
 export class StorageKeys {
-  /** Number of transactions between snapshots, randomised between half and all of this value. */
+  /**
+   * Number of transactions between snapshots. Each member picks a random number between half of
+   * this value and the full value.
+   */
   snapCount: Key<number> = property('snapCount', integerValue(100000, '', { raiseTo: 2 }))
   /**
-   * Amount of log data that triggers a snapshot, randomised like snapCount. 0 or less means no
-   * limit.
+   * Take a snapshot after about this much log data, even if `snapCount` hasn't been reached. Use 0
+   * or less for no limit.
    */
   snapSizeLimitBytes: Key<number> = property('snapSizeLimitInKb', signedInteger(4194304, 'KB'))
   /**
-   * Postpone a snapshot until the log written since the last one reaches this fraction of the new
-   * snapshot's size. With 0, snapshots are not postponed, as in Apache.
+   * Postpone each snapshot until the log has grown by this multiple of the snapshot's size. This
+   * keeps a large tree from being written too often. With 0, snapshots aren't postponed, as in
+   * Apache.
    */
   snapshotLogSizeFactor: Key<number> = property('snapshot.logSizeFactor', fraction(1, 0, 1e9))
-  /** Start a new transaction log at this size. With 0 or less, only a snapshot starts one. */
+  /**
+   * Start a new transaction log file when the current one reaches this size. With 0 or less, a new
+   * file only starts with each snapshot.
+   */
   txnLogSizeLimitBytes: Key<number> = property('txnLogSizeLimitInKb', signedInteger(-1, 'KB'))
   /** Preallocate log files in steps of this size. */
   preAllocSizeBytes: Key<number> = property('preAllocSize', integerValue(65536, 'KB'))
   /**
-   * Minimum number of committed transactions kept in memory for lagging learners. More are kept if
-   * they fit in 16 MiB. They never take more than 64 MiB or 1/64 of the memory.
+   * Number of recent transactions that a member keeps in memory, so that lagging members can catch
+   * up without a snapshot. It keeps more if they fit in 16 MiB. They never use more than 64 MiB, or
+   * 1/64 of the memory limit.
    */
   commitLogCount: Key<number> = property('commitLogCount', integerValue(500, '', { raiseTo: 500 }))
   /**
-   * Learners catch up from the log on disk if the missing transactions are smaller than this
-   * fraction of a snapshot. Otherwise, or if this is negative, they get a snapshot.
+   * A lagging member catches up from the leader's log on disk if the missing transactions are
+   * smaller than this fraction of a snapshot. Otherwise, the leader sends a snapshot. A negative
+   * value turns off catching up from disk.
    */
   snapshotSizeFactor: Key<number> = property('snapshotSizeFactor', fraction(0.33, -1e9, 1e9))
   /** Sync writes to disk before acknowledging them. With `no`, data can be lost. */
@@ -58,21 +68,25 @@ export class StorageKeys {
     integerValue(1000, 'ms'),
   )
   /**
-   * While the average fsync takes less than this many milliseconds, single writes stay on the main
-   * thread to reduce CPU use and latency. 0 disables this.
+   * If the average fsync takes less than this many milliseconds, the member performs single writes
+   * on its main thread, which reduces CPU usage and latency. Use 0 to turn this off.
    */
   fsyncQuickMs: Key<number> = property('fsync.quickms', fraction(0.5, 0, 20))
   /**
-   * On Linux, writes to the transaction log bypass the page cache (O_DIRECT) if the file system
-   * allows it. That saves CPU, but a start then reads the log from the disk.
+   * Write the transaction log with direct I/O (O_DIRECT) on Linux, if the file system supports it.
+   * This saves CPU time, but after a restart the member has to read the log from disk instead of
+   * the page cache.
    */
   directIo: Key<boolean> = property('fsync.direct', booleanValue(true))
-  /** Compression of new snapshots. Members read all formats. */
+  /** Compression method for new snapshots. Members can read snapshots in any of the formats. */
   snapshotCompression: Key<'' | 'gz' | 'snappy'> = property(
     'snapshot.compression.method',
     choice('', ['', 'gz', 'snappy']),
   )
-  /** Allow a start with transaction logs but without a snapshot. Only for upgrades from 3.4. */
+  /**
+   * Allow the member to start with transaction logs but no snapshot. You only need this when you
+   * upgrade from ZooKeeper 3.4.
+   */
   trustEmptySnapshot: Key<boolean> = property('snapshot.trust.empty', booleanValue(false))
   /** Store the last zxid in snapshots, as the `snapshot` and `restore` commands require. */
   serializeLastProcessedZxid: Key<boolean> = property(
@@ -82,12 +96,15 @@ export class StorageKeys {
   /** Create dataDir and dataLogDir when they are missing. */
   createDataDir: Key<boolean> = property('datadir.autocreate', booleanValue(true))
   /**
-   * With `false`, a member without data votes only if a file named `initialize` exists in
-   * `dataLogDir` (by default `dataDir`). Even with `true`, it does not vote while other members
-   * have data.
+   * Allow a member with an empty data directory to vote, as long as no other member has data. With
+   * `false`, such a member only votes if a file named `initialize` exists in `dataLogDir` (by
+   * default `dataDir`).
    */
   createDatabase: Key<boolean> = property('db.autocreate', booleanValue(true))
-  /** Log a digest of the whole tree with every transaction. */
+  /**
+   * Store a checksum (digest) of all znodes with every transaction, so that members can detect
+   * differences in their data.
+   */
   digestEnabled: Key<boolean> = property('digest.enabled', booleanValue(true))
   purge: PurgeKeys = new PurgeKeys()
 }
