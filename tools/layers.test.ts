@@ -16,6 +16,7 @@ const PURE_NODE = [
   'node/pipeline',
   'node/admin',
   'node/config',
+  'node/links',
   'node/member',
 ]
 
@@ -34,6 +35,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   'node/sessions': ['lib/base', 'lib/wire'],
   'node/auth': ['lib/base', 'lib/wire', 'lib/kerberos'],
   'node/config': ['lib/base', 'lib/wire', 'lib/kerberos'],
+  'node/links': ['lib/base', 'lib/wire', 'node/config'],
   'node/storage': ['lib/base', 'lib/wire', 'node/config', 'node/tree'],
   'node/pipeline': [
     'lib/base',

@@ -1,14 +1,17 @@
 /** Connections between members, up to the point where their protocol begins. */
 import { connect, type Socket } from 'node:net'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
-import { lookupInOrder } from '../net/address-order.ts'
+import { lookupMember } from '../net/member-lookup.ts'
+
+/** Without `ip`, Node.js tries the addresses of the host in turn. */
+export type LinkAddress = HostPort & { readonly ip?: string }
 
 export interface LinkSecurity {
   /**
    * Opens a connection and calls `onReady` when it is ready for use. The socket emits 'error' if
    * it fails, before or after that.
    */
-  readonly open: (address: HostPort, keepAlive: boolean, onReady: () => void) => Socket
+  readonly open: (address: LinkAddress, keepAlive: boolean, onReady: () => void) => Socket
   /**
    * Handles incoming connections: each goes to `onReady` when it is ready for use, or is closed.
    */
@@ -16,7 +19,7 @@ export interface LinkSecurity {
 }
 
 export const PLAINTEXT: LinkSecurity = {
-  open: ({ host, port }, keepAlive, onReady) =>
-    connect({ host, port, lookup: lookupInOrder, noDelay: true, keepAlive }, onReady),
+  open: ({ host, ip = host, port }, keepAlive, onReady) =>
+    connect({ host: ip, port, lookup: lookupMember, noDelay: true, keepAlive }, onReady),
   receiver: onReady => onReady,
 }

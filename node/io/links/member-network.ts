@@ -5,16 +5,13 @@ import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { Config, QuorumConfig } from '../../config/config.ts'
 import type { Network, NetworkEvents, NetworkMemory } from '../../member/ports.ts'
 import type { LinkKerberos } from '../kerberos/member-tickets.ts'
-import { ElectionLinks } from './election-links.ts'
+import { ElectionPort } from './election-port.ts'
 import { NO_AUTH, type PresentPasswords, SaslAuth, withAuth } from './link-auth.ts'
 import type { LinkSecurity } from './link-security.ts'
 import { QuorumLinks } from './quorum-links.ts'
 
-/** A little longer than two seconds, the interval at which members repeat their votes. */
-const SILENT_MS = 3000
-
 export class MemberNetwork extends QuorumLinks implements Network {
-  readonly #election: ElectionLinks
+  readonly #election: ElectionPort
   readonly #kerberos: LinkKerberos | undefined
   #inForce: Membership
 
@@ -55,13 +52,12 @@ export class MemberNetwork extends QuorumLinks implements Network {
     )
     this.#kerberos = kerberos
     this.#inForce = membership
-    this.#election = new ElectionLinks(
+    this.#election = new ElectionPort(
       {
         ...both,
         handshakeTimeoutMs,
         portBindRetries,
         keepAlive: election.tcpKeepAlive,
-        silentMs: SILENT_MS,
         security,
         auth,
       },
@@ -80,7 +76,7 @@ export class MemberNetwork extends QuorumLinks implements Network {
   }
 
   /** For the test whether old members reach this one. */
-  get election(): Pick<ElectionLinks, 'askToCall' | 'callers'> {
+  get election(): Pick<ElectionPort, 'askToCall' | 'callers'> {
     return this.#election
   }
 

@@ -10,6 +10,8 @@ import { type HostPort, type Membership, memberOf } from '../../../lib/wire/conf
 import { NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
 import { PacketType, type QuorumPacket, readLearnerInfo } from '../../../lib/wire/records/quorum.ts'
+import { dial } from '../../links/dialer.ts'
+import { hasSpareAddress, type ProbeOptions, watchAddress } from '../../links/reachability.ts'
 import type { LinkPort, LinkTraffic, NetworkEvents, NetworkMemory } from '../../member/ports.ts'
 import type { TreeWriter } from '../../storage/tree-stream.ts'
 import type { Database } from '../../tree/database.ts'
@@ -18,12 +20,12 @@ import type { Entry, LinkId } from '../../zab/inputs.ts'
 import { systemClock, systemTimers } from '../clock.ts'
 import type { Listening } from '../net/moving-port.ts'
 import { countRead } from '../net/socket-garbage.ts'
-import { type AddressOptions, connectLimitMs, connectToAny, watchAddress } from './any-address.ts'
 import { listenAddresses, listenForLinks } from './link-listener.ts'
 import { PLAINTEXT } from './link-security.ts'
 import { MovingPorts } from './moving-ports.ts'
 import { QuorumOutput } from './quorum-output.ts'
 import { QuorumReceiver } from './quorum-receiver.ts'
+import { type AddressOptions, SYSTEM_DIALER, socketTransport } from './transport.ts'
 
 const FINISH_MS = 500
 
@@ -64,7 +66,7 @@ class Link {
 }
 
 export class QuorumLinks {
-  readonly #options: QuorumLinksOptions
+  readonly #options: QuorumLinksOptions & ProbeOptions
   readonly #warnings: WarningLimiter
   readonly #links = new Map<LinkId, Link>()
   #dirty = new Set<Link>()
@@ -76,7 +78,7 @@ export class QuorumLinks {
   #nextLink = 1
 
   constructor(options: QuorumLinksOptions, membership: Membership) {
-    this.#options = options
+    this.#options = { ...options, ...SYSTEM_DIALER }
     this.#warnings = new WarningLimiter(options.log, systemClock)
     this.#membership = membership
   }
@@ -148,21 +150,18 @@ export class QuorumLinks {
       setImmediate(() => this.#events?.onConnectFailed(attempt, `${to} is not a member`))
       return
     }
-    connectToAny(
-      addresses,
-      {
-        timeoutMs: connectLimitMs(addresses, this.#options),
-        // For a process that is suspended, the kernel still accepts connections, but no TLS
-        // handshake completes.
-        security: isProof ? PLAINTEXT : this.#options.security,
-      },
-      socket => {
+    dial(this.#options, {
+      candidates: [addresses],
+      // For a process that is suspended, the kernel still accepts connections, but no TLS
+      // handshake completes.
+      transport: socketTransport(isProof ? PLAINTEXT : this.#options.security),
+      onConnected: socket => {
         const link = this.#adopt(socket, this.#options.newDatabase)
         this.#watch(link, addresses)
         this.#events?.onConnected(attempt, link.id)
       },
-      error => this.#events?.onConnectFailed(attempt, error.message),
-    )
+      onFailed: ({ message }) => this.#events?.onConnectFailed(attempt, message),
+    })
   }
 
   send(id: LinkId, packets: readonly QuorumPacket[]): void {
@@ -259,11 +258,12 @@ export class QuorumLinks {
    * waiting for syncLimit.
    */
   #watch(link: Link, addresses: readonly HostPort[]): void {
-    const { multiAddress, silentMs } = this.#options
-    if (!multiAddress.reachabilityCheckEnabled || addresses.length < 2) return
-    const timeoutMs = multiAddress.reachabilityCheckTimeoutMs
+    if (!hasSpareAddress(addresses, this.#options)) return
     const reason = `${link.socket.remoteAddress} does not answer, but another address of the member does`
-    watchAddress(link.socket, addresses, { silentMs, timeoutMs }, () => this.#down(link, reason))
+    const watch = watchAddress(this.#options, link.socket, addresses, () =>
+      this.#down(link, reason),
+    )
+    link.socket.once('close', () => watch.cancel())
   }
 
   /** The addresses at which a member accepts links; empty if it is not listed. */

@@ -13,8 +13,7 @@ export async function bindHost(host: string): Promise<string | undefined> {
   if (IP_STACK.isIpv4Only && isAnyHost(host)) return ANY_HOST
   if (host === ANY_HOST) return undefined
   if (isIP(host) !== 0) return host
-  const all = await resolveMember(host)
-  return (all.find(({ family }) => family === 4) ?? all[0])?.address
+  return (await resolveMember(host))[0]
 }
 
 /** Returns the port that was bound. Rejects with the system's error (EADDRINUSE, EACCES …). */

@@ -28,6 +28,8 @@ export interface ConnectionHandlers {
   readonly mayBegin?: (socket: Socket) => boolean
   /** Decides when a handshake begins. By default it begins at once. */
   readonly schedule?: (begin: () => void) => void
+  /** A peer that disconnects during the handshake causes no warning. */
+  readonly ignoresDisconnects?: boolean
   /** A handshake has ended. */
   readonly onEnd?: (isAccepted: boolean) => void
 }
@@ -47,6 +49,7 @@ const FORGED = 'its certificate is not signed by the authority of that name'
 /** With TLS 1.3, clients do not report the reason. */
 const LEFT =
   'it disconnected during the handshake, as clients do that do not trust this certificate'
+const DISCONNECTS: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE'])
 
 /** Requirements for client certificates. */
 export interface PeerRules extends Pick<TlsConfig, 'clientAuth' | 'clientHostnameVerification'> {
@@ -101,8 +104,12 @@ class Acceptor {
       Object.assign(socket, { _rejectUnauthorized: false })
     })
     this.#server.on('secureConnection', socket => void this.#judge(socket))
-    this.#server.on('tlsClientError', (error, socket) => {
+    this.#server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       handlers.onEnd?.(false)
+      if (handlers.ignoresDisconnects === true && DISCONNECTS.has(error.code)) {
+        socket.destroy()
+        return
+      }
       // A closed TLS socket has no address any more, but the connection below it does.
       const { _parent: below } = socket as TLSSocket & { readonly _parent?: Socket | null }
       this.#refuse(below ?? socket, this.#failureOf(error))

@@ -3,11 +3,10 @@ import type { Socket } from 'node:net'
 import { connect, type TLSSocket } from 'node:tls'
 import type { Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
-import type { HostPort } from '../../../lib/wire/config-string.ts'
 import type { QuorumConfig } from '../../config/config.ts'
 import { systemClock } from '../clock.ts'
-import { type LinkSecurity, PLAINTEXT } from '../links/link-security.ts'
-import { lookupInOrder } from '../net/address-order.ts'
+import { type LinkAddress, type LinkSecurity, PLAINTEXT } from '../links/link-security.ts'
+import { lookupMember } from '../net/member-lookup.ts'
 import { tlsPort } from './acceptor.ts'
 import type { TlsCredentials } from './credentials.ts'
 import { isNamedBy, serverNameOf } from './peer-name.ts'
@@ -25,14 +24,18 @@ export function secureLinks(
 ): LinkSecurity {
   const warnings = new WarningLimiter(log, systemClock)
   const open: LinkSecurity['open'] = (address, keepAlive, onReady) => {
-    const socket = openSecure(credentials, address, keepAlive, onReady)
+    let isReady = false
+    const socket = openSecure(credentials, address, keepAlive, () => {
+      isReady = true
+      onReady()
+    })
     // An unreachable member is not logged here, because members reconnect all the time.
     socket.once('connect', () => {
-      socket.on('error', error => {
-        warnings.warn('a TLS connection to a member failed', {
-          ...address,
-          error: reasonOf(error),
-        })
+      socket.on('error', (error: NodeJS.ErrnoException) => {
+        // A connection that is reset or times out later has no problem with TLS.
+        if (isReady && error.syscall !== undefined && !error.code?.includes('PROTO')) return
+        const { host, port } = address
+        warnings.warn('a TLS connection to a member failed', { host, port, error: reasonOf(error) })
       })
     })
     return socket
@@ -45,14 +48,20 @@ export function secureLinks(
         warnings.warn('a member connected without TLS', { address: socket.remoteAddress })
       onReady(socket)
     }
-    return port({ onSecure: onReady, onPlain: portUnification ? onPlain : undefined })
+    // Members abandon calls that take too long or that they no longer need. A member that doesn't
+    // trust a certificate logs the reason itself.
+    return port({
+      onSecure: onReady,
+      onPlain: portUnification ? onPlain : undefined,
+      ignoresDisconnects: true,
+    })
   }
   return { open: enabled ? open : PLAINTEXT.open, receiver }
 }
 
 function openSecure(
   credentials: TlsCredentials,
-  { host, port }: HostPort,
+  { host, ip = host, port }: LinkAddress,
   keepAlive: boolean,
   onReady: () => void,
 ): Socket {
@@ -75,9 +84,9 @@ function openSecure(
   }
   const socket: TLSSocket = connect(
     {
-      host,
+      host: ip,
       port,
-      lookup: lookupInOrder,
+      lookup: lookupMember,
       secureContext: credentials.context,
       servername: serverNameOf(host),
       // `verify` checks the certificate and the name.

@@ -1,4 +1,4 @@
-/** Which of several addresses is used, and when the one in use counts as down. */
+/** The dialer and the checks of addresses on real sockets. */
 import { deepEqual, equal, rejects } from 'node:assert/strict'
 import dns, { type LookupAddress } from 'node:dns'
 import { createServer, type Server, type Socket } from 'node:net'
@@ -7,8 +7,10 @@ import type { HostPort } from '../../../lib/wire/config-string.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { WITH_SEVERAL_ADDRESSES } from '../../../tools/loopback.ts'
 import { type SilentHost, silentHost } from '../../../tools/silent-host.ts'
-import { connectToAny, watchAddress } from './any-address.ts'
-import { PLAINTEXT } from './link-security.ts'
+import { dial } from '../../links/dialer.ts'
+import { watchAddress } from '../../links/reachability.ts'
+import { type LinkSecurity, PLAINTEXT } from './link-security.ts'
+import { SYSTEM_DIALER, socketTransport } from './transport.ts'
 
 type Answer = (error: null, addresses: readonly LookupAddress[]) => void
 
@@ -39,9 +41,23 @@ function listen(port: number, host: string = '127.0.0.1'): Promise<Socket[]> {
   return new Promise(resolve => server.listen({ host, port }, () => resolve(accepted)))
 }
 
-function reach(addresses: readonly HostPort[], timeoutMs: number = LONG_MS): Promise<Socket> {
-  return new Promise((resolve, reject) => {
-    connectToAny(addresses, { timeoutMs, security: PLAINTEXT }, resolve, reject)
+function options(timeoutMs: number) {
+  const checks = { reachabilityCheckEnabled: true, reachabilityCheckTimeoutMs: timeoutMs }
+  return {
+    ...SYSTEM_DIALER,
+    connectTimeoutMs: timeoutMs,
+    multiAddress: { enabled: true, ...checks },
+  }
+}
+
+function reach(
+  addresses: readonly HostPort[],
+  timeoutMs: number = LONG_MS,
+  open: LinkSecurity['open'] = PLAINTEXT.open,
+): Promise<Socket> {
+  const transport = socketTransport({ ...PLAINTEXT, open })
+  return new Promise((onConnected, onFailed) => {
+    dial(options(timeoutMs), { candidates: [addresses], transport, onConnected, onFailed })
   })
 }
 
@@ -58,14 +74,14 @@ test('the first address that answers is used, whatever the others do', async () 
 })
 
 test(
-  'connecting fails soon after a refusal, or at the timeout if no address answers',
+  'connecting fails when all addresses have refused, or at the timeout',
   WITH_SEVERAL_ADDRESSES,
   async () => {
     const [port = 0] = await freePorts(1)
     const refusing = ['127.0.0.1', '127.0.0.3'].map(host => ({ host, port }))
-    await rejects(reach(refusing), /ECONNREFUSED/)
-    await rejects(reach([silent, ...refusing]), /ECONNREFUSED/)
-    await rejects(reach([silent], 200), /timed out/)
+    await rejects(reach(refusing), { code: 'ECONNREFUSED' })
+    await rejects(reach([silent, ...refusing], 500), { message: /ECONNREFUSED.*timed out/ })
+    await rejects(reach([silent], 200), { message: 'timed out' })
   },
 )
 
@@ -86,18 +102,20 @@ test(
 test(
   'a connection is closed if its address is down and another one answers',
   WITH_SEVERAL_ADDRESSES,
-  async () => {
+  async t => {
     const [port = 0] = await freePorts(1)
     const there = { host: '127.0.0.1', port }
     await listen(port)
     const talking = await reach([there])
     const gone: string[] = []
     const thrice = Promise.withResolvers<void>()
-    const watch = (name: string, socket: Socket, addresses: readonly HostPort[]): void =>
-      watchAddress(socket, addresses, { silentMs: 20, timeoutMs: 50 }, () => {
+    const watch = (name: string, socket: Socket, addresses: readonly HostPort[]): void => {
+      const alarm = watchAddress({ ...options(50), silentMs: 20 }, socket, addresses, () => {
         gone.push(name)
         if (gone.length >= 3) thrice.resolve()
       })
+      t.after(() => alarm.cancel())
+    }
     watch('its machine answers', talking, [there, silent])
     watch('no other address', mute.connection, [silent])
     watch('another address', mute.connection, [silent, there])
@@ -106,3 +124,16 @@ test(
     talking.destroy()
   },
 )
+
+test('a refusal at one address does not end a slow handshake at another', async () => {
+  const ports = await freePorts(2)
+  await listen(ports[0]!)
+  const socket = await reach(
+    ports.map(port => ({ host: '127.0.0.1', port })),
+    LONG_MS,
+    (address, keepAlive, onReady) =>
+      PLAINTEXT.open(address, keepAlive, () => setTimeout(onReady, 300)),
+  )
+  equal(socket.remotePort, ports[0])
+  socket.destroy()
+})

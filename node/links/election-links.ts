@@ -8,56 +8,50 @@
  * retries after ever longer pauses, up to two minutes. So after several messages without an
  * answer, either side replaces the connection.
  */
-import type { Socket } from 'node:net'
-import type { Log } from '../../../lib/base/ports.ts'
-import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
-import { type HostPort, type Membership, memberOf } from '../../../lib/wire/config-string.ts'
-import { FrameCutter } from '../../../lib/wire/frame.ts'
-import type { PeerId } from '../../../lib/wire/ids.ts'
-import { NOTIFICATION_MAX_BYTES } from '../../../lib/wire/notification.ts'
-import { JuteError } from '../../../lib/wire/reader.ts'
+import type { Alarm, Clock, Log } from '../../lib/base/ports.ts'
+import { WarningLimiter } from '../../lib/base/warning-limiter.ts'
+import { type HostPort, type Membership, memberOf } from '../../lib/wire/config-string.ts'
+import { FrameCutter } from '../../lib/wire/frame.ts'
+import type { PeerId } from '../../lib/wire/ids.ts'
+import { NOTIFICATION_MAX_BYTES } from '../../lib/wire/notification.ts'
+import { JuteError } from '../../lib/wire/reader.ts'
 import {
   encodeInitialMessage,
   type InitialMessage,
   InitialVersion,
   NAMELESS_ID,
   readInitialMessage,
-} from '../../../lib/wire/records/quorum.ts'
-import { Writer } from '../../../lib/wire/writer.ts'
-import type { NetworkEvents } from '../../member/ports.ts'
-import { systemClock } from '../clock.ts'
-import type { Listening } from '../net/moving-port.ts'
-import { type AddressOptions, stillAnswers } from './any-address.ts'
-import {
-  type Addresses,
-  connectToKnown,
-  distinctAddresses,
-  parseAddresses,
-  printAddresses,
-} from './known-addresses.ts'
-import type { LinkAuth } from './link-auth.ts'
-import { listenAddresses, listenForLinks } from './link-listener.ts'
-import { MovingPorts } from './moving-ports.ts'
+} from '../../lib/wire/records/quorum.ts'
+import { Writer } from '../../lib/wire/writer.ts'
+import { type Addresses, distinctAddresses, parseAddresses, printAddresses } from './addresses.ts'
+import { dial } from './dialer.ts'
+import type { Connection, Failure, Transport } from './ports.ts'
+import { hasSpareAddress, type ProbeOptions, stillAnswers } from './reachability.ts'
 
-interface ElectionLinksOptions extends AddressOptions {
-  readonly auth: LinkAuth
+export interface ElectionSettings {
   readonly me: PeerId
-  readonly listenOnAllIps: boolean
   readonly handshakeTimeoutMs: number
-  /** 0: no limit. */
-  readonly portBindRetries: number
-  readonly keepAlive: boolean
-  /**
-   * After this time without an answer, a connection is replaced. After the same time, the log
-   * reports an unreachable peer.
-   */
-  readonly silentMs: number
+  /** Replaces both `SILENT_MS` and `UNREACHED_MS`. */
+  readonly silentMs?: number
   readonly log: Log
+}
+
+interface ElectionLinksOptions extends ElectionSettings, ProbeOptions {
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly transport: Transport<Connection>
+}
+
+/** What the member learns from its election connections. */
+export interface ElectionEvents {
+  /** The content of a frame. */
+  onNotification(from: PeerId, content: Uint8Array): void
+  onPeerUp(peer: PeerId): void
+  onPeerDown(peer: PeerId): void
 }
 
 class PeerLink {
   /** The established connection. */
-  socket: Socket | undefined = undefined
+  socket: Connection | undefined = undefined
   /** How many connections have been established so far. */
   connections = 0
   /** The attempt to open a connection; undefined: there is none. */
@@ -68,7 +62,10 @@ class PeerLink {
   isChecking = false
   /** The message that `socket` has not taken yet. */
   waiting: Uint8Array | undefined = undefined
-  /** Messages since the last data from this connection, and when the first of them was sent. */
+  /**
+   * Messages since the last data from this connection, and when the second of them was sent. The
+   * first is often the last word of an earlier election, which needed no answer.
+   */
   unanswered = 0
   unansweredSinceMs = 0
 }
@@ -78,7 +75,13 @@ interface Attempt {
   readonly giveUp: () => void
 }
 
-const BIND_RETRY_MS = 1000
+/**
+ * A connection is replaced after this time without an answer. It is longer than any round trip, and
+ * a needless replacement costs no vote.
+ */
+const SILENT_MS = 900
+/** After this time, the log reports a peer that cannot be reached. */
+const UNREACHED_MS = 3000
 /** One missing answer is normal: a peer with the same vote does not reply. */
 const UNANSWERED_MAX = 3
 const KEEP_ALIVE_MS = 10_000
@@ -91,7 +94,7 @@ export class ElectionLinks {
   readonly #options: ElectionLinksOptions
   readonly #warnings: WarningLimiter
   readonly #peers = new Map<PeerId, PeerLink>()
-  readonly #sockets = new Set<Socket>()
+  readonly #sockets = new Set<Connection>()
   #membership: Membership
   /** The newest known configuration, which may not be in force yet. */
   #lastSeen: () => Membership
@@ -102,38 +105,29 @@ export class ElectionLinks {
    * force does not list this member yet, or no longer does.
    */
   #own: readonly HostPort[]
-  #events: NetworkEvents | undefined = undefined
-  #ports: MovingPorts | undefined = undefined
+  #events: ElectionEvents | undefined = undefined
   #isStopped = false
 
   constructor(options: ElectionLinksOptions, membership: Membership) {
     this.#options = options
-    this.#warnings = new WarningLimiter(options.log, systemClock)
+    this.#warnings = new WarningLimiter(options.log, options.clock)
     this.#membership = membership
     this.#lastSeen = () => membership
     this.#own = this.#listed(options.me) ?? [{ host: '127.0.0.1', port: 0 }]
   }
 
-  /** Rejects if the port cannot be bound within the configured number of attempts. */
-  async start(events: NetworkEvents, lastSeen: () => Membership): Promise<void> {
+  /** The addresses at which the owner must listen, and pass connections to `accept`. */
+  get ownAddresses(): Addresses {
+    return this.#own
+  }
+
+  reportTo(events: ElectionEvents, lastSeen: () => Membership): void {
     this.#events = events
     this.#lastSeen = lastSeen
-    const { portBindRetries, log } = this.#options
-    for (let tried = 1; ; tried++) {
-      try {
-        await this.#bind()
-        return
-      } catch (error) {
-        log.warn('the election port cannot be bound', { error: String(error), tried })
-        if (portBindRetries > 0 && tried >= portBindRetries) throw error
-        await new Promise(resolve => setTimeout(resolve, BIND_RETRY_MS))
-      }
-    }
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#ports?.stopAccepting()
     for (const peer of this.#peers.values()) peer.attempt?.giveUp()
     for (const socket of this.#sockets) socket.destroy()
   }
@@ -141,14 +135,12 @@ export class ElectionLinks {
   reconfigure(membership: Membership): void {
     this.#membership = membership
     this.#own = this.#listed(this.#options.me) ?? this.#own
-    // New connections use the new addresses. Existing ones stay.
-    this.#ports?.follow(listenAddresses(this.#own, this.#options.listenOnAllIps))
   }
 
   notify(to: PeerId, content: Uint8Array): void {
     if (this.#isStopped) return
     if (to === this.#options.me) {
-      setImmediate(() => this.#events?.onNotification(to, content))
+      this.#options.timers.soon(() => this.#events?.onNotification(to, content))
       return
     }
     if (isNameless(to) && !this.#peers.has(to)) return
@@ -159,9 +151,9 @@ export class ElectionLinks {
     }
     peer.waiting = content
     this.#sendWaiting(peer)
-    void this.#checkAddress(to, peer, peer.socket)
-    const nowMs = performance.now()
-    const isSilent = nowMs - peer.unansweredSinceMs >= this.#options.silentMs
+    this.#checkAddress(to, peer, peer.socket)
+    const nowMs = this.#options.clock.monotonicMs()
+    const isSilent = nowMs - peer.unansweredSinceMs >= (this.#options.silentMs ?? SILENT_MS)
     if (peer.unanswered <= UNANSWERED_MAX || !isSilent) return
     peer.unansweredSinceMs = nowMs
     this.#open(to)
@@ -178,26 +170,28 @@ export class ElectionLinks {
       const addresses = this.#listed(id) ?? []
       const host = addresses[0]?.host ?? ''
       if (this.#isStopped || this.callers.has(id) || !isAsked(host)) continue
-      const ask = (socket: Socket): void => {
+      const ask = (socket: Connection): void => {
         this.#track(socket).write(this.#initialMessage(asId))
-        this.#options.auth.opened(socket, host, () => this.#end(socket.resume()))
+        socket.authenticateTo(host, () => this.#end(socket))
       }
-      connectToKnown([addresses], this.#options, ask, () => {})
+      const { transport } = this.#options
+      const candidates = [addresses]
+      dial(this.#options, { candidates, transport, onConnected: ask, onFailed: () => {} })
     }
   }
 
   /** If the network in use has failed, a connection over another one replaces it. */
-  async #checkAddress(id: PeerId, peer: PeerLink, socket: Socket): Promise<void> {
-    const { reachabilityCheckEnabled, reachabilityCheckTimeoutMs } = this.#options.multiAddress
+  #checkAddress(id: PeerId, peer: PeerLink, socket: Connection): void {
     const addresses = this.#listed(id) ?? []
-    if (!reachabilityCheckEnabled || addresses.length < 2 || peer.isChecking) return
+    if (!hasSpareAddress(addresses, this.#options) || peer.isChecking) return
     peer.isChecking = true
-    const isThere = await stillAnswers(socket, addresses, reachabilityCheckTimeoutMs)
-    peer.isChecking = false
-    if (isThere || peer.socket !== socket) return
     const address = socket.remoteAddress
-    this.#options.log.info('an address of a member does not answer', { peer: id, address })
-    this.#open(id)
+    stillAnswers(this.#options, address, addresses, isThere => {
+      peer.isChecking = false
+      if (isThere || peer.socket !== socket) return
+      this.#options.log.info('an address of a member does not answer', { peer: id, address })
+      this.#open(id)
+    })
   }
 
   #peer(id: PeerId): PeerLink {
@@ -209,15 +203,6 @@ export class ElectionLinks {
   #listed(id: PeerId, membership: Membership = this.#membership): Addresses | undefined {
     const member = memberOf(membership, id)
     return member?.addresses.map(({ host, electionPort: port }) => ({ host, port }))
-  }
-
-  async #bind(): Promise<void> {
-    const { log, listenOnAllIps, security } = this.#options
-    const receive = security.receiver(socket => this.#accepted(socket))
-    const open = (at: HostPort): Promise<Listening> => listenForLinks(at, receive, log)
-    const options = { name: 'election', open, retryMs: BIND_RETRY_MS, log }
-    this.#ports = await MovingPorts.open(options, listenAddresses(this.#own, listenOnAllIps))
-    if (this.#isStopped) this.#ports.stopAccepting()
   }
 
   /**
@@ -235,22 +220,22 @@ export class ElectionLinks {
       peer.attempt.giveUp()
     }
     const { connections } = peer
-    const giveUp = connectToKnown(
+    const giveUp = dial(this.#options, {
       candidates,
-      this.#options,
-      socket => {
+      transport: this.#options.transport,
+      onConnected: socket => {
         peer.attempt = undefined
         // If the peer has called meanwhile, our request would make it replace that connection.
-        if (peer.connections !== connections) this.#end(this.#track(socket).resume())
+        if (peer.connections !== connections) this.#end(this.#track(socket))
         else this.#opened(id, peer, candidates, socket)
       },
-      error => {
+      onFailed: error => {
         peer.attempt = undefined
         this.#warnUnreachable(id, peer, candidates, error)
         // The old connection, which was to be replaced, may still work.
         if (peer.socket === undefined) this.#events?.onPeerDown(id)
       },
-    )
+    })
     peer.attempt = { candidates, giveUp }
   }
 
@@ -259,16 +244,16 @@ export class ElectionLinks {
     id: PeerId,
     peer: PeerLink,
     candidates: readonly Addresses[],
-    error: Error,
+    error: Failure,
   ): void {
-    const nowMs = performance.now()
+    const nowMs = this.#options.clock.monotonicMs()
     peer.unreachedSinceMs ??= nowMs
-    if (nowMs - peer.unreachedSinceMs < this.#options.silentMs) return
+    if (nowMs - peer.unreachedSinceMs < (this.#options.silentMs ?? UNREACHED_MS)) return
     const at = candidates.map(printAddresses).join(' ')
     this.#warnings.warn('a member cannot be reached', { peer: id, at, error: error.message })
   }
 
-  #opened(id: PeerId, peer: PeerLink, candidates: readonly Addresses[], socket: Socket): void {
+  #opened(id: PeerId, peer: PeerLink, candidates: readonly Addresses[], socket: Connection): void {
     const attempt = { candidates, giveUp: () => socket.destroy() }
     const end = (): boolean => {
       if (peer.attempt !== attempt) return false
@@ -277,18 +262,13 @@ export class ElectionLinks {
     }
     // Until both sides know each other's identity.
     peer.attempt = attempt
-    this.#sockets.add(socket)
-    socket.on('error', error => {
-      this.#options.log.debug('election connection failed', { peer: id, error: error.message })
-    })
-    socket.once('close', () => {
-      this.#sockets.delete(socket)
+    this.#track(socket).onClose(() => {
       if (end() && peer.socket === undefined) this.#events?.onPeerDown(id)
     })
     socket.write(this.#initialMessage())
     // A listed host comes before one that the peer has named.
     const host = candidates.at(-1)?.[0]?.host ?? ''
-    this.#options.auth.opened(socket, host, () => {
+    socket.authenticateTo(host, () => {
       end()
       // The member with the larger id opens the permanent connection. Ours only asked for it.
       if (id > this.#options.me) this.#end(socket)
@@ -296,21 +276,24 @@ export class ElectionLinks {
     })
   }
 
-  /** Lets `stop` find a socket whose failure needs no reaction. */
-  #track(socket: Socket): Socket {
+  /** Lets `stop` find the socket. */
+  #track(socket: Connection): Connection {
     this.#sockets.add(socket)
-    socket.on('error', () => socket.destroy())
-    return socket.once('close', () => this.#sockets.delete(socket))
+    socket.onClose(() => this.#sockets.delete(socket))
+    return socket
   }
 
   /** A suspended peer does not close its side. It must not keep one socket open for each vote. */
-  #end(socket: Socket): void {
-    this.#destroyLater(socket.end())
+  #end(socket: Connection): void {
+    socket.end()
+    this.#destroyLater(socket)
   }
 
-  #destroyLater(socket: Socket): void {
-    const limit = setTimeout(() => socket.destroy(), this.#options.handshakeTimeoutMs)
-    socket.once('close', () => clearTimeout(limit))
+  #destroyLater(socket: Connection): Alarm {
+    const { handshakeTimeoutMs, timers } = this.#options
+    const limit = timers.after(handshakeTimeoutMs, () => socket.destroy())
+    socket.onClose(() => limit.cancel())
+    return limit
   }
 
   /** Members that support only one address cannot parse several. */
@@ -325,40 +308,36 @@ export class ElectionLinks {
     })
   }
 
-  #accepted(socket: Socket): void {
-    this.#sockets.add(socket)
-    socket.setKeepAlive(this.#options.keepAlive)
+  /** Takes a connection that has arrived at the election port. */
+  accept(socket: Connection): void {
+    if (this.#isStopped) {
+      socket.destroy()
+      return
+    }
     // One limit for the whole initial message, however many parts it arrives in.
-    const limit = setTimeout(() => socket.destroy(), this.#options.handshakeTimeoutMs)
-    socket.on('error', () => socket.destroy())
-    socket.once('close', () => {
-      clearTimeout(limit)
-      this.#sockets.delete(socket)
-    })
-    let bytes = Buffer.alloc(0)
-    const onData = (chunk: Buffer): void => {
-      bytes = Buffer.concat([bytes, chunk])
+    const limit = this.#destroyLater(this.#track(socket))
+    const received = new Writer()
+    socket.read(chunk => {
+      const bytes = received.raw(chunk).written()
       try {
         const opening = readInitialMessage(bytes)
         if (opening === undefined) return
-        clearTimeout(limit)
-        socket.off('data', onData)
-        if (bytes.length > opening.length) socket.unshift(bytes.subarray(opening.length))
+        limit.cancel()
+        socket.stopReading(bytes.subarray(opening.length))
         // Before SASL, which Apache's members skip when they call an id that has no vote.
         const caller = Number(opening.message.serverId)
         if (this.#listed(caller) !== undefined) this.callers.add(caller)
-        this.#options.auth.accepted(socket, () => this.#introduced(socket, opening.message))
+        socket.authenticateCaller(() => this.#introduced(socket, opening.message))
       } catch (error) {
         if (!(error instanceof JuteError)) throw error
         const facts = { address: socket.remoteAddress, error: error.message }
         this.#warnings.warn('unreadable election connection', facts)
         socket.destroy()
       }
-    }
-    socket.on('data', onData)
+    })
   }
 
-  #introduced(socket: Socket, { serverId, address }: InitialMessage): void {
+  #introduced(socket: Connection, { serverId, address }: InitialMessage): void {
     const { me } = this.#options
     if (serverId === NAMELESS_ID) {
       this.#establish(--this.#lastNameless, socket)
@@ -376,12 +355,12 @@ export class ElectionLinks {
     // A member with a smaller id asks for a connection. Its request may have crossed our call, so
     // the present connection stays in use until the new one is ready. Closing it now would make the
     // member ask again, and on a slow network that can repeat without any vote getting through.
-    const named = parseAddresses(address, socket.remoteAddress ?? '')
-    socket.destroy()
+    const named = parseAddresses(address, socket.remoteAddress)
+    this.#end(socket)
     this.#open(id, named)
   }
 
-  #establish(id: PeerId, socket: Socket): void {
+  #establish(id: PeerId, socket: Connection): void {
     const peer = this.#peer(id)
     const former = peer.socket
     peer.socket = socket
@@ -391,16 +370,16 @@ export class ElectionLinks {
     const isCaller = id < this.#options.me
     if (isCaller && former !== undefined) this.#destroyLater(former)
     else former?.destroy()
-    socket.setKeepAlive(true, KEEP_ALIVE_MS)
+    socket.keepAlive(KEEP_ALIVE_MS)
     const frames = messageCutter(socket, content => this.#events?.onNotification(id, content))
     peer.unanswered = 0
-    socket.on('data', (chunk: Buffer) => {
+    socket.read(chunk => {
       if (peer.socket !== socket) return
       peer.unanswered = 0
       frames.push(chunk)
     })
-    socket.on('drain', () => this.#sendWaiting(peer))
-    socket.once('close', () => {
+    socket.onDrain(() => this.#sendWaiting(peer))
+    socket.onClose(() => {
       if (peer.socket !== socket) return
       peer.socket = undefined
       // A replacement that is under way reports its own outcome.
@@ -415,15 +394,15 @@ export class ElectionLinks {
 
   #sendWaiting(peer: PeerLink): void {
     const { socket, waiting } = peer
-    if (socket === undefined || waiting === undefined || socket.writableNeedDrain) return
+    if (socket === undefined || waiting === undefined || socket.isFull) return
     peer.waiting = undefined
-    if (peer.unanswered++ === 0) peer.unansweredSinceMs = performance.now()
+    if (++peer.unanswered === 2) peer.unansweredSinceMs = this.#options.clock.monotonicMs()
     socket.write(new Writer(4 + waiting.length).buffer(waiting).written())
   }
 }
 
 /** Reads length-prefixed messages. An invalid length, also 0, ends the connection. */
-function messageCutter(socket: Socket, onContent: (content: Uint8Array) => void): FrameCutter {
+function messageCutter(socket: Connection, onContent: (content: Uint8Array) => void): FrameCutter {
   const badLength = (): boolean => {
     socket.destroy()
     return false

@@ -16,7 +16,7 @@ import { freePorts } from '../../../tools/free-ports.ts'
 import { WITH_SEVERAL_ADDRESSES } from '../../../tools/loopback.ts'
 import { Secret } from '../../config/secret.ts'
 import type { NetworkEvents } from '../../member/ports.ts'
-import { ElectionLinks } from './election-links.ts'
+import { ElectionPort } from './election-port.ts'
 import { type LinkAuth, NO_AUTH, SaslAuth } from './link-auth.ts'
 import { type LinkSecurity, PLAINTEXT } from './link-security.ts'
 
@@ -34,7 +34,7 @@ const CHECKS = {
   reachabilityCheckTimeoutMs: 1000,
 }
 
-const all: ElectionLinks[] = []
+const all: ElectionPort[] = []
 after(() => {
   for (const each of all) each.stop()
 })
@@ -60,7 +60,7 @@ function links(
   handshakeTimeoutMs: number = 5000,
   log: Log = QUIET,
   security: LinkSecurity = PLAINTEXT,
-): ElectionLinks {
+): ElectionPort {
   const options = {
     me,
     listenOnAllIps: false,
@@ -74,7 +74,7 @@ function links(
     multiAddress: { ...CHECKS, enabled },
     log,
   }
-  const made = new ElectionLinks(options, membership)
+  const made = new ElectionPort(options, membership)
   all.push(made)
   return made
 }
@@ -111,7 +111,7 @@ function sasl(isRequired: boolean): LinkAuth {
 }
 
 /** Sends a message on each new connection, as a member sends its present vote. */
-function greeting(from: ElectionLinks, events: NetworkEvents): NetworkEvents {
+function greeting(from: ElectionPort, events: NetworkEvents): NetworkEvents {
   return { ...events, onPeerUp: peer => from.notify(peer, new Uint8Array([1, 0, 0, 0])) }
 }
 
@@ -459,7 +459,7 @@ test('with one wildcard address, another host in the server line does not move t
     multiAddress: { ...CHECKS, enabled: false },
     log: QUIET,
   }
-  const one = new ElectionLinks(options, members({ 1: port }))
+  const one = new ElectionPort(options, members({ 1: port }))
   await one.start({} as NetworkEvents, noneSeen)
   one.reconfigure(
     parseMembership(`server.1=127.0.0.2:1:${port}:participant\nversion=100000002`, false),

@@ -1,0 +1,41 @@
+/** The addresses of members, as configurations and initial messages list them. */
+import {
+  type HostPort,
+  isAnyHost,
+  isLoopback,
+  parseHostPort,
+  printHostPort,
+} from '../../lib/wire/config-string.ts'
+
+/** The addresses of a member in one configuration. Any of them can be used. */
+export type Addresses = readonly HostPort[]
+
+/** More than a real member has. Each address that an unknown peer names costs a connection. */
+const NAMED_MAX = 8
+
+/** `host:port|host:port...`, as in an initial message. */
+export function printAddresses(addresses: Addresses): string {
+  return addresses.map(printHostPort).join('|')
+}
+
+/**
+ * The addresses that a member names in an initial message from the address `from`. Wildcards are
+ * ignored, and so are loopback addresses from another machine.
+ */
+export function parseAddresses(text: string, from: string): Addresses {
+  const isNear = isLoopback(from.replace(/^::ffff:/, ''))
+  return text
+    .split('|', NAMED_MAX)
+    .flatMap(each => parseHostPort(each) ?? [])
+    .filter(({ host }) => !isAnyHost(host) && (isNear || !isLoopback(host)))
+}
+
+/** Removes empty sets and duplicates, and keeps the order. */
+export function distinctAddresses(candidates: readonly Addresses[]): readonly Addresses[] {
+  const distinct = new Map<string, Addresses>()
+  for (const addresses of candidates) {
+    const name = printAddresses(addresses)
+    if (addresses.length > 0 && !distinct.has(name)) distinct.set(name, addresses)
+  }
+  return [...distinct.values()]
+}

@@ -1,0 +1,215 @@
+/**
+ * Chooses the address at which a member is called. A member may have several addresses, each on
+ * its own network, and after it has moved, some configurations still list its old ones. Each
+ * address may be a name with several IP addresses. The rules are:
+ *
+ * 1. All listed addresses are tried side by side, and each gets the whole time limit.
+ * 2. A member listens at the first IP address of its name. The others are fallbacks, which are
+ *    tried when the first is silent or has failed. Their failures don't end the attempt.
+ * 3. The first IP address that accepts is used. Only there does a handshake begin, so that the
+ *    member never sees an abandoned one. If the handshake fails, the others are tried again.
+ */
+import type { Alarm, Timers } from '../../lib/base/ports.ts'
+import type { HostPort } from '../../lib/wire/config-string.ts'
+import type { QuorumConfig } from '../config/config.ts'
+import type { Addresses } from './addresses.ts'
+import type { Failure, Lookup, Target, Transport } from './ports.ts'
+
+export interface DialerOptions {
+  readonly resolve: Lookup
+  readonly timers: Timers
+  /** The limit for connecting, and again for the handshakes. */
+  readonly connectTimeoutMs: number
+  readonly multiAddress: QuorumConfig['multiAddress']
+}
+
+export interface DialRequest<Socket> {
+  /** The member's addresses in each known configuration. The most likely ones come first. */
+  readonly candidates: readonly Addresses[]
+  readonly transport: Transport<Socket>
+  /** Replaces the configured limit for connecting. */
+  readonly timeoutMs?: number
+  readonly onConnected: (socket: Socket) => void
+  /** The code is ECONNREFUSED if any address has refused. */
+  readonly onFailed: (failure: Failure) => void
+}
+
+/** A silent address is tried again at this interval. The kernel waits longer after each retry. */
+const RETRY_MS = 500
+/** Long enough for an answer from a nearby machine, and short compared with an election. */
+const NEARBY_MS = 100
+/** Long enough for an answer from another continent. */
+const DISTANT_MS = 400
+const TIMED_OUT: Failure = { message: 'timed out' }
+
+/**
+ * Calls either `onConnected` or `onFailed`, once and asynchronously. The returned function cancels
+ * the attempt, and then neither is called.
+ */
+export function dial<Socket>(options: DialerOptions, request: DialRequest<Socket>): () => void {
+  const attempt = new DialAttempt(options, request)
+  attempt.start()
+  return () => attempt.cancel()
+}
+
+/** If one of several addresses may be down, each gets less time than a single address would. */
+function connectLimitMs(addresses: Addresses, options: DialerOptions): number {
+  const { reachabilityCheckEnabled, reachabilityCheckTimeoutMs } = options.multiAddress
+  if (addresses.length < 2 || !reachabilityCheckEnabled) return options.connectTimeoutMs
+  return Math.min(options.connectTimeoutMs, reachabilityCheckTimeoutMs)
+}
+
+/** The state of one listed address during an attempt. */
+interface Route {
+  readonly address: HostPort
+  readonly startAfterMs: number
+  /** The IP addresses without a failed handshake; undefined: the name isn't resolved yet. */
+  ips: readonly string[] | undefined
+  hasFailed: boolean
+}
+
+class DialAttempt<Socket> {
+  readonly #options: DialerOptions
+  readonly #request: DialRequest<Socket>
+  readonly #routes: readonly Route[]
+  readonly #failures: Failure[] = []
+  /** Each function stops a timer, a lookup or a connection that is being opened. */
+  readonly #running = new Set<() => void>()
+
+  constructor(options: DialerOptions, request: DialRequest<Socket>) {
+    this.#options = options
+    this.#request = request
+    // Another member may have taken over an outdated address, so likelier ones get a head start.
+    this.#routes = request.candidates.flatMap((addresses, i) =>
+      addresses.map(address => {
+        return { address, startAfterMs: i * NEARBY_MS, ips: undefined, hasFailed: false }
+      }),
+    )
+  }
+
+  start(): void {
+    const { candidates, timeoutMs } = this.#request
+    const limits = candidates.map(addresses => connectLimitMs(addresses, this.#options))
+    this.#after(timeoutMs ?? Math.max(...limits), () => {
+      this.#failures.push(TIMED_OUT)
+      this.#fail()
+    })
+    for (const route of this.#routes) route.hasFailed = route.ips?.length === 0
+    if (this.#routes.every(({ hasFailed }) => hasFailed)) this.#fail()
+    for (const route of this.#routes) {
+      if (route.hasFailed) continue
+      if (route.startAfterMs === 0) this.#resolve(route)
+      else this.#after(route.startAfterMs, () => this.#resolve(route))
+    }
+  }
+
+  cancel(): void {
+    for (const stop of this.#running) stop()
+    this.#running.clear()
+  }
+
+  #resolve(route: Route): void {
+    if (route.ips !== undefined) {
+      this.#tryRoute(route, route.ips)
+      return
+    }
+    let isWanted = true
+    this.#running.add(() => {
+      isWanted = false
+    })
+    this.#options.resolve(route.address.host, found => {
+      if (!isWanted) return
+      if ('message' in found) {
+        this.#failures.push(found)
+        this.#giveUp(route)
+        return
+      }
+      route.ips = found
+      this.#tryRoute(route, found)
+    })
+  }
+
+  #tryRoute(route: Route, ips: readonly string[]): void {
+    const [first = '', ...fallbacks] = ips
+    const failed = new Set<string>()
+    const onFailed = (ip: string): void => {
+      failed.add(ip)
+      if (ips.every(each => failed.has(each))) this.#giveUp(route)
+    }
+    const tryFallbacks = (): void => {
+      for (const ip of fallbacks.splice(0)) this.#keepTrying(route, ip, () => onFailed(ip))
+    }
+    if (fallbacks.length > 0) this.#after(DISTANT_MS, tryFallbacks)
+    this.#keepTrying(route, first, () => {
+      if (failed.has(first)) return
+      tryFallbacks()
+      // The member is probably down. A firewall that drops IPv6 must not hide that for long.
+      this.#after(DISTANT_MS, () => this.#giveUp(route))
+      onFailed(first)
+    })
+  }
+
+  /** Even an address that has refused is tried again, because a new leader opens its port late. */
+  #keepTrying(route: Route, ip: string, onFailed: () => void): void {
+    let retry: Alarm | undefined
+    const tryNow = (): void => {
+      retry = this.#after(RETRY_MS, tryNow)
+      this.#open(route, { ...route.address, ip }, () => {
+        retry?.cancel()
+        retry = this.#after(NEARBY_MS, tryNow)
+        onFailed()
+      })
+    }
+    tryNow()
+  }
+
+  /** `onFailed` is only for a TCP connection that could not be made. */
+  #open(route: Route, target: Target, onFailed: () => void): void {
+    let isAccepted = false
+    const startAgain = (failure: Failure): void => {
+      this.#failures.push(failure)
+      this.cancel()
+      route.ips = route.ips?.filter(ip => ip !== target.ip)
+      this.start()
+    }
+    const abandon = this.#request.transport(target, {
+      onAccepted: () => {
+        isAccepted = true
+        this.#running.delete(abandon)
+        this.cancel()
+        this.#running.add(abandon)
+        this.#after(this.#options.connectTimeoutMs, () => startAgain(TIMED_OUT))
+      },
+      onReady: socket => {
+        this.#running.delete(abandon)
+        this.cancel()
+        this.#request.onConnected(socket)
+      },
+      onFailed: failure => {
+        this.#running.delete(abandon)
+        if (isAccepted) return startAgain(failure)
+        this.#failures.push(failure)
+        onFailed()
+      },
+    })
+    this.#running.add(abandon)
+  }
+
+  #giveUp(route: Route): void {
+    route.hasFailed = true
+    if (this.#routes.every(({ hasFailed }) => hasFailed)) this.#fail()
+  }
+
+  #fail(): void {
+    this.cancel()
+    const message = [...new Set(this.#failures.map(each => each.message))].join(', ')
+    const code = this.#failures.find(each => each.code === 'ECONNREFUSED')?.code
+    this.#request.onFailed({ message, code })
+  }
+
+  #after(ms: number, callback: () => void): Alarm {
+    const alarm = this.#options.timers.after(ms, callback)
+    this.#running.add(() => alarm.cancel())
+    return alarm
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * Resolves the names of members. A name that was resolved once stays known: members must reach
+ * each other even when DNS fails, which happens when machines fail.
+ */
+import type { Timers } from '../../lib/base/ports.ts'
+import type { Failure, Lookup } from './ports.ts'
+
+/**
+ * If an earlier answer is known, DNS gets only this long. With several addresses, the whole
+ * connection attempt has one second, and the name server may be on the failed network.
+ */
+const LOOKUP_WAIT_MS = 300
+
+type Done = Parameters<Lookup>[1]
+
+interface PendingLookup {
+  readonly waiting: Done[]
+  /** The earlier answer, once the lookup has taken too long. */
+  substitute: readonly string[] | undefined
+}
+
+export class NameCache {
+  readonly #lookup: Lookup
+  readonly #timers: Pick<Timers, 'after'>
+  readonly #known = new Map<string, readonly string[]>()
+  /**
+   * One lookup for each name at a time. Node.js runs only two lookups at once, and names of dead
+   * machines would block the others.
+   */
+  readonly #pending = new Map<string, PendingLookup>()
+
+  constructor(lookup: Lookup, timers: Pick<Timers, 'after'>) {
+    this.#lookup = lookup
+    this.#timers = timers
+  }
+
+  /**
+   * Fails only if the name has never been resolved. IPv4 addresses come first, as in Java, so the
+   * first address is the one on which a member with this name listens.
+   */
+  readonly resolve: Lookup = (name, done) => {
+    const pending = this.#pending.get(name)
+    if (pending === undefined) this.#ask(name, done)
+    else if (pending.substitute === undefined) pending.waiting.push(done)
+    else done(pending.substitute)
+  }
+
+  #ask(name: string, first: Done): void {
+    const pending: PendingLookup = { waiting: [first], substitute: undefined }
+    const before = this.#known.get(name)
+    const answer = (found: readonly string[] | Failure): void => {
+      for (const done of pending.waiting.splice(0)) done(found)
+    }
+    const limit =
+      before &&
+      this.#timers.after(LOOKUP_WAIT_MS, () => {
+        pending.substitute = before
+        answer(before)
+      })
+    this.#pending.set(name, pending)
+    this.#lookup(name, found => {
+      limit?.cancel()
+      this.#pending.delete(name)
+      if (!('message' in found)) this.#known.set(name, ipv4First(found))
+      answer(this.#known.get(name) ?? found)
+    })
+  }
+}
+
+function ipv4First(ips: readonly string[]): readonly string[] {
+  return ips.toSorted((a, b) => Number(a.includes(':')) - Number(b.includes(':')))
+}
