@@ -169,7 +169,7 @@ test('keys without effect and duplicates cause warnings, and values below the mi
   deepEqual(config.warnings, [
     'clientPort occurs more than once; the last value is used',
     'nio.numWorkerThreads=4 has no effect in zkcluster. ' +
-      'One thread serves all connections, so there is no pool to size.',
+      'A single thread serves all connections, so there are no thread pools.',
     'commitLogCount=20 is raised to 500, the smallest supported value',
     'autopurge.snapRetainCount=1 is raised to 3, the smallest supported value',
   ])
@@ -236,7 +236,7 @@ test('all problems are reported together', () => {
       'admin.commandURL=x',
   )
   deepEqual(problems, [
-    'ssl.crl=true: Revocation is not checked here, and starting without it would be unsafe. ' +
+    'ssl.crl=true: Certificate revocation is not supported, and it would be unsafe to ignore this setting. ' +
       'Expected false',
     'tickTime=0: expected a whole number from 1 to 2147483647',
     'electionAlg=2: expected 3',
