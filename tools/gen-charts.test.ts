@@ -6,7 +6,7 @@ import { CHARTS, chartFiles } from './gen-charts.ts'
 import { inRepository, staleFiles } from './gen-crd.ts'
 import { THRESHOLDS } from './monitoring/alerts.ts'
 
-test('schemas, READMEs and CRDs of the charts are up to date; run node tools/gen-charts.ts', () => {
+test('schemas, READMEs and CRDs of the charts are up to date; run npm run generate', () => {
   const files = chartFiles()
   ok(files.size >= 6, 'the check found nothing to check')
   deepEqual(staleFiles(files), [])

@@ -1,4 +1,4 @@
-/** Writes docs/reference/client-api.md from the type declarations of the npm package: `npm run docs`. */
+/** Writes docs/reference/client-api.md from the type declarations of the npm package: `npm run generate`. */
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, normalize, resolve } from 'node:path'

@@ -10,7 +10,7 @@ import { ZK_CLUSTER } from '../operator/api/zk-cluster.ts'
 import { ZK_OBSERVERS } from '../operator/api/zk-observers.ts'
 import { generatedFiles, printYaml, staleFiles } from './gen-crd.ts'
 
-test('CRDs, types and docs match the schema; run node tools/gen-crd.ts', () => {
+test('CRDs, types and docs match the schema; run npm run generate', () => {
   const files = generatedFiles()
   ok(files.size >= 4, 'the check found nothing to check')
   deepEqual(staleFiles(files), [])

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { KEYS } from '../node/config/keys.ts'
 import { CONFIGURATION_PATH, renderConfiguration } from './gen-docs.ts'
 
-test('docs/reference/configuration.md matches the table of keys; npm run docs rewrites it', () => {
+test('docs/reference/configuration.md matches the table of keys; npm run generate rewrites it', () => {
   equal(readFileSync(CONFIGURATION_PATH, 'utf8'), renderConfiguration())
 })
 

@@ -1,4 +1,4 @@
-/** Writes docs/reference/configuration.md from the tables of keys: `npm run docs`. */
+/** Writes docs/reference/configuration.md from the tables of keys: `npm run generate`. */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { BITNAMI_GROUPS } from '../node/config/image/bitnami-zoo-cfg.ts'

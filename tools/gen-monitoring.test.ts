@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { parse } from 'yaml'
 import { METRIC_KINDS, type MetricKind } from '../lib/base/metric-names.ts'
 import { BACKUP_GAUGES } from '../lib/wire/archiver-status.ts'
-import { STATE_GAUGES } from '../node/admin/state-gauges.ts'
+import { STATE_GAUGES } from '../node/admin/own-metrics.ts'
 import { OPERATOR_METRICS } from '../operator/io/metrics.ts'
 import { inRepository, staleFiles } from './gen-crd.ts'
 import { MEMBER_ALERTS, THRESHOLDS } from './monitoring/alerts.ts'
@@ -13,7 +13,7 @@ import { usedMetrics } from './monitoring/expressions.ts'
 import { OPERATOR_ALERTS } from './monitoring/operator-alerts.ts'
 import { filledIn, monitoringFiles, RUNBOOK } from './monitoring/rules.ts'
 
-test('rules, tests and dashboard match the tables; run node tools/gen-monitoring.ts', () => {
+test('rules, tests and dashboard match the tables; run npm run generate', () => {
   const files = monitoringFiles()
   ok(files.size > 5, 'the check found nothing to check')
   deepEqual(staleFiles(files), [])

@@ -1,6 +1,7 @@
 /**
- * Every metric, declared once: its name and its kind. Names are those of Apache ZooKeeper 3.9 and
- * never change, since dashboards query them. Metrics are printed in this order.
+ * The name and kind of each metric of Apache ZooKeeper 3.9, in the order in which they are printed.
+ * The names never change, because dashboards query them. Add metrics of our own to
+ * node/admin/own-metrics.ts instead.
  */
 
 export type MetricKind =

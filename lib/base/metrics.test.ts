@@ -16,7 +16,6 @@ import {
 test('every declared metric is a field with its name and kind', () => {
   const metrics = makeMetrics()
   const names = Object.keys(METRIC_KINDS)
-  assert.equal(names.length, 160)
   assert.deepEqual(
     metrics.all.map(metric => metric.name),
     names,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { mntrText } from './mntr.ts'
+import { MNTR_GAUGES } from './own-metrics.ts'
 import { FAKE_QUORUM, FAKE_VERSION, fakeView } from './testing/view.ts'
 import type { AdminView } from './view.ts'
 
@@ -19,14 +20,18 @@ test('220: every line is zk_name, a tab and a value, the state first', () => {
   assert.ok(text.endsWith('\n'))
 })
 
-test('a standalone member prints the keys of Apache without a quorum, and twelve of its own', () => {
+test('a standalone member prints the keys of Apache without a quorum, and then its own', () => {
   const keys = linesOf(fakeView())
   for (const absent of ['quorum_size', 'learners', 'synced_observers', 'last_proposal_size']) {
     assert.equal(keys.has(`zk_${absent}`), false, absent)
   }
   // Counted on Apache 3.9.6: 2 lines of state, 24 gauges, 51 counters, 42 BASIC and 23 ADVANCED
   // summaries. There is one quota in addition here.
-  assert.equal(keys.size, 2 + 24 + 51 + 42 * 5 + 23 * 9 + 1 + 12)
+  const apacheCount = 2 + 24 + 51 + 42 * 5 + 23 * 9 + 1
+  assert.deepEqual(
+    [...keys.keys()].slice(apacheCount),
+    Object.keys(MNTR_GAUGES).map(name => `zk_${name}`),
+  )
   assert.equal(keys.get('zk_load_utilization_percent'), '42')
   assert.equal(keys.get('zk_memory_refusal_bytes'), '600')
 })

@@ -15,6 +15,7 @@ import {
 } from '../../lib/base/metrics.ts'
 import type { Pieces } from '../../lib/base/slices.ts'
 import { JsonDouble, type JsonValue } from './json.ts'
+import { readMntrGauges } from './own-metrics.ts'
 import type { AdminView, PrometheusSample } from './view.ts'
 
 /** `isDouble`: whether Java would print the value with a point. */
@@ -135,26 +136,6 @@ function stateEntries(view: AdminView): readonly (readonly [string, string | num
   return entries
 }
 
-/** Apache has none of these. They follow the samples of either metrics provider. */
-function ownEntries(view: AdminView): readonly (readonly [string, number])[] {
-  const { clientsBytes, clientsMaxBytes, limitBytes, treeBytes, treeMaxBytes } = view.memory()
-  const load = view.load()
-  return [
-    ['memory_limit_bytes', limitBytes],
-    ['memory_used_bytes', treeBytes],
-    ['memory_refusal_bytes', treeMaxBytes],
-    ['memory_clients_bytes', clientsBytes],
-    ['memory_clients_max_bytes', clientsMaxBytes],
-    ['load_utilization_percent', Math.round(100 * load.utilization)],
-    ['load_write_utilization_percent', Math.round(100 * load.writeUtilization)],
-    ['load_reads_per_second', Math.round(load.readsPerSecond)],
-    ['load_busiest_client_percent', Math.round(100 * load.busiestClientShare)],
-    ['load_ephemeral_owners', load.ephemeralOwners],
-    ['load_ephemeral_owner_requests_percent', Math.round(100 * load.ownerShare)],
-    ['load_cpu_pressure_percent', Math.round(100 * load.cpuPressure)],
-  ]
-}
-
 /** All samples of the configured provider: keys without `zk_`, labels without a trailing comma. */
 function* providerSamples(view: AdminView): Generator<Sample> {
   const { prometheus } = view
@@ -180,7 +161,7 @@ export function* mntrText(view: AdminView): Pieces {
   for (const { key, value, isDouble } of providerSamples(view)) {
     yield `zk_${key}\t${isDouble ? javaDouble(Number(value)) : String(value)}\n`
   }
-  for (const [key, value] of ownEntries(view)) yield `zk_${key}\t${value}\n`
+  for (const [key, value] of readMntrGauges(view)) yield `zk_${key}\t${value}\n`
 }
 
 /** The entries of `monitor`. */
@@ -189,5 +170,5 @@ export function* monitorEntries(view: AdminView): Iterable<readonly [string, Jso
   for (const { key, value, isDouble } of providerSamples(view)) {
     yield [key, isDouble ? new JsonDouble(Number(value)) : value]
   }
-  yield* ownEntries(view)
+  yield* readMntrGauges(view)
 }

@@ -1,7 +1,7 @@
 /**
  * Keys of the configuration, and short forms for declaring them. A table is a class whose fields
- * are keys or further tables: the fields of the configuration. `npm run docs` turns the comment of
- * each key into its description in docs/reference/configuration.md.
+ * are keys or further tables: the fields of the configuration. `npm run generate` turns the comment
+ * of each key into its description in docs/reference/configuration.md.
  */
 import type { Secret } from './secret.ts'
 

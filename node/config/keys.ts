@@ -1,4 +1,4 @@
-/** All configuration keys by topic. `npm run docs` generates docs/reference/configuration.md from them. */
+/** All configuration keys by topic. `npm run generate` generates docs/reference/configuration.md from them. */
 import { familyPrefix, isFamily, type Key, keysOf, prefixed, type Values } from './key.ts'
 import { AdminKeys, DashboardKeys, MetricsKeys } from './keys/admin.ts'
 import { BasicKeys, ClientKeys, ClientPortKeys, FeatureKeys, SessionKeys } from './keys/basic.ts'

@@ -10,7 +10,7 @@ const RUNS = readRuns()
 
 test('the pages show the results that are in the tree', () => {
   for (const [path, text] of summaryPages()) {
-    assert.equal(readFileSync(path, 'utf8'), text, 'run: npm run docs')
+    assert.equal(readFileSync(path, 'utf8'), text, 'run: npm run generate')
   }
 })
 

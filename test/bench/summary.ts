@@ -1,6 +1,6 @@
 /**
  * Writes the figures of the README and the sizing guide, and the missed goals from results/.
- * `npm run bench` and `npm run docs` run this.
+ * `npm run bench` and `npm run generate` run this.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'

@@ -3,7 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { METRIC_KINDS } from '../../lib/base/metric-names.ts'
 import { BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
-import { STATE_GAUGES } from '../../node/admin/state-gauges.ts'
+import { MNTR_GAUGES, STATE_GAUGES } from '../../node/admin/own-metrics.ts'
 import { OPERATOR_METRICS } from '../../operator/io/metrics.ts'
 
 function table(metrics: readonly (readonly [name: string, help: string])[]): string {
@@ -44,6 +44,13 @@ ${table(Object.entries(STATE_GAUGES))}
 Prometheus keeps 53 bits of a number, and zxids are larger than that after a restore or a recovery.
 \`zkcluster_last_zxid\` and \`zkcluster_config_version\` are then rounded by 16 or more transactions.
 ZkMemberBehind and ZkConfigurationsDiffer miss smaller differences, but don't fire falsely.
+
+## Additional keys in mntr
+
+\`mntr\` and the AdminServer's \`monitor\` command print these keys after Apache's. \`monitor\` leaves out the
+prefix \`zk_\`. Utilization and rates cover the last ten seconds.
+
+${table(Object.entries(MNTR_GAUGES).map(([name, help]) => [`zk_${name}`, help]))}
 
 ## Backups
 

@@ -18,7 +18,7 @@ import {
 import type { Alarm, Clock, Timers } from '../../../lib/base/ports.ts'
 import type { Pieces, Slices } from '../../../lib/base/slices.ts'
 import { escapeLabel, prometheusSamples } from '../../admin/mntr.ts'
-import { readStateGauges, STATE_GAUGES } from '../../admin/state-gauges.ts'
+import { readStateGauges, STATE_GAUGES } from '../../admin/own-metrics.ts'
 import type { AdminView, PrometheusSample, PrometheusView } from '../../admin/view.ts'
 import { openDescriptors } from '../process/system-info.ts'
 import type { TlsPort } from '../tls/acceptor.ts'

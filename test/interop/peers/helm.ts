@@ -1,4 +1,5 @@
 /** Helm: from the PATH, or the one that the end-to-end tests install. */
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { cacheRoot } from './cache.ts'
 import { capture, run } from './command.ts'
@@ -13,6 +14,8 @@ export async function installHelm(): Promise<string> {
   if (found.code === 0) return found.stdout.trim()
   const folder = join(cacheRoot(), 'e2e')
   const env = { E2E_STATE: folder, E2E_BIN: join(folder, 'bin') }
-  await run(BUILD, ['helm'], { env, timeoutMs: BUILD_MS })
-  return join(env.E2E_BIN, 'helm')
+  const helm = join(env.E2E_BIN, 'helm')
+  // The script waits for every other installation, even if Helm is there already.
+  if (!existsSync(helm)) await run(BUILD, ['helm'], { env, timeoutMs: BUILD_MS })
+  return helm
 }

@@ -1,11 +1,13 @@
 /**
- * Gauges that Apache does not have: the progress of a member, for alerts and the dashboard. They
- * appear only in a Prometheus scrape. The metrics of lib/base/metric-names.ts are Apache's, and
- * appear in `mntr` too.
+ * The metrics of a member that Apache doesn't have, each with its description for
+ * docs/reference/metrics.md. Apache's metrics are in lib/base/metric-names.ts.
  */
 import type { AdminView } from './view.ts'
 
-/** Name and meaning. Values are doubles, so after a recovery a zxid is rounded by 16 or more. */
+/**
+ * Our gauges in a Prometheus scrape, for alerts and the Grafana dashboard. Values are doubles, so
+ * after a recovery a zxid is rounded by 16 or more.
+ */
 export const STATE_GAUGES = {
   zkcluster_last_zxid: 'zxid of the last applied transaction: epoch * 2^32 + counter',
   zkcluster_config_version: 'version of the configuration of the ensemble, which is a zxid',
@@ -34,7 +36,7 @@ export const STATE_GAUGES = {
 
 type StateGauge = keyof typeof STATE_GAUGES
 
-/** The current values. A gauge without a value is left out. */
+/** Reads the current values, and leaves out the gauges that have none. */
 export function readStateGauges(view: AdminView): readonly (readonly [StateGauge, number])[] {
   const quorum = view.quorum()
   const version = /^version=([0-9a-f]+)$/m.exec(quorum?.membership ?? '')?.[1]
@@ -68,4 +70,46 @@ export function readStateGauges(view: AdminView): readonly (readonly [StateGauge
   return Object.entries(values).filter(
     (each): each is [StateGauge, number] => each[1] !== undefined,
   )
+}
+
+/** Our keys in `mntr` and `monitor`, where the operator and `zk` read them. `mntr` adds `zk_`. */
+export const MNTR_GAUGES = {
+  memory_limit_bytes: 'The memory that the member may use in total.',
+  memory_used_bytes: 'The memory that the znodes and their ACL lists need.',
+  memory_refusal_bytes: 'The size of the tree at which writes that add data are refused.',
+  memory_clients_bytes: 'The memory that connections, watches, requests and replies need.',
+  memory_clients_max_bytes:
+    'The memory that clients may use in total. Above it, the member disconnects those that use the most.',
+  load_utilization_percent:
+    "The process's CPU time as a share of its CPU limit. If the main thread is busier, this is its CPU time as a share of the time in which a core was available to it. Waiting for the disk doesn't count.",
+  load_write_utilization_percent:
+    'An estimate of the utilization that writes cause. It assumes that a write costs as much as five reads, but no more than 1 ms of CPU time.',
+  load_reads_per_second: 'The rate of replies to reads and pings, and of watch events.',
+  load_busiest_client_percent: 'The share of the requests that came from the busiest connection.',
+  load_ephemeral_owners: 'The number of connections whose sessions own ephemeral znodes.',
+  load_ephemeral_owner_requests_percent:
+    'The share of the requests that came from sessions with ephemeral znodes.',
+  load_cpu_pressure_percent:
+    'The share of the time in which the main thread ran or waited for a core, at its peak in the last 90 seconds.',
+} as const
+
+/** Reads the current values, in the order in which they are printed. */
+export function readMntrGauges(view: AdminView): readonly (readonly [string, number])[] {
+  const memory = view.memory()
+  const load = view.load()
+  const values: Record<keyof typeof MNTR_GAUGES, number> = {
+    memory_limit_bytes: memory.limitBytes,
+    memory_used_bytes: memory.treeBytes,
+    memory_refusal_bytes: memory.treeMaxBytes,
+    memory_clients_bytes: memory.clientsBytes,
+    memory_clients_max_bytes: memory.clientsMaxBytes,
+    load_utilization_percent: Math.round(100 * load.utilization),
+    load_write_utilization_percent: Math.round(100 * load.writeUtilization),
+    load_reads_per_second: Math.round(load.readsPerSecond),
+    load_busiest_client_percent: Math.round(100 * load.busiestClientShare),
+    load_ephemeral_owners: load.ephemeralOwners,
+    load_ephemeral_owner_requests_percent: Math.round(100 * load.ownerShare),
+    load_cpu_pressure_percent: Math.round(100 * load.cpuPressure),
+  }
+  return Object.entries(values)
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { readStateGauges, STATE_GAUGES } from './state-gauges.ts'
+import { readStateGauges, STATE_GAUGES } from './own-metrics.ts'
 import { FAKE_QUORUM, fakeView } from './testing/view.ts'
 
 test('a member of an ensemble has all state gauges', () => {

@@ -1,0 +1,31 @@
+/** Rewrites every generated file that is outdated: `npm run generate`. */
+import { isAbsolute, relative } from 'node:path'
+import { summaryPages } from '../test/bench/summary.ts'
+import { installHelm } from '../test/interop/peers/helm.ts'
+import { chartFiles } from './gen-charts.ts'
+import { CLIENT_API_PATH, renderClientApi } from './gen-client-api.ts'
+import { generatedFiles, inRepository, staleFiles, writeFiles } from './gen-crd.ts'
+import { CONFIGURATION_PATH, renderConfiguration } from './gen-docs.ts'
+import { installFiles, staleInstallFiles } from './gen-install.ts'
+import { monitoringFiles } from './monitoring/rules.ts'
+
+function update(generated: Iterable<readonly [path: string, text: string]>): void {
+  const root = inRepository('')
+  const files = new Map(
+    [...generated].map(([path, text]) => [isAbsolute(path) ? relative(root, path) : path, text]),
+  )
+  const stale = staleFiles(files)
+  writeFiles(new Map([...files].filter(([path]) => stale.includes(path))))
+  for (const path of stale) process.stdout.write(`wrote ${path}\n`)
+}
+
+update(generatedFiles())
+update(monitoringFiles())
+update(chartFiles())
+update([[CONFIGURATION_PATH, renderConfiguration()]])
+update(summaryPages())
+// Helm renders the chart as it was written above. Most changes don't need Helm at all.
+if (staleInstallFiles().length > 0)
+  update(installFiles(process.env['HELM'] ?? (await installHelm())))
+// This step compiles the sources, so it needs the new types of the operator's API.
+update([[CLIENT_API_PATH, renderClientApi()]])
