@@ -16,9 +16,9 @@ test('CRDs, types and docs match the schema; run npm run generate', () => {
   deepEqual(staleFiles(files), [])
 })
 
-test('the YAML parses to the CRD', () => {
+test('the YAML parses to the CRD, in the version 1.1 that kubectl and Helm read', () => {
   for (const resource of [ZK_CLUSTER, ZK_OBSERVERS]) {
-    deepEqual(parse(printYaml(renderCrd(resource))), renderCrd(resource))
+    deepEqual(parse(printYaml(renderCrd(resource)), { version: '1.1' }), renderCrd(resource))
   }
 })
 

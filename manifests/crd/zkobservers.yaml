@@ -166,7 +166,7 @@ spec:
                       enum:
                         - Preferred
                         - Required
-                        - Off
+                        - "Off"
                       description: Whether the voters must run on different nodes. For an observer pool, it applies to the
                         observers of that pool.
                       default: Preferred

@@ -189,7 +189,7 @@ spec:
                           enum:
                             - Preferred
                             - Required
-                            - Off
+                            - "Off"
                           description: Whether the voters must run on different nodes. For an observer pool, it applies to the
                             observers of that pool.
                           default: Preferred
@@ -1174,7 +1174,7 @@ spec:
                       enum:
                         - Preferred
                         - Required
-                        - Off
+                        - "Off"
                       description: Whether the voters must run on different nodes. For an observer pool, it applies to the
                         observers of that pool.
                       default: Preferred
