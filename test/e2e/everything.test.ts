@@ -218,7 +218,8 @@ void describe('all features together', () => {
     await createUser('load', '/load')
     await createUser('shop', `${TENANT_PATH}/shop`, TENANT)
     await createEnsemble()
-    await awaitReady('zk/zk', 'zkobservers/zk', 'zkobservers/listed', 'zkuser/load', 'zknode/load')
+    await awaitReady('zk/zk')
+    await awaitReady('zkobservers/zk', 'zkobservers/listed', 'zkuser/load', 'zknode/load')
     await awaitReady('-n', TENANT, 'zkuser/shop', 'zknode/shop')
     firstContainers = await containerIds()
     const env = {
