@@ -1,14 +1,24 @@
 /**
- * Connections between members. Each direction of a link keeps its order, takes time, and can be cut
- * alone. Packets sent into a cut wait, as TCP retransmits, until the cut heals or an end closes the
- * link. Of the election messages in a cut only the newest arrives. None reaches a later process
- * than the one it was sent to. Simplification: bandwidth is unlimited.
+ * The network between the members' hosts: names, addresses, distances, firewalls and TCP. The host
+ * of member 3 is called `host3`. Production code decides which connections exist on top of it
+ * (`machine/network.ts`).
  */
-
+import { invariant } from '../../lib/base/invariant.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { LinkId } from '../../node/zab/inputs.ts'
+import type { Failure, Target } from '../../node/links/ports.ts'
+import { type Environment, type Host, LAN, PLAIN_HOST, roundTripMs } from './net/environment.ts'
+import {
+  type AddressKind,
+  blockOf,
+  type Flow,
+  lossPercentOf,
+  type NetRule,
+  type Port,
+} from './net/rules.ts'
+import { reverse, TcpSocket, type Wires } from './net/tcp.ts'
 import type { World } from './world.ts'
 
+/** Delays that come on top of those of the environment. */
 export interface NetTimes {
   readonly delayMs: { readonly low: number; readonly high: number }
   /** Added to each new quorum link, as by TLS, slow DNS or an address that does not answer. */
@@ -17,264 +27,234 @@ export interface NetTimes {
   readonly distant?: { readonly ids: readonly PeerId[]; readonly roundTripMs: number }
 }
 
-/** How long a connection attempt to a member behind a cut takes to fail. */
-const CONNECT_TIMEOUT_MS = 1000
-
-export type Port = 'quorum' | 'observerMaster'
-
 /** One end of the network: a running member. */
 export interface Endpoint {
   readonly id: PeerId
   /** Whether the port is open. */
   isListening(port: Port): boolean
-  onVote(from: PeerId, message: unknown): void
-  /** The election connection to a member is up, or was reset. */
-  onPeer(peer: PeerId, isUp: boolean): void
-  onAccepted(link: LinkId): void
-  onLinkDown(link: LinkId): void
-  onMessage(link: LinkId, message: unknown): void
+  /** The kernel has accepted a connection, even if the process is paused. */
+  accept(port: Port, socket: TcpSocket): void
+  onVote(from: PeerId, content: Uint8Array): void
+  repeatVote(to: PeerId): void
 }
 
-interface End {
-  readonly endpoint: Endpoint
-  isOpen: boolean
-  /**
-   * Messages in flight to this end, in order. `isEnd` marks the close of the link by the sender.
-   */
-  readonly incoming: { readonly message: unknown; readonly atMs: number; readonly isEnd: boolean }[]
-  isDelivering: boolean
+const PORTS: Readonly<Record<number, Port>> = {
+  2888: 'quorum',
+  2889: 'observerMaster',
+  3888: 'election',
 }
+const PREFIXES: Readonly<Record<AddressKind, string>> = {
+  main: '10.0.0.',
+  spare: '10.0.1.',
+  ipv6: 'fd00::',
+}
+const KINDS: readonly AddressKind[] = ['main', 'spare', 'ipv6']
+const REFUSED: Failure = { code: 'ECONNREFUSED', message: 'connection refused' }
+const NO_ANSWER: Failure = { code: 'EAI_AGAIN', message: 'the name server has failed' }
+/** The time in which a nearby firewall rejects a connection. */
+const REJECT_MS = 0.2
 
-interface Link {
-  readonly id: LinkId
-  readonly ends: readonly [End, End]
+export function ipOf(id: PeerId, kind: AddressKind): string {
+  return `${PREFIXES[kind]}${id}`
 }
 
 export class SimNet {
   readonly #world: World
+  readonly #wires: Wires
   #times: NetTimes
-  /** Who is reached under an id: of several, the one that came last. */
-  readonly #endpoints: Map<PeerId, Endpoint>
-  readonly #running: Set<Endpoint> = new Set()
-  readonly #links: Map<LinkId, Link>
-  /** `from>to` of every direction that is cut. */
-  readonly #cuts: Set<string>
-  /** Members whose ports are not open yet. */
-  readonly #late: Set<PeerId> = new Set()
-  /** `from>to` of every direction in which a cut hides that `from` has started. */
-  readonly #hiddenStarts: Set<string> = new Set()
-  readonly #lastVote: Map<string, unknown>
-  readonly #voteAtMs: Map<string, number>
-  #counter: number
+  #environment: Environment = LAN
+  /** Those of the environment, and those that were added. */
+  #rules: readonly NetRule[] = []
+  /** In the order of their starts. Of several with one id, the last one gets new connections. */
+  #endpoints: readonly Endpoint[] = []
 
   constructor(world: World, times: NetTimes) {
     this.#world = world
     this.#times = times
-    this.#endpoints = new Map()
-    this.#links = new Map()
-    this.#cuts = new Set()
-    this.#lastVote = new Map()
-    this.#voteAtMs = new Map()
-    this.#counter = 0
+    this.#wires = {
+      world,
+      blockOf: flow => blockOf(this.#rules, flow),
+      loses: flow => {
+        const percent = lossPercentOf(this.#rules, flow)
+        return percent > 0 && world.random.int(10_000) < percent * 100
+      },
+      delayMs: ({ from, to }) => this.#delayMs(from, to),
+      sockets: new Set(),
+      waitingInCuts: [],
+    }
+  }
+
+  // ------------------------------------------------------------------------- faults and scenes
+
+  get environment(): Environment {
+    return this.#environment
+  }
+
+  /** Call this before the members start, because they must agree on the handshakes. */
+  setEnvironment(environment: Environment): void {
+    const former = this.#environment.rules
+    this.#environment = environment
+    this.#keepRules(rule => !former.includes(rule))
+    this.#rules = [...this.#rules, ...environment.rules]
   }
 
   setTimes(times: NetTimes): void {
     this.#times = times
   }
 
-  attach(endpoint: Endpoint): void {
-    this.#running.add(endpoint)
-    this.#endpoints.set(endpoint.id, endpoint)
-    this.#announce(endpoint.id, true)
-    for (const key of this.#lastVote.keys()) {
-      if (key.endsWith(`>${endpoint.id}`)) this.#lastVote.delete(key)
-    }
-  }
-
-  /** The process has ended. Its sockets close, but a cut hides that from the other end. */
-  detach(endpoint: Endpoint): void {
-    this.#running.delete(endpoint)
-    const clone = [...this.#running].find(({ id }) => id === endpoint.id)
-    if (clone !== undefined) this.#endpoints.set(clone.id, clone)
-    else if (this.#endpoints.get(endpoint.id) === endpoint) this.#endpoints.delete(endpoint.id)
-    this.#announce(endpoint.id, clone !== undefined)
-    for (const link of this.#links.values()) {
-      for (const end of link.ends) if (end.endpoint === endpoint) this.#shut(link, end)
-    }
-    for (const key of this.#lastVote.keys()) {
-      if (key.startsWith(`${endpoint.id}>`)) this.#lastVote.delete(key)
-    }
+  /** Returns a function that removes the rule, even if it is a lasting one. */
+  add(rule: NetRule): () => void {
+    this.#rules = [...this.#rules, rule]
+    return () => this.#keepRules(each => each !== rule)
   }
 
   cut(from: PeerId, to: PeerId): void {
-    this.#cuts.add(`${from}>${to}`)
+    this.add({ from, to, effect: 'cut' })
   }
 
   /** No link reaches this member until `heal`, as if it were slow to open its port. */
   refuse(to: PeerId): void {
-    this.#late.add(to)
+    this.add({ to, port: 'quorum', effect: 'reject' })
   }
 
-  /** Removes every cut. Waiting packets are delivered, and the last votes are sent again. */
+  /** Removes all rules, except lasting ones and those of the environment. */
   heal(): void {
-    const healed = [...this.#cuts]
-    this.#cuts.clear()
-    this.#late.clear()
-    for (const link of this.#links.values()) for (const end of link.ends) this.#deliver(link, end)
-    for (const key of healed) {
-      const message = this.#lastVote.get(key)
-      const [from, to] = key.split('>').map(Number)
-      if (message !== undefined) this.#carryVote(from!, to!, message)
-      if (this.#hiddenStarts.delete(key)) this.#tellOf(from!, to!, true)
-    }
+    this.#keepRules(rule => rule.isLasting === true || this.#environment.rules.includes(rule))
   }
 
-  isCut(from: PeerId, to: PeerId): boolean {
-    return this.#cuts.size > 0 && this.#cuts.has(`${from}>${to}`)
-  }
-
-  /** Resets every link between the two members. Both ends notice at once. */
+  /** Resets the quorum links between the two members. Both ends notice at once. */
   breakLinks(a: PeerId, b: PeerId): void {
-    for (const link of this.#links.values()) {
-      const ids = link.ends.map(end => end.endpoint.id)
-      if (!ids.includes(a) || !ids.includes(b)) continue
-      this.#links.delete(link.id)
-      for (const end of link.ends) {
-        if (!end.isOpen) continue
-        end.isOpen = false
-        end.incoming.length = 0
-        end.endpoint.onLinkDown(link.id)
-      }
-    }
-  }
-
-  vote(from: PeerId, to: PeerId, message: unknown): void {
-    this.#lastVote.set(`${from}>${to}`, message)
-    this.#carryVote(from, to, message)
-  }
-
-  /** Delivers the last vote of this pair again, perhaps minutes late. */
-  repeatVote(from: PeerId, to: PeerId): void {
-    const message = this.#lastVote.get(`${from}>${to}`)
-    if (message !== undefined) this.#carryVote(from, to, message)
-  }
-
-  connect(from: Endpoint, to: PeerId, port: Port, done: (link: LinkId | undefined) => void): void {
-    const isCut = this.isCut(from.id, to) || this.isCut(to, from.id)
-    const setUpMs = (this.#times.connectMs ?? 0) + this.#distanceMs(from.id, to)
-    this.#world.after(isCut ? CONNECT_TIMEOUT_MS : setUpMs + this.#delay(from.id, to), () => {
-      const target = this.#endpoints.get(to)
-      const isReachable = !this.isCut(from.id, to) && !this.isCut(to, from.id)
-      if (!this.#running.has(from)) return
-      const isOpen = !this.#late.has(to) && target?.isListening(port) === true
-      if (target === undefined || !isReachable || !isOpen) {
-        done(undefined)
-        return
-      }
-      const link: Link = { id: ++this.#counter, ends: [newEnd(from), newEnd(target)] }
-      this.#links.set(link.id, link)
-      target.onAccepted(link.id)
-      done(link.id)
+    this.#reset(({ flow: { from, to }, port }) => {
+      return port !== 'election' && [from, to].includes(a) && [from, to].includes(b)
     })
   }
 
-  send(from: Endpoint, id: LinkId, message: unknown): void {
-    this.#queue(from, id, message, false)
-  }
-
-  /** Closes the link after everything that was sent. Nothing more arrives at this end. */
-  close(from: Endpoint, id: LinkId): void {
-    const link = this.#links.get(id)
-    const end = link?.ends.find(end => end.endpoint === from)
-    if (link !== undefined && end !== undefined) this.#shut(link, end)
+  /** Resets the election connection between the two members. Both ends notice at once. */
+  breakElectionConnection(a: PeerId, b: PeerId): void {
+    this.#reset(({ flow: { from, to }, port }) => {
+      return port === 'election' && [from, to].includes(a) && [from, to].includes(b)
+    })
   }
 
   /**
-   * Other members see on their election connections that a member starts or stops, unless a cut
-   * hides it.
+   * The host forgets its connections without closing them, so the other ends stay half open. Call
+   * this just before a machine loses its power.
    */
-  #announce(id: PeerId, isUp: boolean): void {
-    for (const other of this.#endpoints.keys()) {
-      if (other === id) continue
-      if (!this.isCut(id, other)) this.#tellOf(id, other, isUp)
-      else if (isUp) this.#hiddenStarts.add(`${id}>${other}`)
-      else this.#hiddenStarts.delete(`${id}>${other}`)
+  forgetConnections(id: PeerId): void {
+    this.#reset(({ flow }) => flow.from === id)
+  }
+
+  /** Delivers a vote that a scene has made up. It needs no connection. */
+  vote(from: PeerId, to: PeerId, content: Uint8Array): void {
+    const target = this.#endpointOf(to)
+    this.#world.after(this.#delayMs(from, to), () => target?.onVote(from, content))
+  }
+
+  /** The member sends its last vote on this connection again, perhaps minutes late. */
+  repeatVote(from: PeerId, to: PeerId): void {
+    this.#endpointOf(from)?.repeatVote(to)
+  }
+
+  // --------------------------------------------------------------------------------- processes
+
+  attach(endpoint: Endpoint): void {
+    this.#endpoints = [...this.#endpoints, endpoint]
+  }
+
+  /** The process has ended, and the kernel closes its sockets. */
+  detach(endpoint: Endpoint): void {
+    this.#endpoints = this.#endpoints.filter(each => each !== endpoint)
+    for (const socket of this.#wires.sockets) if (socket.owner === endpoint) socket.close()
+  }
+
+  lookup(from: PeerId, name: string, done: (found: readonly string[] | Failure) => void): void {
+    const { dnsMs, dnsFailurePercent } = this.#host(from)
+    const id = Number(/^host(\d+)$/.exec(name)?.[1])
+    invariant(id >= 0, 'a member looks up only the names of members')
+    const fails = dnsFailurePercent > 0 && this.#world.random.chance(dnsFailurePercent)
+    const found = this.#host(id).addresses.map(kind => ipOf(id, kind))
+    this.#world.after(dnsMs, () => done(fails ? NO_ANSWER : found))
+  }
+
+  /**
+   * Sends one SYN. If it or its answer is lost, `done` is never called. The returned function
+   * abandons the attempt.
+   */
+  connect(
+    caller: Endpoint,
+    { ip, port: portNumber }: Target,
+    done: (outcome: TcpSocket | Failure) => void,
+  ): () => void {
+    const address = KINDS.find(kind => ip.startsWith(PREFIXES[kind]))
+    const port = PORTS[portNumber]
+    invariant(address !== undefined && port !== undefined, 'a member calls only members')
+    const flow = { from: caller.id, to: Number(ip.slice(PREFIXES[address].length)), port, address }
+    const wires = this.#wires
+    const passes = (way: Flow): boolean =>
+      (wires.blockOf(way) ?? 'acceptAndClose') === 'acceptAndClose' && !wires.loses(way)
+    const onSyn = (): void => {
+      if (!passes(flow)) return
+      const isDiverted = wires.blockOf(flow) === 'acceptAndClose'
+      const listener = isDiverted ? undefined : this.#listenerOf(flow, port)
+      const { hasProxy } = this.#host(flow.to)
+      const isAccepted = listener !== undefined || isDiverted || (hasProxy && this.#isBound(flow))
+      next = this.#world.after(wires.delayMs(flow), () => {
+        if (!passes(reverse(flow)) || !this.#endpoints.includes(caller)) return
+        done(isAccepted ? this.#establish(flow, port, caller, listener) : REFUSED)
+      })
     }
+    const setUpMs = port === 'election' ? 0 : (this.#times.connectMs ?? 0)
+    let next =
+      wires.blockOf(flow) === 'reject'
+        ? this.#world.after(REJECT_MS, () => done(REFUSED))
+        : this.#world.after(setUpMs + wires.delayMs(flow), onSyn)
+    return () => next.cancel()
   }
 
-  #tellOf(id: PeerId, to: PeerId, isUp: boolean): void {
-    const other = this.#endpoints.get(to)
-    this.#world.after(this.#delay(id, to), () => {
-      if (this.#endpoints.get(to) === other) other?.onPeer(id, isUp)
-    })
+  /** The listener gets the connection when the caller's acknowledgement arrives. */
+  #establish(flow: Flow, port: Port, caller: Endpoint, listener: Endpoint | undefined): TcpSocket {
+    const [calling, called] = TcpSocket.pair(this.#wires, flow, port, caller, listener ?? this)
+    called.onMessage = () => {
+      const isThere = listener !== undefined && this.#endpoints.includes(listener)
+      if (isThere && listener.isListening(port)) listener.accept(port, called)
+      else called.close()
+    }
+    calling.send('ACK')
+    return calling
   }
 
-  #shut(link: Link, end: End): void {
-    if (!end.isOpen) return
-    this.#queue(end.endpoint, link.id, undefined, true)
-    end.isOpen = false
-    end.incoming.length = 0
-    if (link.ends.every(each => !each.isOpen)) this.#links.delete(link.id)
+  #listenerOf(flow: Flow, port: Port): Endpoint | undefined {
+    const endpoint = this.#endpointOf(flow.to)
+    return this.#isBound(flow) && endpoint?.isListening(port) === true ? endpoint : undefined
   }
 
-  #queue(from: Endpoint, id: LinkId, message: unknown, isEnd: boolean): void {
-    const link = this.#links.get(id)
-    if (link === undefined) return
-    const [a, b] = link.ends
-    const own = a.endpoint === from ? a : b
-    const other = own === a ? b : a
-    if (!own.isOpen || !other.isOpen) return
-    const earliest = other.incoming.at(-1)?.atMs ?? 0
-    const atMs = Math.max(earliest, this.#world.nowMs + this.#delay(from.id, other.endpoint.id))
-    other.incoming.push({ message, atMs, isEnd })
-    this.#deliver(link, other)
+  #isBound({ to, address }: Flow): boolean {
+    return address === 'main' || this.#host(to).listensOnAll
   }
 
-  #deliver(link: Link, end: End): void {
-    const first = end.incoming[0]
-    if (first === undefined || end.isDelivering || !end.isOpen) return
-    end.isDelivering = true
-    this.#world.after(first.atMs - this.#world.nowMs, () => {
-      end.isDelivering = false
-      const other = link.ends[0] === end ? link.ends[1] : link.ends[0]
-      if (!end.isOpen || this.isCut(other.endpoint.id, end.endpoint.id)) return
-      const next = end.incoming.shift()
-      if (next === undefined) return
-      if (next.isEnd) {
-        end.isOpen = false
-        end.incoming.length = 0
-        if (!other.isOpen) this.#links.delete(link.id)
-        end.endpoint.onLinkDown(link.id)
-        return
-      }
-      end.endpoint.onMessage(link.id, next.message)
-      this.#deliver(link, end)
-    })
+  #endpointOf(id: PeerId): Endpoint | undefined {
+    return this.#endpoints.findLast(each => each.id === id)
   }
 
-  #carryVote(from: PeerId, to: PeerId, message: unknown): void {
-    if (this.isCut(from, to)) return
-    const key = `${from}>${to}`
-    const atMs = Math.max(this.#voteAtMs.get(key) ?? 0, this.#world.nowMs + this.#delay(from, to))
-    this.#voteAtMs.set(key, atMs)
-    const target = this.#endpoints.get(to)
-    this.#world.after(atMs - this.#world.nowMs, () => {
-      if (!this.isCut(from, to) && this.#endpoints.get(to) === target) target?.onVote(from, message)
-    })
+  #host(id: PeerId): Host {
+    return this.#environment.hosts.get(id) ?? PLAIN_HOST
+  }
+
+  #keepRules(isKept: (rule: NetRule) => boolean): void {
+    this.#rules = this.#rules.filter(isKept)
+    for (const resume of this.#wires.waitingInCuts.splice(0)) this.#world.after(0, resume)
+  }
+
+  #reset(isChosen: (socket: TcpSocket) => boolean): void {
+    for (const socket of [...this.#wires.sockets].filter(isChosen)) socket.reset()
   }
 
   /** One way. */
-  #distanceMs(from: PeerId, to: PeerId): number {
-    const { distant } = this.#times
-    return distant?.ids.some(id => id === from || id === to) ? distant.roundTripMs / 2 : 0
+  #delayMs(from: PeerId, to: PeerId): number {
+    const { delayMs, distant } = this.#times
+    const addedMs = distant?.ids.some(id => id === from || id === to) ? distant.roundTripMs : 0
+    const distanceMs = (roundTripMs(this.#environment, from, to) + addedMs) / 2
+    const jitterMs = (this.#world.random.int(1000) / 1000) * (delayMs.high - delayMs.low)
+    return distanceMs + delayMs.low + jitterMs
   }
-
-  #delay(from: PeerId, to: PeerId): number {
-    const { low, high } = this.#times.delayMs
-    return this.#distanceMs(from, to) + low + (this.#world.random.int(1000) / 1000) * (high - low)
-  }
-}
-
-function newEnd(endpoint: Endpoint): End {
-  return { endpoint, isOpen: true, incoming: [], isDelivering: false }
 }

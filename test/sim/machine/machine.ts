@@ -247,8 +247,9 @@ export class Machine {
         fileBytes: () => 0,
         fileTimeMs: () => undefined,
       },
-      network: (_, { newDatabase }) => {
-        run.network = new SimulatedNetwork(this, world, process, this.#net, newDatabase)
+      network: (quorum, { newDatabase }) => {
+        const parts = { quorum, newDatabase, log: this.#log(process) }
+        run.network = new SimulatedNetwork(this, world, process, this.#net, parts)
         return run.network
       },
       configFiles: this.config.writer(() => disk.pause()),

@@ -1,8 +1,11 @@
 /**
- * The network of a member's process. Packets travel as bytes, as much in one piece as the member
- * sends at once, and a piece may arrive in two parts with a failure between them.
+ * The network of a member's process. The production code in `node/links` keeps the election
+ * connections and chooses all addresses. Quorum packets travel as bytes, as much in one piece as
+ * the member sends at once, and a piece may arrive in two parts with a failure between them.
  */
 
+import type { Log } from '../../../lib/base/ports.ts'
+import { type Membership, memberOf } from '../../../lib/wire/config-string.ts'
 import { NO_ZXID, type PeerId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { PacketStream } from '../../../lib/wire/packet-stream.ts'
 import { ANY_FIELD } from '../../../lib/wire/reader.ts'
@@ -12,15 +15,21 @@ import {
   writeQuorumPacket,
 } from '../../../lib/wire/records/quorum.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
+import type { QuorumConfig } from '../../../node/config/config.ts'
+import { type DialerOptions, dial } from '../../../node/links/dialer.ts'
+import { ElectionLinks } from '../../../node/links/election-links.ts'
 import type { LinkPort, LinkTraffic, Network, NetworkEvents } from '../../../node/member/ports.ts'
 import { databaseTarget, TreeParser, type TreeWriter } from '../../../node/storage/tree-stream.ts'
 import type { Database } from '../../../node/tree/database.ts'
 import type { Call } from '../../../node/zab/effects.ts'
 import type { Entry, LinkId } from '../../../node/zab/inputs.ts'
-import type { Endpoint, Port, SimNet } from '../sim-net.ts'
+import type { Port } from '../net/rules.ts'
+import type { TcpSocket } from '../net/tcp.ts'
+import type { Endpoint, SimNet } from '../sim-net.ts'
 import type { World } from '../world.ts'
 import { plainVote, readByApache, sentByApache } from './apache.ts'
 import type { Process } from './process.ts'
+import { type ProcessSocket, ProcessSockets } from './sockets.ts'
 
 /** Packets, or the beginning, a part or the end of a tree. */
 type Message =
@@ -30,6 +39,7 @@ type Message =
   | { readonly ends: true }
 
 interface Link {
+  readonly socket: ProcessSocket
   /** What the member has sent since the last flush. */
   readonly output: Writer
   /** A tree that is being sent. Everything else waits for its end. */
@@ -62,6 +72,13 @@ interface Owner {
   readonly onSend: (packet: QuorumPacket) => void
 }
 
+/** What the member gives to its network. */
+interface MemberParts {
+  readonly quorum: QuorumConfig
+  readonly newDatabase: () => Database
+  readonly log: Log
+}
+
 export class SimulatedNetwork implements Network, Endpoint {
   readonly id: PeerId
   readonly #owner: Owner
@@ -70,6 +87,14 @@ export class SimulatedNetwork implements Network, Endpoint {
   readonly #net: SimNet
   readonly #newDatabase: () => Database
   readonly #isApache: boolean
+  readonly #sockets: ProcessSockets
+  readonly #dialer: DialerOptions
+  readonly #election: ElectionLinks
+  readonly #observerMasterPort: number
+  /** The last vote on the present connection to each member. */
+  readonly #lastVotes = new Map<PeerId, Uint8Array>()
+  #membership: Membership
+  #nextLink = 1
   readonly #links = new Map<LinkId, Link>()
   /** Links with output. */
   readonly #unflushed = new Set<LinkId>()
@@ -81,7 +106,7 @@ export class SimulatedNetwork implements Network, Endpoint {
     world: World,
     process: Process,
     net: SimNet,
-    newDatabase: () => Database,
+    { quorum, newDatabase, log }: MemberParts,
   ) {
     this.id = owner.id
     this.#owner = owner
@@ -90,6 +115,16 @@ export class SimulatedNetwork implements Network, Endpoint {
     this.#net = net
     this.#newDatabase = newDatabase
     this.#isApache = owner.isApache
+    this.#observerMasterPort = quorum.observerMasterPort
+    this.#membership = quorum.membership
+    this.#sockets = new ProcessSockets(this, process, net)
+    const { probe, resolve, timers, transport } = this.#sockets
+    const { connectTimeoutMs, handshakeTimeoutMs } = quorum.election
+    this.#dialer = { resolve, timers, connectTimeoutMs, multiAddress: quorum.multiAddress }
+    this.#election = new ElectionLinks(
+      { ...this.#dialer, me: owner.id, handshakeTimeoutMs, log, clock: world, probe, transport },
+      quorum.membership,
+    )
   }
 
   /** The process has ended. */
@@ -102,22 +137,42 @@ export class SimulatedNetwork implements Network, Endpoint {
 
   // ----------------------------------------------------------------------------------- Network
 
-  async start(events: NetworkEvents): Promise<void> {
+  async start(events: NetworkEvents, lastSeen: () => Membership): Promise<void> {
     this.#events = events
+    const onChange = (peer: PeerId, report: () => void): void => {
+      this.#lastVotes.delete(peer)
+      if (!this.#process.isGone) report()
+    }
+    this.#election.reportTo(
+      {
+        onNotification: (from, content) => this.onVote(from, content),
+        onPeerUp: peer => onChange(peer, () => events.onPeerUp(peer)),
+        onPeerDown: peer => onChange(peer, () => events.onPeerDown(peer)),
+      },
+      lastSeen,
+    )
     this.#net.attach(this)
   }
 
   notify(to: PeerId, content: Uint8Array): void {
-    this.#net.vote(this.id, to, this.#isApache ? plainVote(content) : content.slice())
+    const vote = this.#isApache ? plainVote(content) : content.slice()
+    this.#lastVotes.set(to, vote)
+    this.#election.notify(to, vote)
   }
 
-  connect({ to, attempt, port }: Call): void {
-    this.#net.connect(this, to, port, link => {
-      if (link !== undefined) this.#open(link)
-      this.#emit(events => {
-        if (link === undefined) events.onConnectFailed(attempt, 'not reached')
-        else events.onConnected(attempt, link)
-      })
+  connect({ to, attempt, port, isProof }: Call): void {
+    const addresses = memberOf(this.#membership, to)?.addresses.map(({ host, quorumPort }) => {
+      return { host, port: port === 'quorum' ? quorumPort : this.#observerMasterPort }
+    })
+    if (addresses === undefined) {
+      this.#process.after(0, () => this.#events?.onConnectFailed(attempt, `${to} is not a member`))
+      return
+    }
+    dial(this.#dialer, {
+      candidates: [addresses],
+      transport: isProof ? this.#sockets.probe : this.#sockets.transport,
+      onConnected: socket => this.#events?.onConnected(attempt, this.#open(socket)),
+      onFailed: ({ message }) => this.#events?.onConnectFailed(attempt, message),
     })
   }
 
@@ -159,7 +214,7 @@ export class SimulatedNetwork implements Network, Endpoint {
       if (link.sending !== sending || !this.#links.has(id)) return
       const piece = tree.next()
       if (piece !== null) {
-        this.#net.send(this, id, { tree: piece.slice() } satisfies Message)
+        link.socket.send({ tree: piece.slice() } satisfies Message)
         this.#process.after(this.#world.random.int(PIECE_MS_BELOW), next)
         return
       }
@@ -175,7 +230,7 @@ export class SimulatedNetwork implements Network, Endpoint {
     if (link === undefined) return
     this.#pass(id, link)
     this.#forget(id)
-    this.#net.close(this, id)
+    link.socket.end()
   }
 
   traffic(link: LinkId): LinkTraffic | undefined {
@@ -192,59 +247,56 @@ export class SimulatedNetwork implements Network, Endpoint {
   }
 
   resetTraffic(): void {}
-  reconfigure(): void {}
-  async stop(): Promise<void> {}
+
+  reconfigure(membership: Membership): void {
+    this.#membership = membership
+    this.#election.reconfigure(membership)
+  }
+
+  async stop(): Promise<void> {
+    this.#election.stop()
+  }
 
   // ---------------------------------------------------------------------------------- Endpoint
 
   isListening(port: Port): boolean {
-    return this.#listening === port
+    return port === 'election' || this.#listening === port
   }
 
-  onVote(from: PeerId, message: unknown): void {
-    const content = message as Uint8Array
-    this.#emit(events => events.onNotification(from, this.#isApache ? plainVote(content) : content))
-  }
-
-  onPeer(peer: PeerId, isUp: boolean): void {
-    this.#emit(events => {
-      if (isUp) events.onPeerUp(peer)
-      else events.onPeerDown(peer)
+  accept(port: Port, tcp: TcpSocket): void {
+    this.#sockets.accept(tcp, socket => {
+      if (port === 'election') this.#election.accept(socket)
+      else this.#events?.onAccepted(this.#open(socket))
     })
   }
 
-  onAccepted(link: LinkId): void {
-    this.#open(link)
-    this.#emit(events => events.onAccepted(link))
-  }
-
-  onLinkDown(link: LinkId): void {
+  onVote(from: PeerId, content: Uint8Array): void {
     this.#process.enter(() => {
-      if (!this.#links.has(link)) return
-      this.#forget(link)
-      this.#events?.onLinkDown(link, 'closed')
+      this.#events?.onNotification(from, this.#isApache ? plainVote(content) : content)
     })
   }
 
-  onMessage(link: LinkId, message: unknown): void {
+  repeatVote(to: PeerId): void {
     this.#process.enter(() => {
-      const known = this.#links.get(link)
-      if (known !== undefined) this.#take(link, known, message as Message)
+      const vote = this.#lastVotes.get(to)
+      if (vote !== undefined) this.#election.notify(to, vote)
     })
   }
 
   // -------------------------------------------------------------------------------------- parts
 
-  #emit(event: (events: NetworkEvents) => void): void {
-    this.#process.enter(() => {
-      if (this.#events !== undefined) event(this.#events)
-    })
-  }
-
-  #open(id: LinkId): void {
+  #open(socket: ProcessSocket): LinkId {
+    const id = this.#nextLink++
     const input = new PacketStream(ANY_FIELD)
-    const output = new Writer()
-    this.#links.set(id, { output, sending: undefined, input, receiving: undefined })
+    const link = { socket, output: new Writer(), sending: undefined, input, receiving: undefined }
+    this.#links.set(id, link)
+    socket.receive(message => this.#take(id, link, message as Message))
+    socket.onClose(() => {
+      if (!this.#links.has(id)) return
+      this.#forget(id)
+      this.#events?.onLinkDown(id, 'closed')
+    })
+    return id
   }
 
   #forget(id: LinkId): void {
@@ -287,8 +339,8 @@ export class SimulatedNetwork implements Network, Endpoint {
   }
 
   #put(id: LinkId, message: Message): void {
-    const sending = this.#links.get(id)?.sending
-    if (sending === undefined) this.#net.send(this, id, message)
-    else sending.behind.push(message)
+    const link = this.#links.get(id)
+    if (link?.sending === undefined) link?.socket.send(message)
+    else link.sending.behind.push(message)
   }
 }
