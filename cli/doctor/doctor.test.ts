@@ -94,15 +94,15 @@ test('memory and disk are full in so many days', () => {
   const disk = { disk_size_bytes: 100 * GIB, disk_free_bytes: 21 * GIB, disk_reserve_bytes: GIB }
   assert.equal(ofMember({ ...disk, disk_growth: [growth(600, 0)] }), '')
   assert.match(
-    ofMember({ ...disk, disk_growth: [growth(600, 2 * GIB)] }),
-    /^warning: .* last 10 minutes, it is full in 10 days\.$/,
+    ofMember({ ...disk, disk_growth: [growth(21_600, 2 * GIB)] }),
+    /^warning: .* last 6 hours, it is full in 10 days\.$/,
   )
   assert.equal(ofMember({ ...disk, disk_growth: [growth(600, 2 * GIB), growth(21_600, 0)] }), '')
   assert.match(
     ofMember({ ...disk, disk_growth: [growth(600, 80 * GIB), growth(21_600, 0)] }),
     /^problem: .* full in 6 hours/,
   )
-  assert.match(ofMember({ ...disk, disk_growth: [growth(30, 80 * GIB)] }), /^warning: .* 6 hours/)
+  assert.match(ofMember({ ...disk, disk_growth: [growth(240, 80 * GIB)] }), /^warning: .* 6 hours/)
   const memory = (usedGib: number) => ({
     memory_used_bytes: usedGib * GIB,
     memory_refusal_bytes: 4 * GIB,
@@ -115,10 +115,19 @@ test('memory and disk are full in so many days', () => {
   const watches = {
     watches_bytes: GIB,
     watches_max_bytes: 3 * GIB,
-    watches_growth: [growth(600, GIB)],
+    watches_growth: [growth(21_600, GIB)],
   }
   assert.match(ofMember(watches), /^problem: Watches take 1.0 GiB .* in 2 days/)
   assert.match(ofMember({}, memory(4)), /^problem: .* It is full\.$/)
+})
+
+test('the first minutes of an application predict nothing about the next weeks', () => {
+  const memory = { memory_used_bytes: 2 * 2 ** 20, memory_refusal_bytes: 16 * GIB }
+  const after = (seconds: number) =>
+    ofMember({ memory_growth: [{ seconds, bytes_per_second: (16 * GIB) / 18 / 86_400 }] }, memory)
+  assert.equal(after(85), '')
+  assert.equal(after(600), '')
+  assert.match(after(21_600), /^warning: .* full in 18 days/)
 })
 
 test('a certificate is named in its last month, but not before its usual renewal', () => {

@@ -36,8 +36,11 @@ export interface Examined {
 
 const DEFAULT_MAX_BUFFER = 0xfffff
 const FORECAST_MAX_MS: number = 30 * DAY_MS
-/** A short period predicts only this many times its length, if a longer one exists. */
-const SHORT_REACH = 100
+/**
+ * A period predicts only this many times its length. Otherwise the first minutes of an application,
+ * in which it creates its znodes, would be extrapolated over weeks.
+ */
+const REACH = 100
 /** Growth in a shorter time may be one import, so it is only a warning. */
 const SUSTAINED_MS: number = 5 * 60_000
 const NEAR = 0.85
@@ -47,9 +50,9 @@ const CERTIFICATE_MS: number = 30 * DAY_MS
 const CERTIFICATE_PART: number = 1 / 4
 
 const TREE_REMEDY =
-  'Delete znodes: `zk du` shows the largest subtrees, and `zk top` the clients that write. Or give the members more memory.'
+  'Give the members more memory, or delete znodes that you are sure their application no longer needs. `zk du` shows the largest subtrees, and `zk top` the clients that write.'
 const WATCHES_REMEDY =
-  'Restart the client of that session. The Sessions view of the dashboard, or `cons`, has its address. session.maxWatches sets a limit.'
+  'Find the client of that session with `cons` or in the Sessions view of the dashboard. If it leaks watches, restart it. If it needs that many, as a large Pinot controller can, make sure that the members have enough memory.'
 /** How a member reports these shortages. Its report names the cause, so it replaces our finding. */
 const FULL_TREE = 'the tree needs'
 const FULL_WATCHES = 'new watches are refused'
@@ -134,7 +137,8 @@ function diskFindings(status: MemberStatus): Finding[] {
       level: 'warning',
       check: 'disk',
       text,
-      remedy: 'Look at it with `zk log`, then delete it.',
+      remedy:
+        'Read it with `zk log`, and save the writes that you need. Then delete only that folder.',
     })
   }
   return findings
@@ -211,7 +215,7 @@ export function checkMembers(members: readonly Examined[], nowMs: number): Repor
     'purging',
     ({ isPurging }) => isPurging === false,
     names => `Purging is off on ${names}. Snapshots and logs pile up until the disk is full.`,
-    'Set autopurge.purgeInterval=1, unless another program deletes old files.',
+    'Set autopurge.purgeInterval=1, unless another program deletes old files. Purging keeps three snapshots and their logs, so raise autopurge.snapRetainCount if you need more history.',
   )
   together(
     'force-sync',
@@ -226,7 +230,7 @@ export function checkMembers(members: readonly Examined[], nowMs: number): Repor
       check: 'ephemerals',
       text: `Session ${owned.session} owns ${shownCount(owned.count)} ephemeral znodes. A client that leaks them fills the memory.`,
       remedy:
-        'The Sessions view of the dashboard, or `cons`, has its address. session.maxEphemerals sets a limit.',
+        'Find the client with `cons` or in the Sessions view of the dashboard, and check whether it needs that many. If you set session.maxEphemerals, choose more than any application needs, because further creates fail.',
     })
   }
   return { findings, unchecked: gapsOf(members.filter(({ status }) => status.isServing)) }
@@ -311,7 +315,8 @@ function checkDisk(
   })
   if (!(sizeBytes > 0) || status.disk?.trouble !== undefined) return undefined
   const state = `The disk of ${name} has ${shownBytes(freeBytes)} of ${shownBytes(sizeBytes)} free, and takes no writes below ${shownBytes(reserveBytes)}.`
-  const remedy = `${isPurging === false ? 'Set autopurge.purgeInterval=1, free' : 'Free'} some space, or enlarge the volume.`
+  const purge = isPurging === false ? 'set autopurge.purgeInterval=1' : 'remove unrelated files'
+  const remedy = `Enlarge the volume, or ${purge}. Don't delete snapshots or transaction logs by hand, because the member needs them to start.`
   return checkCapacity(
     'disk',
     state,
@@ -333,13 +338,8 @@ function checkCapacity(
   if (usedBytes >= maxBytes)
     return { level: 'problem', check, text: `${state} It is full.`, remedy }
   const [first] = growthsOf(growths)
-    .map(({ spanMs, perMs }, i, all) => {
-      const leftMs = (maxBytes - usedBytes) / perMs
-      const reachMs =
-        i === all.length - 1 ? FORECAST_MAX_MS : Math.min(FORECAST_MAX_MS, spanMs * SHORT_REACH)
-      return { spanMs, perMs, leftMs, isInReach: leftMs <= reachMs }
-    })
-    .filter(({ isInReach }) => isInReach)
+    .map(({ spanMs, perMs }) => ({ spanMs, perMs, leftMs: (maxBytes - usedBytes) / perMs }))
+    .filter(({ spanMs, leftMs }) => leftMs <= Math.min(FORECAST_MAX_MS, spanMs * REACH))
     .sort((a, b) => a.leftMs - b.leftMs)
   if (first === undefined) {
     const text = `${state} It is nearly full.`

@@ -13,6 +13,7 @@ export type Check =
   | 'watches'
   | 'quota'
   | 'root-acl'
+  | 'root-create'
   | 'lost-acl'
   | 'memory'
   | 'disk'

@@ -9,7 +9,6 @@ import { walkSubtree } from '../../client/walk.ts'
 import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
 import { Largest } from '../../lib/base/largest.ts'
 import { hex } from '../../lib/wire/ids.ts'
-import { Perms } from '../../lib/wire/opcodes.ts'
 import { isQuotaEnforced } from '../quotas.ts'
 import { type SeenZnode, serverSurvey, utf8Length } from '../survey.ts'
 import { LostAclCheck } from './lost-acls.ts'
@@ -33,6 +32,11 @@ const SOON_MS: number = 90 * DAY_MS
 const BEGUN = 0.1
 /** Each check names only its worst znodes. */
 const NAMED_MAX = 5
+
+const SEQUENCE_REMEDY =
+  "If the znode is a lock or a queue, stop its clients while it has no children, and recreate it with the same value and ACL. Its numbers then start at 0 again, so don't do this if the application uses them as ids, as ClickHouse and BookKeeper do."
+const VERSION_REMEDY =
+  'Stop the application, and recreate the znode with the same value, ACL and children. Its versions then start at 0 again, so first check that the application keeps no copy of them, for example as fencing tokens.'
 
 export class ZnodeChecks {
   readonly #servers: Servers
@@ -87,7 +91,7 @@ export class ZnodeChecks {
           `The ${shownCount(stat.numChildren)} children of ${path} make a list of ${this.#ofBuffer(listBytes)}. ` +
           `${when} list them: each attempt breaks their connection.`,
         remedy:
-          'Delete children, or spread them over several parents. Or raise jute.maxbuffer in these clients.',
+          'Raise jute.maxbuffer in these clients. Then find out why the application keeps so many children, and delete only those that it no longer needs.',
       })
     }
     if (stat.dataLength < maxBufferBytes * NEAR) return
@@ -97,7 +101,8 @@ export class ZnodeChecks {
       text:
         `The value of ${path} has ${this.#ofBuffer(stat.dataLength)}. ` +
         'A write above that limit breaks the connection of its client.',
-      remedy: 'Split or compress the value. Or raise jute.maxbuffer on all members and clients.',
+      remedy:
+        'Raise jute.maxbuffer on all members first, and then in the clients. Or configure the application to store less in this znode.',
     })
   }
 
@@ -124,9 +129,7 @@ export class ZnodeChecks {
       level: isOver || part >= 0.99 ? 'problem' : levelIn(leftMs),
       check,
       text: `The ${name} of ${path} ${state} From the end on, ${effect}.`,
-      remedy: isSequence
-        ? 'Delete the znode while it has no children, and create it again. Or move its clients to a new one.'
-        : 'Delete the znode, and create it again with the same value.',
+      remedy: isSequence ? SEQUENCE_REMEDY : VERSION_REMEDY,
     })
   }
 
@@ -183,21 +186,6 @@ export async function checkTree(job: Job, servers: Servers, nowMs: number): Prom
   return { findings: [...acls.findings(), ...checks.findings()], unchecked }
 }
 
-const CHANGES: number = Perms.write | Perms.create | Perms.delete | Perms.admin
-
-export async function checkRoot(zk: ZkClient): Promise<Report> {
-  const { acl } = await zk.withChroot('').getAcl('/')
-  const isOpen = acl.some(({ scheme, perms }) => scheme === 'world' && (perms & CHANGES) !== 0)
-  const finding: Finding = {
-    level: 'warning',
-    check: 'root-acl',
-    text: 'Every client may change /: the ACL of the root gives world:anyone more than the right to read.',
-    remedy:
-      'Log in, and keep the other rights for yourself: setAcl / auth::cdrwa,world:anyone:r. Create the top znodes of your applications first.',
-  }
-  return { findings: isOpen ? [finding] : [], unchecked: [] }
-}
-
 export async function checkQuotas(zk: ZkClient, { enforcesQuota }: Servers): Promise<Report> {
   const findings: Finding[] = []
   const add = (text: string, remedy: string, level: Finding['level'] = 'warning'): void => {
@@ -211,14 +199,14 @@ export async function checkQuotas(zk: ZkClient, { enforcesQuota }: Servers): Pro
   if (soft.length > 0) {
     add(
       `${subjectsOf(soft)} only soft limits: the members log a warning above them, and refuse nothing.`,
-      'Set hard limits with setquota -N or -B, and enforceQuota=true on all members.',
+      'If writes above a limit should fail, set hard limits well above the usage that listquota shows (setquota -N or -B), and enforceQuota=true on all members.',
     )
   }
   const isEnforced = hard.length === 0 || (enforcesQuota ?? (await isQuotaEnforced(zk)))
   if (isEnforced === false) {
     add(
       `${subjectsOf(hard)} hard limits, but quotas are not enforced.`,
-      'Set enforceQuota=true on all members.',
+      'Compare each limit with the usage that listquota shows, and raise those that are too low. Then set enforceQuota=true on all members, which makes writes above a limit fail.',
     )
   }
   for (const [path, { countHardLimit, byteHardLimit }] of isEnforced === false ? [] : hard) {
@@ -230,7 +218,7 @@ export async function checkQuotas(zk: ZkClient, { enforcesQuota }: Servers): Pro
       if (limit === undefined || used < limit * QUOTA_NEAR) continue
       add(
         `${path} has ${shownCount(used)} of the ${shownCount(limit)} ${unit} that its quota allows. Writes above it fail.`,
-        'Delete znodes, or raise the limit with setquota.',
+        'Raise the limit with setquota, or in the ZkNode or tenant that sets it. Or delete znodes that you are sure the application no longer needs.',
         used >= limit ? 'problem' : 'warning',
       )
     }

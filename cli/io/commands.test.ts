@@ -12,7 +12,8 @@ import { connect, digestAcl, OPEN, op } from '../../client/io/index.ts'
 import type { Znode } from '../../client/subtree/export-file.ts'
 import { LOST_ENTRY } from '../../lib/wire/lost-acl.ts'
 import { startServer } from '../../node/io/dev/testing.ts'
-import { checkQuotas, checkRoot, checkTree, unlessDenied } from '../doctor/znodes.ts'
+import { checkRoot } from '../doctor/root.ts'
+import { checkQuotas, checkTree, unlessDenied } from '../doctor/znodes.ts'
 import { EXIT_SKIPPED } from '../errors.ts'
 import { UNFINISHED, unfinishedParent } from '../transfer-plan.ts'
 import { type Past, type UndoOptions, undo } from '../undo.ts'
@@ -490,7 +491,7 @@ test('walks name the znodes that they may not read, and find lost ACLs', async t
   equal((await checkTree(job, servers, 0)).findings[0]?.check, 'lost-acl')
   for (const perms of [1, 2, 4, 8, 16]) {
     answer.acl = [...PRIVATE, { ...OPEN[0]!, perms }]
-    equal((await checkRoot(zk)).findings.length, perms === 1 ? 0 : 1)
+    equal((await checkRoot(zk)).findings.length, perms === 16 ? 1 : 0)
   }
 })
 

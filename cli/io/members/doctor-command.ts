@@ -20,13 +20,8 @@ import {
   type Validity,
 } from '../../doctor/members.ts'
 import { merged, type Report, reportText } from '../../doctor/report.ts'
-import {
-  checkQuotas,
-  checkRoot,
-  checkTree,
-  type Servers,
-  unlessDenied,
-} from '../../doctor/znodes.ts'
+import { checkRoot } from '../../doctor/root.ts'
+import { checkQuotas, checkTree, type Servers, unlessDenied } from '../../doctor/znodes.ts'
 import { type MemberStatus, UNLOCATED } from '../../status.ts'
 import type { ToolWorld } from '../tool.ts'
 import { adminPortOf, ensembleStatus, portFor, tlsOf } from './members.ts'

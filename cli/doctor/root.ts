@@ -1,0 +1,78 @@
+/** The checks of `zk doctor` on the ACL of the root, which can be too open or too strict. */
+
+import type { ZkClient } from '../../client/client.ts'
+import { hasCode } from '../../client/persist.ts'
+import { Perms } from '../../lib/wire/opcodes.ts'
+import type { Finding, Report } from './report.ts'
+
+type Acl = Awaited<ReturnType<ZkClient['getAcl']>>['acl']
+
+/**
+ * Applications that create their top znode at every start, and ignore only NodeExists. ZooKeeper
+ * checks the parent's ACL first, so they need the right to create even though the znode exists.
+ */
+const RECREATED = [
+  { top: /^hbase(-secure|-unsecure)?$/, processes: "HBase's masters" },
+  { top: /^yarn-leader-election$/, processes: "YARN's ResourceManagers" },
+] as const
+
+/** The operator's id for every SASL user. */
+const ANY_SASL_USER = 'authenticated'
+
+/**
+ * The remedy takes away only the right to administer. Applications without a chroot, such as
+ * Kafka, also create and delete znodes directly below the root.
+ */
+const OPEN_ROOT: Finding = {
+  level: 'warning',
+  check: 'root-acl',
+  text: 'Every client may change /: that includes its ACL, so any client can lock your applications out.',
+  remedy:
+    'Log in as an administrator, and run `zk setAcl / auth::cdrwa,world:anyone:cdrw`. Leave clients the other rights, because HBase, YARN and applications without a chroot need them.',
+}
+
+export async function checkRoot(client: ZkClient): Promise<Report> {
+  const zk = client.withChroot('')
+  const { acl } = await zk.getAcl('/')
+  if (allowsAnyone(acl, Perms.admin)) return { findings: [OPEN_ROOT], unchecked: [] }
+  if (allowsAnyone(acl, Perms.create)) return { findings: [], unchecked: [] }
+  const findings: Finding[] = []
+  const unchecked: string[] = []
+  for (const name of (await zk.getChildren('/')).children) {
+    const application = RECREATED.find(({ top }) => top.test(name))
+    if (application === undefined) continue
+    const { processes } = application
+    try {
+      if (mayRecreate(acl, (await zk.getAcl(`/${name}`)).acl)) continue
+      findings.push({
+        level: 'warning',
+        check: 'root-create',
+        text: `${processes} create /${name} at every start, but the ACL of / doesn't seem to allow that. They would exit with NoAuth at their next start.`,
+        remedy:
+          'Add an entry with the right to create (c) for their user to the ACL of /. With `auth.closeRoot` on Kubernetes, add the user to `auth.rootUsers` instead.',
+      })
+    } catch (error) {
+      if (!hasCode(error, 'noAuth', 'noNode')) throw error
+      unchecked.push(`whether ${processes} may create /${name}: ${error.message}.`)
+    }
+  }
+  return { findings, unchecked }
+}
+
+function allowsAnyone(acl: Acl, right: number): boolean {
+  return acl.some(({ scheme, perms }) => scheme === 'world' && (perms & right) !== 0)
+}
+
+/** Whether the root admits the application. Only the ACL of its top znode says who that is. */
+function mayRecreate(root: Acl, top: Acl): boolean {
+  const creators = (acl: Acl): Acl => acl.filter(({ perms }) => (perms & Perms.create) !== 0)
+  // An open znode doesn't name its user. A digest entry in the root is usually an administrator's.
+  if (allowsAnyone(top, Perms.create))
+    return creators(root).some(({ scheme }) => scheme !== 'digest')
+  return creators(top).some(user =>
+    creators(root).some(
+      ({ scheme, id }) =>
+        scheme === 'ip' || (scheme === user.scheme && (id === user.id || id === ANY_SASL_USER)),
+    ),
+  )
+}
