@@ -94,7 +94,8 @@ spec:
           annotations:
             summary: "{{ or $labels.pod $labels.instance }} uses {{ $value | humanizePercentage }} of its memory
               for znodes or watches"
-            description: At the limit, clients get errors. Delete data or raise the memory limit.
+            description: At the limit, clients get errors. Raise the memory limit, or delete data that its
+              application no longer needs.
             runbook_url: "docs/troubleshooting/alerts.md#zkmemoryfillsup"
         - alert: ZkNoMargin
           expr: synced_followers{zk_cluster!=""} - floor(quorum_size{zk_cluster!=""} / 2) < 1 and quorum_size{zk_cluster!=""} > 2

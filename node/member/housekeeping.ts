@@ -120,7 +120,9 @@ export class Housekeeping {
       const seconds = Math.round(this.stall.writingForMs / 1000)
       return `the disk of ${logs} hangs: a write of the transaction log began ${seconds} s ago`
     }
-    if (this.space.isShort) return `the disk of ${logs} is nearly full: free some space`
+    if (this.space.isShort) {
+      return `the disk of ${logs} is nearly full: enlarge it, and don't delete snapshots or transaction logs by hand`
+    }
     if (this.#fullVoters.length === 0) return undefined
     return `writes are refused until voters have free disk space: ${this.#fullVoters.join(', ')}`
   }

@@ -8,7 +8,7 @@ import { largestSubtree, type Subtree } from '../tree/largest-subtree.ts'
 /** Use that wavers at the limit must not fill the log. */
 const LOW_WATERMARK = 0.95
 const TREE_REMEDY =
-  "run zk du outside the member's container, and delete znodes. Or give the voters more memory"
+  "give the voters more memory, or delete znodes that their application no longer needs. Run zk du outside the member's container to find them"
 const CLIENT_REMEDY = 'correct or restart the client, or give this member more memory'
 
 export class MemoryReport {

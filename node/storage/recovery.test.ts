@@ -256,7 +256,7 @@ test("a copy of a running member's log loads once it is truncated as advised", a
   assert.equal(file, `${DIR}/log.100000001`)
   await disk.truncate(file, Number(size))
   assert.equal((await recover(recoveryOptions(disk))).lastZxid, 0x10000000an)
-  assert.match(adviceFor(error, true) ?? '', /without version-2/)
+  assert.match(adviceFor(error, true) ?? '', /move version-2 out of both/)
 })
 
 test('a torn last record is dropped, wherever it ends', async () => {

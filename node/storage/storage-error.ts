@@ -68,8 +68,10 @@ export function adviceFor(error: StorageError, hasOthers: boolean): string | und
   }
   if (kind !== 'corrupt' && kind !== 'gap' && kind !== 'missing') return undefined
   if (hasOthers) {
-    const where = 'without version-2, neither in dataDir nor in dataLogDir'
-    return `while the other members are a quorum, start it ${where}: they send all data`
+    return (
+      'If the other members serve without this one, move version-2 out of both dataDir and ' +
+      'dataLogDir, and start this member again. It then gets all data from the leader'
+    )
   }
   if (kind === 'gap') {
     const loss = 'moving this log and all later ones away starts without their transactions'
@@ -78,8 +80,11 @@ export function adviceFor(error: StorageError, hasOthers: boolean): string | und
   if (kind === 'missing' || offset === undefined) {
     return 'no other voter has this data: put an intact copy of the file back, or restore a backup'
   }
-  const when = 'after a power cut, or in a copy made while its member wrote, this may be the end'
-  return `${when}: truncate -s ${offset} ${file}`
+  return (
+    'After a power cut, or in a copy of a running server, this may be the end of the log. ' +
+    'Otherwise truncating it loses acknowledged writes. So copy the file to another folder, and ' +
+    `only then run: truncate -s ${offset} ${file}`
+  )
 }
 
 /** The whole disk is full, or the user's quota is used up. */

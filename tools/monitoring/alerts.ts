@@ -271,7 +271,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     expr: `zkcluster_tree_bytes${ZK} / zkcluster_tree_max_bytes${ZK} > %memoryRatio% or zkcluster_watches_bytes${ZK} / zkcluster_watches_max_bytes${ZK} > %memoryRatio%`,
     for: '5m',
     summary: `${MEMBER} uses {{ $value | humanizePercentage }} of its memory for znodes or watches`,
-    description: 'At the limit, clients get errors. Delete data or raise the memory limit.',
+    description:
+      'At the limit, clients get errors. Raise the memory limit, or delete data that its application no longer needs.',
     fires: { [`zkcluster_tree_bytes${M}`]: '90x20', [`zkcluster_tree_max_bytes${M}`]: '100x20' },
   },
   {

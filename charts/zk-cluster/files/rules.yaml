@@ -86,7 +86,8 @@ rules:
     annotations:
       summary: "{{ or $labels.pod $labels.instance }} uses {{ $value | humanizePercentage }} of its memory
         for znodes or watches"
-      description: At the limit, clients get errors. Delete data or raise the memory limit.
+      description: At the limit, clients get errors. Raise the memory limit, or delete data that its
+        application no longer needs.
       runbook_url: "%runbookUrl%#zkmemoryfillsup"
   - alert: ZkNoMargin
     expr: synced_followers{%own%} - floor(quorum_size{%own%} / 2) < 1 and quorum_size{%own%} > 2
