@@ -310,8 +310,10 @@ spec:
                     default: false
                     description: Restricts the ACLs of `/`, `/zookeeper` and `/zookeeper/quota`,
                       so that every SASL user can read these znodes, but only `rootUsers`
-                      can change them. If you set it back to false, the operator opens
-                      these znodes to all clients again.
+                      can change them. HBase, YARN and applications without a chroot
+                      must be in `rootUsers`, or they fail with NoAuth. If you set
+                      this field back to false, the operator opens these znodes to
+                      all clients again.
                     type: boolean
                   keepExistingAcls:
                     description: Ignores `closeRoot`, unless the operator has already

@@ -1,5 +1,6 @@
 import { deepEqual, match } from 'node:assert/strict'
 import { test } from 'node:test'
+import type { ZkClient } from '../../client/client.ts'
 import { parseAcl } from '../acl-text.ts'
 import { checkRoot } from './root.ts'
 
@@ -10,15 +11,15 @@ const ADMIN = 'digest:admin:hash:cdrwa'
 async function findingsOf(root: string, tops: Record<string, string> = {}) {
   const zk = {
     withChroot: () => zk,
-    getAcl: async path => ({ acl: parseAcl(path === '/' ? root : tops[path.slice(1)]) }),
+    getAcl: async (path: string) => ({ acl: parseAcl(tops[path.slice(1)] ?? root) }),
     getChildren: async () => ({ children: Object.keys(tops) }),
   }
-  return (await checkRoot(zk)).findings
+  return (await checkRoot(zk as unknown as ZkClient)).findings
 }
 
 test('the remedy for an open root ends the warning, and lets applications create and delete', async () => {
-  const [{ remedy }] = await findingsOf(OPEN)
-  const [, acl] = /`zk setAcl \/ (\S+)`/.exec(remedy)
+  const [finding] = await findingsOf(OPEN)
+  const [, acl = ''] = /`zk setAcl \/ (\S+)`/.exec(finding?.remedy ?? '') ?? []
   match(acl, /world:anyone:cd/)
   deepEqual(await findingsOf(acl, { hbase: OPEN, 'yarn-leader-election': OPEN }), [])
 })

@@ -3,7 +3,12 @@ import { relative } from 'node:path'
 import { type Plan, SUITES } from './suites.ts'
 
 /** Together these suites have every file. */
-const COMMANDS = { quick: 'npm test', slow: 'npm run test:slow', interop: 'npm run test:interop' }
+const COMMANDS = {
+  quick: 'npm test',
+  slow: 'npm run test:slow',
+  interop: 'npm run test:interop',
+  apps: 'npm run test:apps',
+}
 
 /** Shells and editors write paths with `./`, or from the root of the file system. */
 export function filterOf(text: string): string {

@@ -18,7 +18,7 @@ import { SLOW_FILES } from './slow-files.ts'
 import { SUITES } from './suites.ts'
 
 const FILES = globSync('**/*.test.ts', {
-  exclude: ['node_modules', 'build', 'dist', 'test/e2e', 'test/docker'],
+  exclude: ['node_modules', 'build', 'dist', 'test/apps', 'test/e2e', 'test/docker'],
 })
 
 function temporary(t: TestContext): string {

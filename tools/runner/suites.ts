@@ -44,6 +44,7 @@ export const SUITES: Readonly<Record<string, (filters: readonly string[]) => Pla
   unit: filters => planOf(jobsOf(find(OWN, filters).filter(isPure))),
   io: filters => planOf(jobsOf(find(OWN, filters).filter(file => !isPure(file)))),
   interop,
+  apps,
   coverage,
 }
 
@@ -107,6 +108,14 @@ function interop(filters: readonly string[]): Plan {
     ],
     ...(jobs.length > 1 && { setUp: apachePeer }),
   }
+}
+
+/** One application runs at a time, because each has up to five JVMs. */
+function apps(filters: readonly string[]): Plan {
+  const env = { ...ENV, ZKCLUSTER_SLOWNESS: '2' }
+  const files = find('test/apps/*.test.ts', filters)
+  const jobs = files.map(file => ({ ...jobOf(file, [file], [], 45), env }))
+  return { workers: [jobs] }
 }
 
 function coverage(filters: readonly string[]): Plan {
